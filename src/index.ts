@@ -51,10 +51,10 @@ export type { Assignment, Work, WorkResult } from './api/work.ts';
 export { type HookOccasion, runHooks } from './executors/trust/hook-policy.ts';
 export type { HookReport } from './hooks/runner.ts';
 export { type ErrorCode, SwarmError } from './protocol/errors.ts';
-export type { AssignedWorktree } from './runs/claim.ts';
+export type { AssignedWorktree } from './runs/act/claim.ts';
+export type { Told } from './runs/act/tell.ts';
 export type { GoalPlan } from './runs/planning/goal-plan.ts';
 export type { PlannedTask } from './runs/planning/planned-task.ts';
-export type { Told } from './runs/tell.ts';
 export {
   type CrdtClient,
   type CrdtOptions,

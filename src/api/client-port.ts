@@ -1,5 +1,5 @@
 import type { Millis } from '../protocol/ids.ts';
-import type { OpenedClaim } from '../runs/claim.ts';
+import type { OpenedClaim } from '../runs/act/claim.ts';
 import type { ClusterStatus } from '../swarm/client/status.ts';
 import type { Overview } from '../swarm/port.ts';
 import type { FailCommand, ResultValues, TaskFence, TaskSpec } from '../tasks/commands/command.ts';

@@ -1,8 +1,8 @@
 import { removeLog } from '../compose.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { Project } from '../runs/project.ts';
+import { type RunChange, subscribe } from '../runs/read/watch.ts';
 import type { NamedRun, Run } from '../runs/run.ts';
-import { type RunChange, subscribe } from '../runs/watch.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import { ClusterClient } from '../swarm/client/client.ts';
 import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';

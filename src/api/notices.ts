@@ -1,5 +1,5 @@
 import type { Millis } from '../protocol/ids.ts';
-import type { RunChange } from '../runs/watch.ts';
+import type { RunChange } from '../runs/read/watch.ts';
 import type { Notice, Swarm } from '../swarm/port.ts';
 
 /**

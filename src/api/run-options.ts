@@ -6,7 +6,7 @@ import { isNotifyTarget } from '../integrations/notifications/senders.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import * as limits from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import type { PlanOptions } from '../runs/plan.ts';
+import type { PlanOptions } from '../runs/host/plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/hosting/bootstrap.ts';
 import type { PlanSource } from '../task-file/source.ts';
 import { readOptions, shapeOf } from '../task-file/surface-schemas.ts';

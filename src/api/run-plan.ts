@@ -27,7 +27,7 @@ export async function runPlan(plan: string | TaskPlan | GoalPlan, options: RunPl
     : sourceOf(plan, cwd, options.name);
   const hosting = await openHosting(options);
   const [{ planRun }, { readPlan }] = await Promise.all([
-    import('../runs/plan.ts'),
+    import('../runs/host/plan.ts'),
     import('../runs/planning/read-plan.ts'),
   ]);
   // The plan has already reported its client, so detecting that again needs no warning.

@@ -1,7 +1,7 @@
 /** The public types of runs. */
 import type { ExecutorName } from '../agents/executor-name.ts';
 import type { Millis } from '../protocol/ids.ts';
-import type { Told } from '../runs/tell.ts';
+import type { Told } from '../runs/act/tell.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import type { ExecutorChoice } from './executor.ts';

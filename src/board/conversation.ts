@@ -4,7 +4,7 @@ import { STRUCTURED_TOOL } from '../executors/agent-cli/claude-code/events.ts';
 import { reportText } from '../executors/agent-result.ts';
 import { callLine } from '../executors/call-line.ts';
 import { withoutMiddle } from '../protocol/text.ts';
-import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '../runs/transcript.ts';
+import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '../runs/read/transcript.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import { outputLines } from './output.ts';
 import type { CheckOutput, Checks, ConversationItem, ConversationPage, Speaker, ToolArgument } from './task-wire.ts';

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { callLine } from '../executors/call-line.ts';
-import type { TaskTranscript } from '../runs/transcript.ts';
+import type { TaskTranscript } from '../runs/read/transcript.ts';
 import { finalState } from '../shell/plain-text.ts';
 import type { LogLine, Notice, Swarm } from '../swarm/port.ts';
 import { bareId } from '../tasks/task/task-id.ts';

@@ -4,8 +4,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isId } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
 import { Project } from '../runs/project.ts';
-import { relativeTo } from '../runs/relative-paths.ts';
-import { openTranscript, readTranscript } from '../runs/transcript.ts';
+import { relativeTo } from '../runs/read/relative-paths.ts';
+import { openTranscript, readTranscript } from '../runs/read/transcript.ts';
 import { publicRun } from '../tasks/run/run.ts';
 import { bareId, fullIdOf } from '../tasks/task/task-id.ts';
 import {

@@ -1,12 +1,12 @@
 /** One run on the board: read through its swarm while that is up, and from its log otherwise. */
 import { ifCode, SwarmError } from '../protocol/errors.ts';
+import { effectiveRevertOf } from '../runs/act/revert-task.ts';
 import type { RunContext } from '../runs/context.ts';
 import { Project } from '../runs/project.ts';
-import { effectiveRevertOf } from '../runs/revert-task.ts';
+import { titlesOf } from '../runs/read/task-titles.ts';
+import type { RunChange } from '../runs/read/watch.ts';
 import type { Run, Subscription } from '../runs/run.ts';
-import { withoutRuns } from '../runs/submit-target.ts';
-import { titlesOf } from '../runs/task-titles.ts';
-import type { RunChange } from '../runs/watch.ts';
+import { withoutRuns } from '../runs/submit/submit-target.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import { fetchClusterStatus } from '../swarm/client/fetch-status.ts';
 import type { ClusterStatus } from '../swarm/client/status.ts';

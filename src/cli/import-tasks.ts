@@ -10,7 +10,7 @@ import {
 import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { importTasks, importToTaskFile } from '../runs/submit-import.ts';
+import { importTasks, importToTaskFile } from '../runs/import/submit-import.ts';
 import { keyOptionsOf } from '../task-file/fields.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import type { ReachOptions } from './options.ts';

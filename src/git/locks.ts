@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { trustFolder } from '../hooks/user-folder.ts';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { mkdirSync } from '../shell/files.ts';
+import { trustFolder } from '../shell/user-folder.ts';
 import { lockFolder } from '../storage/folder-lock.ts';
 
 const FIRST_WAIT_MS = 20;

@@ -5,8 +5,8 @@ import * as z from 'zod';
 import { hasCode, isCode, isSystemError, messageOf, SwarmError } from '../protocol/errors.ts';
 import { parseJson } from '../protocol/stored-format.ts';
 import { chmodSync, mkdirSync, renameSync, writeFileSync } from '../shell/files.ts';
+import { readPrivate } from '../shell/user-folder.ts';
 import { lockFolder } from '../storage/folder-lock.ts';
-import { readPrivate } from './user-folder.ts';
 
 const schema = z.strictObject({
   format: z.literal(1),

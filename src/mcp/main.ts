@@ -2,7 +2,7 @@ import { Console } from 'node:console';
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, ifSwarmError, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { ancestorTaskVariables, isInsideTask } from '../runs/own-work.ts';
+import { ancestorTaskVariables, isInsideTask } from '../runs/act/own-work.ts';
 import { processStart, starterOf } from '../shell/processes.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import { Membership } from './membership.ts';

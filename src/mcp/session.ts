@@ -1,16 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { isId, type Millis, type NodeId } from '../protocol/ids.ts';
-import type { Submission } from '../runs/add.ts';
-import type { ClaimContext } from '../runs/claim-worktree.ts';
+import type { ClaimContext } from '../runs/act/claim-worktree.ts';
+import type { WorkerChoice } from '../runs/act/delegated-plan.ts';
+import type { DelegatedRuns } from '../runs/act/delegation.ts';
+import { releaseLeases } from '../runs/act/leases.ts';
+import { isInsideTask } from '../runs/act/own-work.ts';
 import type { RunContext } from '../runs/context.ts';
-import type { WorkerChoice } from '../runs/delegated-plan.ts';
-import type { DelegatedRuns } from '../runs/delegation.ts';
-import { releaseLeases } from '../runs/leases.ts';
-import { isInsideTask } from '../runs/own-work.ts';
 import { Project } from '../runs/project.ts';
 import type { Run } from '../runs/run.ts';
-import type { SubmitRequest } from '../runs/submit.ts';
+import type { Submission } from '../runs/submit/add.ts';
+import type { SubmitRequest } from '../runs/submit/submit.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import { holdLines } from '../swarm/client/account-holds.ts';
 import { fetchClusterStatus } from '../swarm/client/fetch-status.ts';
@@ -119,8 +119,8 @@ export class Session {
   /** Adds tasks; see `submitTasks`. A worker adds them only to its own run, whose budget it must not leave. */
   async submit(request: SubmitRequest & { readonly tasks: readonly InlineTask[] }): Promise<Submission> {
     const [{ checkAgentVariables }, { submitTasks }] = await Promise.all([
-      import('../runs/delegated-plan.ts'),
-      import('../runs/submit.ts'),
+      import('../runs/act/delegated-plan.ts'),
+      import('../runs/submit/submit.ts'),
     ]);
     checkAgentVariables(request.tasks);
     const { RAFT_MANAGER_RUN: ownRun } = this.#options.caller.environment;
@@ -139,7 +139,7 @@ export class Session {
   async runs(): Promise<RunAccess> {
     const { caller, link } = this.#options;
     await link.linked().catch(ifCode('NOT_RUNNING'));
-    const delegation = await import('../runs/delegation.ts');
+    const delegation = await import('../runs/act/delegation.ts');
     const warnings: string[] = [];
     const context: RunContext = {
       ...this.#context(),

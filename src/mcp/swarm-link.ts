@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { type RunChange, subscribe } from '../runs/watch.ts';
+import { type RunChange, subscribe } from '../runs/read/watch.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import type { ClientIdentity, ClusterClient } from '../swarm/client/client.ts';
 import { runOfTask } from '../swarm/client/run-scope.ts';

@@ -7,10 +7,10 @@ import { type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
 import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import { bareId, qualifiedId, splitTaskId } from '../tasks/task/task-id.ts';
-import { Catalog } from './catalog.ts';
-import type { StartContext } from './detach.ts';
-import { SwarmLog } from './log-reader.ts';
-import { ambiguousTaskAmong, bestMatches, fullIdInRun, unknownTaskAmong } from './names.ts';
+import type { StartContext } from './host/detach.ts';
+import { Catalog } from './read/catalog.ts';
+import { SwarmLog } from './read/log-reader.ts';
+import { ambiguousTaskAmong, bestMatches, fullIdInRun, unknownTaskAmong } from './read/names.ts';
 import { type NamedRun, Run } from './run.ts';
 
 /** A connection to the project's swarm that the caller holds and closes. */

@@ -9,13 +9,13 @@ import { parseCommand } from '../tasks/commands/schema.ts';
 import { hasEnded, type RunJson, type RunState } from '../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import { fullIdOf } from '../tasks/task/task-id.ts';
-import type { AddRequest, Submission } from './add.ts';
-import type { StartContext } from './detach.ts';
-import type { SwarmLog } from './log-reader.ts';
-import type { PlannedRun } from './plan.ts';
-import type { Review } from './start.ts';
-import { targetOf } from './submit-target.ts';
-import { pollRun, type RunChange, subscribe, type WaitOptions, type WatchEnd, watchRun } from './watch.ts';
+import type { StartContext } from './host/detach.ts';
+import type { PlannedRun } from './host/plan.ts';
+import type { Review } from './host/start.ts';
+import type { SwarmLog } from './read/log-reader.ts';
+import { pollRun, type RunChange, subscribe, type WaitOptions, type WatchEnd, watchRun } from './read/watch.ts';
+import type { AddRequest, Submission } from './submit/add.ts';
+import { targetOf } from './submit/submit-target.ts';
 
 /**
  * Whether a run that is stopped after a change is resumed. `if-needed-review`: not one that the user has interrupted.
@@ -152,7 +152,7 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
     const { context, log, record } = this;
     if (record === undefined) return log.withClient(use);
     if (log.isLive) return log.withClient((client) => use(clientOfRun(client, record.id)));
-    const { withRunClient } = await import('./connect.ts');
+    const { withRunClient } = await import('./host/connect.ts');
     return withRunClient(context, { log, run: record }, use);
   }
 
@@ -188,12 +188,12 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
     options: { readonly resume: ResumePolicy },
   ): Promise<Applied<Submission>> {
     if ('continuation' in request) {
-      const { startUnattended } = await import('./detach.ts');
+      const { startUnattended } = await import('./host/detach.ts');
       const runId = await startUnattended(request.continuation, {}, this.context);
       const taskIds = request.continuation.tasks.map(({ id }) => fullIdOf({ runId }, id));
       return { result: { runId, taskIds, repeated: false, warnings: [] } };
     }
-    const { addTasks } = await import('./add.ts');
+    const { addTasks } = await import('./submit/add.ts');
     return this.apply((client) => addTasks(targetOf(this, client), request, this.context), options);
   }
 
@@ -206,7 +206,10 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   async resume(review: Review = { by: this.context.identity.name, decisions: new Map() }): Promise<boolean> {
     const { context, record } = this;
     if (record === undefined) return false;
-    const [{ planResume }, { startUnattended }] = await Promise.all([import('./resume.ts'), import('./detach.ts')]);
+    const [{ planResume }, { startUnattended }] = await Promise.all([
+      import('./host/resume.ts'),
+      import('./host/detach.ts'),
+    ]);
     try {
       await startUnattended(await planResume({ run: record.key }, {}, context), { review }, context);
       return true;

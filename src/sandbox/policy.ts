@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Environment } from '../hooks/environment.ts';
-import { stateAround, trustFolder } from '../hooks/user-folder.ts';
 import { isWithin } from '../shell/files.ts';
 import { gitFolderOf, sharedFolder } from '../shell/git.ts';
+import { stateAround, trustFolder } from '../shell/user-folder.ts';
 import { packageCaches } from './caches.ts';
 import { credentialPaths } from './credentials.ts';
 import { canonical, OWN_PACKAGE, pathEntries, unique } from './paths.ts';

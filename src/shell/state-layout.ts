@@ -1,8 +1,8 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { stateAround } from '../hooks/user-folder.ts';
 import type { NodeId } from '../protocol/ids.ts';
 import { gitFolderOf, isGitFolder, sharedFolder } from './git.ts';
+import { stateAround } from './user-folder.ts';
 
 /** Latest format of a roster. Here, because the hooks of Claude Code have no time to load the module that reads it. */
 export const ROSTER_FORMAT = 2;

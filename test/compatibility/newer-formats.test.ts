@@ -16,7 +16,7 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TrustStore } from '../../src/hooks/trust.ts';
 import { parseManifest } from '../../src/integrations/init/manifest.ts';
 import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
-import { settingsOf } from '../../src/runs/settings.ts';
+import { settingsOf } from '../../src/runs/host/settings.ts';
 import { swarmFolder } from '../../src/shell/state-layout.ts';
 import { openUpdateStore } from '../../src/siblings/crdt-synchronizer/update-store.ts';
 import { holderOf } from '../../src/storage/folder-lock.ts';

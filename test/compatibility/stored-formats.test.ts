@@ -6,7 +6,7 @@ import type { Worktree } from '../../src/git/place.ts';
 import { TrustStore } from '../../src/hooks/trust.ts';
 import { parseManifest } from '../../src/integrations/init/manifest.ts';
 import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
-import { settingsOf } from '../../src/runs/settings.ts';
+import { settingsOf } from '../../src/runs/host/settings.ts';
 import { swarmFolder } from '../../src/shell/state-layout.ts';
 import { abandonedBy } from '../../src/storage/folder-lock.ts';
 import { openWal } from '../../src/storage/wal.ts';

@@ -49,8 +49,8 @@ describe('one way to a run', () => {
   });
 
   test('keeps the internals of Project and Run from surfaces', () => {
-    expect(violations(importing('src/runs/a.ts', 'src/runs/catalog.ts'))).toEqual([]);
-    expect(violations(importing('src/mcp/a.ts', 'src/runs/catalog.ts'))).toEqual([
+    expect(violations(importing('src/runs/a.ts', 'src/runs/read/catalog.ts'))).toEqual([]);
+    expect(violations(importing('src/mcp/a.ts', 'src/runs/read/catalog.ts'))).toEqual([
       expect.stringContaining('internal to Project and Run'),
     ]);
   });

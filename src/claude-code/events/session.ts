@@ -1,5 +1,5 @@
 import { DATA_NOTICE } from '../../protocol/text.ts';
-import { releaseLeases } from '../../runs/leases.ts';
+import { releaseLeases } from '../../runs/act/leases.ts';
 import { appendFileSync } from '../../shell/files.ts';
 import { holderOf } from '../../storage/folder-lock.ts';
 import {

@@ -5,7 +5,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { asData, DATA_NOTICE } from '../../protocol/text.ts';
-import { releaseLeases } from '../../runs/leases.ts';
+import { releaseLeases } from '../../runs/act/leases.ts';
 import {
   beginSubagent,
   endSubagent,

@@ -1,9 +1,9 @@
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { stateAround } from '../../hooks/user-folder.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_VOTERS, MAX_WORK_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { stateAround } from '../../shell/user-folder.ts';
 import {
   type BenchOptions,
   type BenchRun,

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { readProjectCosts } from '../../runs/read/costs.ts';
 import {
   type CostRow,
   costRows,
@@ -7,8 +8,7 @@ import {
   type Grouping,
   lastDays,
   totalOf,
-} from '../../runs/cost-rows.ts';
-import { readProjectCosts } from '../../runs/costs.ts';
+} from '../../views/cost-rows.ts';
 import { EXIT, warn } from '../exit.ts';
 import { parseInteger, type ReachOptions, withReach } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';

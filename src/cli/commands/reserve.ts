@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import { changeTask } from '../../runs/change-task.ts';
+import { changeTask } from '../../runs/act/change-task.ts';
 import { newId } from '../../shell/random-id.ts';
 import type { ReserveCommand } from '../../tasks/commands/command.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';

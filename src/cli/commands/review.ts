@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
-import { openReviewQueue, type ReviewItem, type ReviewQueue } from '../../runs/review.ts';
-import { readFailedOutput } from '../../runs/transcript.ts';
+import { openReviewQueue, type ReviewItem, type ReviewQueue } from '../../runs/act/review.ts';
+import { readFailedOutput } from '../../runs/read/transcript.ts';
 import { type Choice, choicesOf, type Decision, type Decisions } from '../../tasks/task/decision.ts';
 import { GRANT_SCOPES, type GrantScope, grantableCommands } from '../../tasks/task/denial.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
@@ -202,7 +202,7 @@ async function decideEach(
 /** Resumes each run with its decisions. Several runs are detached, so that none waits for another. */
 async function resumeWith(deferred: ReadonlyMap<string, Decisions>, options: ReviewOptions): Promise<void> {
   if (deferred.size === 0) return;
-  const { planResume } = await import('../../runs/resume.ts');
+  const { planResume } = await import('../../runs/host/resume.ts');
   const { startRun } = await import('../run-in-terminal.ts');
   const context = await runContext(options);
   const flags = deferred.size === 1 ? options : ({ ...options, detach: true } as const);

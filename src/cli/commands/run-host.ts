@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
-import { type HostRequest, hostDetached } from '../../runs/detach.ts';
+import { type HostRequest, hostDetached } from '../../runs/host/detach.ts';
 import { runContext } from '../run-context.ts';
 import { hostInTerminal } from '../run-in-terminal.ts';
 

@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
-import type { PlanOptions } from '../../runs/plan.ts';
-import { planRun, previewOf } from '../../runs/plan.ts';
-import { planResume } from '../../runs/resume.ts';
+import type { PlanOptions } from '../../runs/host/plan.ts';
+import { planRun, previewOf } from '../../runs/host/plan.ts';
+import { planResume } from '../../runs/host/resume.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';

@@ -1,13 +1,13 @@
 import { Command, Option } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
-import { describeRun } from '../../runs/history.ts';
-import type { LandOptions } from '../../runs/land-ended.ts';
+import type { ResumeOptions } from '../../runs/host/resume.ts';
+import { planResume } from '../../runs/host/resume.ts';
+import type { LandOptions } from '../../runs/land/land-ended.ts';
 import { Project } from '../../runs/project.ts';
-import type { ResumeOptions } from '../../runs/resume.ts';
-import { planResume } from '../../runs/resume.ts';
 import type { NamedRun } from '../../runs/run.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { publicRun, RUN_STATES, type RunJson, type RunState } from '../../tasks/run/run.ts';
+import { describeRun } from '../../views/history.ts';
 import { compactOption } from '../compact-etcd.ts';
 import { Interrupts, warn } from '../exit.ts';
 import { budgetOptions, collectChoice, parseInteger, type ReachOptions, withExamples, withReach } from '../options.ts';
@@ -114,7 +114,7 @@ async function runToChange(name: string, options: ReachOptions): Promise<NamedRu
 }
 
 async function cancelAction(name: string, options: ReachOptions): Promise<void> {
-  const { cancelRun } = await import('../../runs/cancel.ts');
+  const { cancelRun } = await import('../../runs/act/cancel.ts');
   const run = await cancelRun(await runToChange(name, options), claimantName(undefined));
   const hasWork = run.branch !== null && run.counts.completed > 0 && run.result?.into == null;
   const land = hasWork ? [`to land the tasks that were completed: ${ownCommand()} runs land ${run.id}`] : [];
@@ -125,7 +125,7 @@ async function landRun(
   name: string,
   options: ReachOptions & Pick<LandOptions, 'into' | 'pr' | 'prePush' | 'withBase'>,
 ): Promise<void> {
-  const { landEndedRun } = await import('../../runs/land-ended.ts');
+  const { landEndedRun } = await import('../../runs/land/land-ended.ts');
   const run = await runToChange(name, options);
   const interrupts = new Interrupts();
   try {
@@ -150,7 +150,7 @@ async function landRun(
 }
 
 async function deleteAction(name: string, options: ReachOptions): Promise<void> {
-  const { deleteRun } = await import('../../runs/delete.ts');
+  const { deleteRun } = await import('../../runs/act/delete.ts');
   const run = await deleteRun(await runToChange(name, options));
   printResult(options, publicRun(run), () => [`run ${run.id} is deleted`, ...remainsOf(run)]);
 }

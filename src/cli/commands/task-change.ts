@@ -1,6 +1,6 @@
 import { Argument, Command } from 'commander';
-import { changeTask } from '../../runs/change-task.ts';
-import { checkSender } from '../../runs/own-work.ts';
+import { changeTask } from '../../runs/act/change-task.ts';
+import { checkSender } from '../../runs/act/own-work.ts';
 import { PRIORITIES, type Priority, type ResultValues, type TaskCommand } from '../../tasks/commands/command.ts';
 import { parseCommand } from '../../tasks/commands/schema.ts';
 import { warn } from '../exit.ts';

@@ -36,7 +36,7 @@ export function historyCommands(): Command[] {
 }
 
 async function showLogs(id: string, options: ReachOptions): Promise<void> {
-  const { readTranscript } = await import('../../runs/transcript.ts');
+  const { readTranscript } = await import('../../runs/read/transcript.ts');
   const transcript = readTranscript(await readProject(options).task(id));
   printResult(options, transcript, () => transcriptLines(transcript));
 }
@@ -46,7 +46,7 @@ async function followUpAction(
   text: string,
   options: ReachOptions & { readonly id?: string },
 ): Promise<void> {
-  const { addFollowUp } = await import('../../runs/follow-up.ts');
+  const { addFollowUp } = await import('../../runs/act/follow-up.ts');
   const project = new Project(await runContext(options));
   const added = await addFollowUp(project, { task, text: await textOf(text), id: options.id });
   for (const warning of added.warnings) warn(warning);
@@ -56,8 +56,8 @@ async function followUpAction(
 }
 
 async function revert(task: string, options: RunChoice & { readonly wait: boolean }): Promise<void> {
-  const { planRevert } = await import('../../runs/revert-plan.ts');
-  const { awaitRevert, startRevert } = await import('../../runs/revert.ts');
+  const { planRevert } = await import('../../runs/act/revert-plan.ts');
+  const { awaitRevert, startRevert } = await import('../../runs/act/revert.ts');
   const project = new Project(await runContext(options));
   const started = await startRevert(project, await planRevert(project, task, options.run));
   const { dependents, reverts, taskId, warnings } = started;

@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { readFailedOutput } from '../../runs/transcript.ts';
+import { readFailedOutput } from '../../runs/read/transcript.ts';
 import { TASK_STATES, type TaskJson } from '../../tasks/task/task.ts';
 import { stateAndPhase } from '../../views/queue-text.ts';
 import { collect, type RunChoice, runOption, TASK_NAME } from '../options.ts';

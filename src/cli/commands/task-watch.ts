@@ -1,8 +1,8 @@
 import { SwarmError } from '../../protocol/errors.ts';
-import { checkResultOf } from '../../runs/manual-merge.ts';
-import { taskAfter } from '../../runs/progress.ts';
+import { checkResultOf } from '../../runs/land/manual-merge.ts';
+import { taskAfter } from '../../runs/read/progress.ts';
+import type { RunChange } from '../../runs/read/watch.ts';
 import type { Run } from '../../runs/run.ts';
-import type { RunChange } from '../../runs/watch.ts';
 import { allCompleted } from '../../tasks/run/completion.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import { EXIT, warn } from '../exit.ts';

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Command } from 'commander';
 import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import type { ClaimContext } from '../../runs/claim-worktree.ts';
+import type { ClaimContext } from '../../runs/act/claim-worktree.ts';
 import type { Run } from '../../runs/run.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { recordOf } from '../../swarm/client/task-requests.ts';
@@ -84,7 +84,7 @@ async function claimTask(id: string | undefined, options: ClaimOptions): Promise
   const claimant = { id: claimantName(options.as), capabilities: options.capabilities ?? [] };
   const wanted = { claimant, ...present({ taskId: id, leaseMs: options.lease }) };
   await inCurrentRun(options, async (run) => {
-    const { openClaim, worktreeHint } = await import('../../runs/claim.ts');
+    const { openClaim, worktreeHint } = await import('../../runs/act/claim.ts');
     const { taskId, fence } = await claimWithin(run, wanted, options.wait ?? 0).catch(async (error: unknown) => {
       if (!hasCode(error, 'NOTHING_READY')) throw error;
       const hint = await worktreeHint(run, claimant.capabilities);
@@ -164,7 +164,7 @@ interface EndOptions extends FenceOptions {
 }
 
 async function completeTask(id: string, options: EndOptions): Promise<void> {
-  const { claimedTask, completeClaim } = await import('../../runs/claim.ts');
+  const { claimedTask, completeClaim } = await import('../../runs/act/claim.ts');
   const result = await resultOf(options);
   await inCurrentRun(options, async (run) => {
     const claim = { taskId: id, fence: options.fence };

@@ -2,8 +2,8 @@ import { Command } from 'commander';
 import { mayBeSet } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import type { WorktreeOptions } from '../../runs/host/worktree-plan.ts';
 import { Project } from '../../runs/project.ts';
-import type { WorktreeOptions } from '../../runs/worktree-plan.ts';
 import { withBareIds } from '../../swarm/client/run-view.ts';
 import { type Fields, KEYS, keyOptionsOf, namesOf, pickFields, TASK_KEYS } from '../../task-file/fields.ts';
 import type { InlineTask } from '../../task-file/inline-tasks.ts';
@@ -82,7 +82,7 @@ async function addTask(name: string | undefined, options: AddOptions): Promise<v
     ...present({ run: options.in, withRecords: options.json, key, remote }),
     ...keyOptionsOf(options),
   };
-  const { submitTasks } = await import('../../runs/submit.ts');
+  const { submitTasks } = await import('../../runs/submit/submit.ts');
   const submission = await submitTasks(new Project(await submitContext(options)), request);
   const { repeated, runId, warnings } = submission;
   // Like the other commands, this one shows bare ids for a run that the user did not name.

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { cleanRuns } from '../../runs/clean-branches.ts';
+import { cleanRuns } from '../../runs/act/clean-branches.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { archiveText } from '../../views/archived-files.ts';

@@ -2,7 +2,7 @@
 import { loadAgentFile } from '../../agents/load.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
 import { sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
-import type { PlannedRun } from '../../runs/plan.ts';
+import type { PlannedRun } from '../../runs/host/plan.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import { usdText } from '../../tasks/task/usage.ts';

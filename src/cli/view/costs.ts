@@ -1,5 +1,5 @@
-import type { CostRow, Grouping } from '../../runs/cost-rows.ts';
 import { costText, tokensOf } from '../../tasks/task/usage.ts';
+import type { CostRow, Grouping } from '../../views/cost-rows.ts';
 import type { Column } from './table.ts';
 
 /** The columns of one table of `cost`. */

@@ -2,7 +2,7 @@
 
 import { isConflictReason } from '../../protocol/reasons.ts';
 import type { DemoEvent, DemoResult } from '../../runs/demo/demo.ts';
-import { NO_LEADERSHIP, observeLeader } from '../../runs/leadership.ts';
+import { NO_LEADERSHIP, observeLeader } from '../../runs/read/leadership.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import type { SupervisorEvent } from '../../swarm/hosting/supervisor.ts';

@@ -1,6 +1,6 @@
 import type { PruneResult } from '../../integrations/import/apply.ts';
-import type { FollowResult } from '../../integrations/import/follow.ts';
 import type { ImportResult } from '../../integrations/import/import-work.ts';
+import type { FollowResult } from '../../integrations/import/marking.ts';
 import type { ImportPlan } from '../../integrations/import/plan.ts';
 import { type ParsedSource, sourceOf } from '../../integrations/import/source.ts';
 import { plain } from '../../shell/plain-text.ts';

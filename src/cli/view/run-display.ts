@@ -1,5 +1,5 @@
 import { systemClock } from '../../node/clock.ts';
-import type { RunEvent } from '../../runs/events.ts';
+import type { RunEvent } from '../../runs/host/events.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { ClusterStatus } from '../../swarm/client/status.ts';
 import { warn } from '../exit.ts';

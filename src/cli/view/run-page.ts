@@ -1,13 +1,13 @@
 import { elapsed } from '../../protocol/duration.ts';
 import { shortened } from '../../protocol/text.ts';
-import { type CostRow, costRows, totalOf } from '../../runs/cost-rows.ts';
-import { finalState, type RunReport, summaryOf } from '../../runs/report.ts';
+import { finalState, type RunReport, summaryOf } from '../../runs/host/report.ts';
 import { dayOf, momentOf } from '../../shell/local-time.ts';
 import { allCompleted } from '../../tasks/run/completion.ts';
 import { spendingOf } from '../../tasks/run/spending.ts';
 import { shownOutcome } from '../../tasks/task/attempt-outcome.ts';
 import { type AttemptJson, readyAtOf, type TaskJson } from '../../tasks/task/task.ts';
 import { costText, tokensOf } from '../../tasks/task/usage.ts';
+import { type CostRow, costRows, totalOf } from '../../views/cost-rows.ts';
 import { endingLines } from '../../views/evidence-text.ts';
 import { EVIDENCE_STYLE, evidenceList, evidenceSection } from './evidence-page.ts';
 import { html, htmlPage, type Markup } from './html-page.ts';

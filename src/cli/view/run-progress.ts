@@ -1,6 +1,6 @@
 import { present } from '../../protocol/present.ts';
-import { type Leadership, NO_LEADERSHIP, observeLeader } from '../../runs/leadership.ts';
-import { countStates, sumUsage } from '../../runs/report.ts';
+import { countStates, sumUsage } from '../../runs/host/report.ts';
+import { type Leadership, NO_LEADERSHIP, observeLeader } from '../../runs/read/leadership.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { accountNames, type Hold, holdLines, holdWords } from '../../swarm/client/account-holds.ts';
 import type { Notice } from '../../swarm/port.ts';

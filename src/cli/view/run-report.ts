@@ -1,4 +1,4 @@
-import { finalState, type RunReport, summaryOf, sumUsage } from '../../runs/report.ts';
+import { finalState, type RunReport, summaryOf, sumUsage } from '../../runs/host/report.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { allCompleted, canProgress } from '../../tasks/run/completion.ts';
 import { choicesOf, waitsForPerson } from '../../tasks/task/decision.ts';

@@ -2,14 +2,14 @@
 import { basename } from 'node:path';
 import { durationText, elapsed } from '../../protocol/duration.ts';
 import { counted } from '../../protocol/text.ts';
-import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../runs/history.ts';
-import type { RunPreview } from '../../runs/plan.ts';
-import { finalState } from '../../runs/report.ts';
+import type { RunPreview } from '../../runs/host/plan.ts';
+import { finalState } from '../../runs/host/report.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { hasEnded, type RunJson, type RunState } from '../../tasks/run/run.ts';
 import { countsText } from '../../tasks/task/task.ts';
 import { costText, tokensOf } from '../../tasks/task/usage.ts';
+import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../views/history.ts';
 import { isQueueNotable, stateAndPhase } from '../../views/queue-text.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { queueLines } from './queue.ts';

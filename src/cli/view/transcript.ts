@@ -1,5 +1,5 @@
 import { elapsed } from '../../protocol/duration.ts';
-import type { AttemptTranscript, TaskTranscript } from '../../runs/transcript.ts';
+import type { AttemptTranscript, TaskTranscript } from '../../runs/read/transcript.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shownOutcome } from '../../tasks/task/attempt-outcome.ts';
 import { costText } from '../../tasks/task/usage.ts';

@@ -3,10 +3,10 @@ import { RELEASED_AGENTS } from '../../agents/places.ts';
 import { hookEnvironment, inheritedEnvironment } from '../../hooks/environment.ts';
 import { type HookReport, runHook } from '../../hooks/runner.ts';
 import { TrustStore, type TrustVerdict } from '../../hooks/trust.ts';
-import { trustFolder } from '../../hooks/user-folder.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { locateProject } from '../../shell/state-layout.ts';
+import { trustFolder } from '../../shell/user-folder.ts';
 
 /** Whether the agent's hooks may run on this machine, decided once per process. */
 export type HookPolicy =

@@ -1,11 +1,11 @@
 /** Lists what swarms and runs have left of a project, which `init --undo` does not remove. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { trustFolder } from '../../hooks/user-folder.ts';
 import { ifSwarmError, orElse } from '../../protocol/errors.ts';
 import { counted } from '../../protocol/text.ts';
 import { gitFolderOf, sharedFolder } from '../../shell/git.ts';
 import { shellWord } from '../../shell/processes.ts';
+import { trustFolder } from '../../shell/user-folder.ts';
 import { hasLiveProcess, runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { hostOf } from '../../swarm/data-dir/run-folder.ts';
 import { openProject, placeOf } from '../../swarm/data-dir/state-folder.ts';

@@ -11,12 +11,12 @@ import { BOOTSTRAP_DEFAULTS } from '../../swarm/hosting/bootstrap.ts';
 import { takeOverProject } from '../../swarm/hosting/take-over.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { RunContext } from '../context.ts';
-import { UNATTENDED } from '../detach.ts';
-import type { RunEvent } from '../events.ts';
-import { executeRun } from '../lifecycle.ts';
-import type { PlannedRun } from '../plan.ts';
-import { planRun } from '../plan.ts';
-import { hasSucceeded, type RunReport } from '../report.ts';
+import { UNATTENDED } from '../host/detach.ts';
+import type { RunEvent } from '../host/events.ts';
+import { executeRun } from '../host/lifecycle.ts';
+import type { PlannedRun } from '../host/plan.ts';
+import { planRun } from '../host/plan.ts';
+import { hasSucceeded, type RunReport } from '../host/report.ts';
 import { Director } from './director.ts';
 import { initRepository, type Sample } from './sample.ts';
 

@@ -1,8 +1,8 @@
 /** Makes the incidents of the demo happen in every run, by reacting to the log instead of to a clock. */
 import type { SupervisorEvent } from '../../swarm/hosting/supervisor.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
-import type { RunEvent } from '../events.ts';
-import { NO_LEADERSHIP, observeLeader } from '../leadership.ts';
+import type { RunEvent } from '../host/events.ts';
+import { NO_LEADERSHIP, observeLeader } from '../read/leadership.ts';
 
 export interface DirectorEffects {
   /** Sends a signal to an instance that the run has started. */

@@ -3,7 +3,7 @@ import { currentBranch } from '../../git/branches.ts';
 import { uncommittedFiles } from '../../git/marks.ts';
 import { ifSwarmError } from '../../protocol/errors.ts';
 import { findRepository } from '../../worktree/open/check.ts';
-import type { PlannedRun } from '../plan.ts';
+import type { PlannedRun } from '../host/plan.ts';
 
 const MAX_NAMED_FILES = 5;
 

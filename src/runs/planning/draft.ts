@@ -18,7 +18,7 @@ import { checkRepository } from '../../worktree/open/check.ts';
 import { checkDirectory, enterDirectory } from '../../worktree/open/directory.ts';
 import { withPlanningCheckout } from '../../worktree/open/planning-checkout.ts';
 import type { RunContext } from '../context.ts';
-import { directoryOf } from '../task-directories.ts';
+import { directoryOf } from '../submit/task-directories.ts';
 import type { AnsweredTask } from './answer.ts';
 import { checkLocalSettings, removeClientFiles } from './client-files.ts';
 import type { Choice } from './detect/choice.ts';

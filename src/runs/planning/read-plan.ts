@@ -2,7 +2,7 @@
 import { present } from '../../protocol/present.ts';
 import { parseTaskFile } from '../../task-file/task-file.ts';
 import type { RunContext } from '../context.ts';
-import { stagesOf } from '../plan.ts';
+import { stagesOf } from '../host/plan.ts';
 import type { Choice } from './detect/choice.ts';
 import { detectClient } from './detect/client.ts';
 import { executorOf } from './executor-choice.ts';

@@ -4,13 +4,13 @@ import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'nod
 import * as z from 'zod/mini';
 import { EXECUTOR_NAMES, type ExecutorName } from '../../agents/executor-name.ts';
 import { PACKAGE_AGENTS, packagedName, presentAgentFile } from '../../agents/places.ts';
-import { stateAround } from '../../hooks/user-folder.ts';
 import { isCode, SwarmError } from '../../protocol/errors.ts';
 import { isId, type NodeId } from '../../protocol/ids.ts';
 import { type Configuration, configuration } from '../../protocol/state.ts';
 import { checkFormat, parseJson } from '../../protocol/stored-format.ts';
 import { isWithin, renameSync, rmSync } from '../../shell/files.ts';
 import { ROSTER_FORMAT, type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
+import { stateAround } from '../../shell/user-folder.ts';
 import { readJsonText } from './checked-json.ts';
 import { isMissing, readIfThere, writeWhole } from './files.ts';
 import { forgetRemoval, foundIdentity, memberIdOf } from './identity.ts';

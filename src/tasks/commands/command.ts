@@ -123,7 +123,7 @@ export interface RunPlan {
   readonly leaseMs?: number;
   /** Its usage counts against the swarm's budget, which limits it in addition to its own. */
   readonly sharesBudget?: boolean;
-  /** How its workers are started, as JSON that only `runs/settings.ts` reads. */
+  /** How its workers are started, as JSON that only `runs/host/settings.ts` reads. */
   readonly settings: string;
 }
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { stagesOf } from '../../../src/runs/plan.ts';
+import { stagesOf } from '../../../src/runs/host/plan.ts';
 import { parseTaskFile } from '../../../src/task-file/task-file.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { detachRun, UNATTENDED } from '../../../src/runs/detach.ts';
-import { planRun } from '../../../src/runs/plan.ts';
+import { detachRun, UNATTENDED } from '../../../src/runs/host/detach.ts';
+import { planRun } from '../../../src/runs/host/plan.ts';
 import { openProject as openState } from '../../../src/swarm/data-dir/state-folder.ts';
 import { allGone, openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';

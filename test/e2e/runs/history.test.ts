@@ -1,8 +1,8 @@
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { FollowUp } from '../../../src/runs/follow-up.ts';
-import type { TaskTranscript } from '../../../src/runs/transcript.ts';
+import type { FollowUp } from '../../../src/runs/act/follow-up.ts';
+import type { TaskTranscript } from '../../../src/runs/read/transcript.ts';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';

@@ -2,12 +2,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { RunContext } from '../../../src/runs/context.ts';
-import type { RunEvent } from '../../../src/runs/events.ts';
-import { executeRun } from '../../../src/runs/lifecycle.ts';
-import type { PlannedRun } from '../../../src/runs/plan.ts';
-import { planRun } from '../../../src/runs/plan.ts';
-import { hasSucceeded } from '../../../src/runs/report.ts';
-import { planResume } from '../../../src/runs/resume.ts';
+import type { RunEvent } from '../../../src/runs/host/events.ts';
+import { executeRun } from '../../../src/runs/host/lifecycle.ts';
+import type { PlannedRun } from '../../../src/runs/host/plan.ts';
+import { planRun } from '../../../src/runs/host/plan.ts';
+import { hasSucceeded } from '../../../src/runs/host/report.ts';
+import { planResume } from '../../../src/runs/host/resume.ts';
 import { takeOverProject } from '../../../src/swarm/hosting/take-over.ts';
 import { eventually, openProject } from '../../support/process/harness.ts';
 

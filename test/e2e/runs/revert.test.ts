@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runPlan, type Work } from '../../../src/index.ts';
-import type { Revert } from '../../../src/runs/revert.ts';
+import type { Revert } from '../../../src/runs/act/revert.ts';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';

@@ -4,14 +4,14 @@ import { resolveImport, type Source } from './source.ts';
 
 /** What `Project` and `Run` are made of. */
 const INTERNALS = [
-  'src/runs/archive-log.ts',
-  'src/runs/catalog.ts',
-  'src/runs/connect.ts',
-  'src/runs/log-reader.ts',
-  'src/runs/names.ts',
-  'src/runs/run-log.ts',
-  'src/runs/run-store.ts',
-  'src/runs/stopped-log.ts',
+  'src/runs/read/archive-log.ts',
+  'src/runs/read/catalog.ts',
+  'src/runs/host/connect.ts',
+  'src/runs/read/log-reader.ts',
+  'src/runs/read/names.ts',
+  'src/runs/read/run-log.ts',
+  'src/runs/land/run-store.ts',
+  'src/runs/read/stopped-log.ts',
   'src/tasks/task/task-lookup.ts',
 ];
 const INTERNAL_NAMES = ['chooseScope', 'clientOfRun', 'findRun', 'queryRuns', 'run.log'];
@@ -50,22 +50,22 @@ const TASK_REQUEST =
 /** Functions that only these files may call. */
 const RESTRICTED_CALLS: readonly { name: string; callers: readonly string[]; instead: string }[] = [
   // `sendDecisions` sends them, after `decideTask` has checked them.
-  { name: 'commandFor', callers: ['src/runs/start.ts', 'src/runs/decide.ts'], instead: 'decideTask' },
-  { name: 'sendDecisions', callers: ['src/runs/start.ts', 'src/runs/decide.ts'], instead: 'decideTask' },
+  { name: 'commandFor', callers: ['src/runs/host/start.ts', 'src/runs/act/decide.ts'], instead: 'decideTask' },
+  { name: 'sendDecisions', callers: ['src/runs/host/start.ts', 'src/runs/act/decide.ts'], instead: 'decideTask' },
   { name: 'startUnattended', callers: ['src/runs/run.ts'], instead: 'Run.apply or Run.add' },
   {
     name: 'planResume',
     callers: [
       'src/runs/run.ts',
       // It only checks that the run could resume.
-      'src/runs/revert-plan.ts',
+      'src/runs/act/revert-plan.ts',
       // The user asks to resume, and the surface chooses the host.
       'src/api/run-handle.ts',
       'src/board/run-actions.ts',
       'src/cli/commands/review.ts',
       'src/cli/commands/run.ts',
       'src/cli/commands/runs.ts',
-      'src/runs/delegation.ts',
+      'src/runs/act/delegation.ts',
     ],
     instead: 'Run.apply with a resume policy',
   },
@@ -73,7 +73,7 @@ const RESTRICTED_CALLS: readonly { name: string; callers: readonly string[]; ins
 
 /** The files that may subscribe a cluster client to the log. */
 const LOG_FOLLOWERS = [
-  'src/runs/watch.ts',
+  'src/runs/read/watch.ts',
   // It measures the notices of a swarm that has no runs.
   'src/siblings/performance-benchmarker/temporary-swarm.ts',
 ];

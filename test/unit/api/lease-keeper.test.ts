@@ -2,7 +2,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { LeaseKeeper } from '../../../src/api/lease-keeper.ts';
 import { Notices } from '../../../src/api/notices.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
-import type { RunChange } from '../../../src/runs/watch.ts';
+import type { RunChange } from '../../../src/runs/read/watch.ts';
 import type { Notice, Swarm } from '../../../src/swarm/port.ts';
 import type { RenewCommand, ResultValues } from '../../../src/tasks/commands/command.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { EventQueue, Notices, type SwarmEvent } from '../../../src/api/notices.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
-import type { RunChange } from '../../../src/runs/watch.ts';
+import type { RunChange } from '../../../src/runs/read/watch.ts';
 import type { Swarm } from '../../../src/swarm/port.ts';
 
 const applied = (index: number): SwarmEvent => ({ type: 'applied', index, events: [], tasks: [] });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { checkOptions, planOptionsOf } from '../../../src/api/run-options.ts';
 import type { RunPlanOptions } from '../../../src/api/run-port.ts';
-import type { PlanOptions } from '../../../src/runs/plan.ts';
-import { checkNoWorktrees } from '../../../src/runs/worktree-plan.ts';
+import type { PlanOptions } from '../../../src/runs/host/plan.ts';
+import { checkNoWorktrees } from '../../../src/runs/host/worktree-plan.ts';
 import { taskDefaults } from '../../../src/task-file/fields.ts';
 import { parseTaskFile } from '../../../src/task-file/task-file.ts';
 

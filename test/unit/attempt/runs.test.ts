@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startInstance } from '../../../src/compose.ts';
 import type { Execution } from '../../../src/executors/port.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
-import { completeClaim } from '../../../src/runs/claim.ts';
+import { completeClaim } from '../../../src/runs/act/claim.ts';
 import { execute } from '../../../src/swarm/client/task-requests.ts';
 import { standingSwarm } from '../../../src/swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';

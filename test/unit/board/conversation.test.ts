@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type ConversationSource, checksOf, conversationPage } from '../../../src/board/conversation.ts';
 import { appendItems, prependItems, stepsOf } from '../../../src/board/page/conversation-items.ts';
-import type { AttemptTranscript } from '../../../src/runs/transcript.ts';
+import type { AttemptTranscript } from '../../../src/runs/read/transcript.ts';
 import type { UntimedEntry } from '../../../src/swarm/data-dir/transcript-file.ts';
 
 const NOTE = { at: 1, index: 5, agent: 'ann', text: 'Use /tree/a.ts\n\nand test it', isAnswer: true } as const;

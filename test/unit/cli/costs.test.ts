@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { costColumns } from '../../../src/cli/view/costs.ts';
 import { table } from '../../../src/cli/view/table.ts';
-import { costRows, costUsdOf, totalOf } from '../../../src/runs/cost-rows.ts';
 import { locateProject, swarmFolder } from '../../../src/shell/state-layout.ts';
 import { saveRunCosts, storedRunCosts } from '../../../src/swarm/data-dir/run-costs.ts';
 import type { Spending } from '../../../src/tasks/run/spending.ts';
 import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
+import { costRows, costUsdOf, totalOf } from '../../../src/views/cost-rows.ts';
 
 const MONDAY = new Date(2026, 11, 21, 23, 59).getTime();
 const TUESDAY = new Date(2026, 11, 22, 0, 1).getTime();

@@ -3,9 +3,9 @@ import { evidenceSummaryLines, labelledLines } from '../../../src/cli/view/evide
 import { runPage } from '../../../src/cli/view/run-page.ts';
 import { reportLines } from '../../../src/cli/view/run-report.ts';
 import { runAnswer } from '../../../src/mcp/run-view.ts';
-import { describeTask } from '../../../src/runs/history.ts';
 import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { evidenceLines } from '../../../src/views/evidence-text.ts';
+import { describeTask } from '../../../src/views/history.ts';
 import { RUN, TASK } from '../../support/tasks/ended-task.ts';
 import { mergedTask, REVIEW, taskSaying, VERIFICATION } from '../../support/tasks/evidence.ts';
 

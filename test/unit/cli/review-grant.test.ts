@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { type ReviewTerminal, reviewTasks } from '../../../src/cli/review-dialogue.ts';
 import { decidedLines, listedLines } from '../../../src/cli/view/review.ts';
-import { checkChoice, checkDecision, checkMayDecide } from '../../../src/runs/decide.ts';
+import { checkChoice, checkDecision, checkMayDecide } from '../../../src/runs/act/decide.ts';
 import type { Decision } from '../../../src/tasks/task/decision.ts';
 import type { TaskDetail } from '../../../src/tasks/task/task.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';

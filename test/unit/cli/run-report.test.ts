@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { reportLines } from '../../../src/cli/view/run-report.ts';
 import { recordLines } from '../../../src/cli/view/task-record.ts';
-import { reportJson } from '../../../src/runs/report.ts';
+import { reportJson } from '../../../src/runs/host/report.ts';
 import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { HOOK, RUN, TASK } from '../../support/tasks/ended-task.ts';

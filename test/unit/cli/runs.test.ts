@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { historyLines, previewLines, runTable } from '../../../src/cli/view/runs.ts';
-import { describeRun } from '../../../src/runs/history.ts';
-import { stagesOf } from '../../../src/runs/plan.ts';
+import { stagesOf } from '../../../src/runs/host/plan.ts';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { noTasks, type TaskJson } from '../../../src/tasks/task/task.ts';
 import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
+import { describeRun } from '../../../src/views/history.ts';
 import { RUN, TASK } from '../../support/tasks/ended-task.ts';
 import { RunLog } from '../../support/tasks/run-log.ts';
 

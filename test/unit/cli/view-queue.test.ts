@@ -7,10 +7,10 @@ import { historyLines } from '../../../src/cli/view/runs.ts';
 import { queuesOf } from '../../../src/cli/view/status.ts';
 import { noColours } from '../../../src/cli/view/table.ts';
 import { recordLines } from '../../../src/cli/view/task-record.ts';
-import { describeRun } from '../../../src/runs/history.ts';
 import { overviewOfRun } from '../../../src/swarm/client/run-view.ts';
 import { overviewOf } from '../../../src/swarm/server/queries.ts';
 import { toDetail } from '../../../src/tasks/task/task.ts';
+import { describeRun } from '../../../src/views/history.ts';
 import { FAILURE, ShownQueue } from '../../support/tasks/shown-queue.ts';
 
 const LOCKED = 'retrying after an error: cannot lock ref';

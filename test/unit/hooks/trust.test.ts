@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { type HookSource, TrustStore } from '../../../src/hooks/trust.ts';
-import { trustFolder } from '../../../src/hooks/user-folder.ts';
+import { trustFolder } from '../../../src/shell/user-folder.ts';
 import { lockFolder } from '../../../src/storage/folder-lock.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 

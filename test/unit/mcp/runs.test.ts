@@ -1,7 +1,7 @@
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { optionsOf, sourceOf, withPromptExecutor } from '../../../src/runs/delegated-plan.ts';
+import { optionsOf, sourceOf, withPromptExecutor } from '../../../src/runs/act/delegated-plan.ts';
 import { standingSwarm } from '../../../src/swarm/data-dir/discovery.ts';
 import { loadRoster, updateRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { NO_USAGE } from '../../../src/tasks/task/usage.ts';

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { trustFolder } from '../../../hooks/user-folder.ts';
 import { clip } from '../../../protocol/text.ts';
 import { type Confined, confine } from '../../../sandbox/confine.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import { mkdir, writeFile } from '../../../shell/files.ts';
+import { trustFolder } from '../../../shell/user-folder.ts';
 import { covers, deniedRulesOf, editsOf } from '../../restrictions.ts';
 import type { AgentClient, ClientCall, ClientCommand, Launch, ShellRules } from '../client.ts';
 import { isExecutable } from '../find-client.ts';

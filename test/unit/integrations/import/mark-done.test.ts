@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { fileWriter, withLockFile } from '../../../../src/integrations/import/file-marks.ts';
-import { ItemMarking } from '../../../../src/integrations/import/follow.ts';
+import { ItemMarking } from '../../../../src/integrations/import/marking.ts';
 import { markdownSource } from '../../../../src/integrations/import/sources.ts';
 import type { Tool } from '../../../../src/integrations/import/tool.ts';
 import { beadCloser, issueCloser } from '../../../../src/integrations/import/write-back.ts';

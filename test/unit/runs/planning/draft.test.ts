@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, statSync, symlinkSync, writeFile
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { planRun } from '../../../../src/runs/plan.ts';
+import { planRun } from '../../../../src/runs/host/plan.ts';
 import { draftPlan } from '../../../../src/runs/planning/draft.ts';
 import { checkPlanPath, savePlan } from '../../../../src/runs/planning/save.ts';
 import { MAX_SPECIFICATION_BYTES, readObjective } from '../../../../src/runs/planning/specification.ts';

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { commitOf } from '../../../../src/git/place.ts';
-import { checkResult } from '../../../../src/runs/manual-merge.ts';
+import { checkResult } from '../../../../src/runs/land/manual-merge.ts';
 import { recordOrigin } from '../../../../src/worktree/result/later-base.ts';
 import { resultMergeCommand, updateLocalResult } from '../../../../src/worktree/result/local-result.ts';
 import { followHead } from '../../../../src/worktree/result/result-branch.ts';

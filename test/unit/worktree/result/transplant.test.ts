@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { fateOfBase, hasDiscarded, reviewBase } from '../../../../src/runs/landing-base.ts';
+import { fateOfBase, hasDiscarded, reviewBase } from '../../../../src/runs/land/landing-base.ts';
 import { openCheckout } from '../../../../src/worktree/open/merge-checkout.ts';
 import { divideResult, hasTaskCommits } from '../../../../src/worktree/result/base-commits.ts';
 import { type HistoryOptions, stackWork, updateResult } from '../../../../src/worktree/result/stack.ts';

@@ -1,0 +1,57 @@
+/** Cancels a run from outside its host. */
+import { existsSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import { SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { hostOf, readRunOrder, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import type { RunContext } from '../context.ts';
+import { archiveRun, releaseRun } from '../host/clean-up.ts';
+import { worktreesOf } from '../host/settings.ts';
+import { Lander } from '../land/landing.ts';
+import { logStore, type RunStore } from '../land/run-store.ts';
+import { keepRunCosts } from '../read/costs.ts';
+import type { NamedRun } from '../run.ts';
+
+/** Time for the host of a cancelled run to stop its workers. */
+const HOST_EXIT_MS: Millis = 30_000;
+const POLL_MS: Millis = 50;
+
+/**
+ * Cancels the unfinished tasks of a run, and waits for its workers to stop. Branches and worktrees stay.
+ *
+ * @throws SwarmError WRONG_STATE if it has finished.
+ */
+export async function cancelRun(run: NamedRun, by: string): Promise<RunJson> {
+  const { context, record } = run;
+  const { id: runId, key, state } = record;
+  if (state === 'cancelled') return record;
+  if (state === 'finished') throw new SwarmError('WRONG_STATE', `run ${runId} has already finished`);
+  const folder = runFolderOf(context.project, key);
+  const latest = await run.connect(async (client) => {
+    await client.execute({ kind: 'cancel-run', runId, reason: `the run was cancelled by ${by}` });
+    const store = logStore(client, runId);
+    // Otherwise the host does this.
+    const isUnhosted = hostOf(folder) === undefined;
+    if (isUnhosted && existsSync(folder.root)) await followLog(context, record, store);
+    const cancelled = await store.run();
+    if (isUnhosted) await archiveRun(client, folder, cancelled);
+    return cancelled;
+  });
+  const deadline = performance.now() + HOST_EXIT_MS;
+  while (hostOf(folder) !== undefined && performance.now() < deadline) await delay(POLL_MS);
+  if (hostOf(folder) === undefined) await keepRunCosts(run);
+  // A host does this itself, and removes the order.
+  const order = hostOf(folder) === undefined ? readRunOrder(folder) : undefined;
+  if (order !== undefined) await releaseRun(folder, context, { keep: order.keep === true });
+  return latest;
+}
+
+/** The last decision of a run may be newer than its branches. */
+async function followLog(context: RunContext, run: RunJson, store: RunStore): Promise<void> {
+  const worktrees = worktreesOf(context.project, run);
+  if (worktrees === undefined || !existsSync(worktrees.repository)) return;
+  const { signal } = new AbortController();
+  const lander = new Lander({ context, hasEnded: false, onEvent: () => undefined, run, signal, store, worktrees });
+  for (const notice of await lander.follow()) context.warn(notice);
+}

@@ -1,0 +1,44 @@
+/** Executes a command on a task, whether or not its swarm is running. */
+import { SwarmError } from '../../protocol/errors.ts';
+import type { TaskClient } from '../../swarm/client/run-view.ts';
+import { execute, recordOf } from '../../swarm/client/task-requests.ts';
+import type { ResultValues, TaskCommand } from '../../tasks/commands/command.ts';
+import { hasEnded } from '../../tasks/run/run.ts';
+import type { TaskDetail } from '../../tasks/task/task.ts';
+import type { FoundTask } from '../project.ts';
+import type { Applied } from '../run.ts';
+import { checkApproval } from './own-work.ts';
+
+/**
+ * `onApplied` is called before the run is resumed, which may fail or change the task again.
+ *
+ * @throws SwarmError as `applyToTask`; BAD_INPUT; OWN_WORK for an approval from inside the run.
+ */
+export async function changeTask<C extends TaskCommand>(
+  found: FoundTask,
+  command: C,
+  onApplied?: (result: ResultValues[C['kind']], readTask: () => Promise<TaskDetail>) => Promise<void>,
+): Promise<Applied<ResultValues[C['kind']]>> {
+  if (command.kind === 'approve') checkApproval(found.task, found.run.context.environment);
+  return applyToTask(found, async (client) => {
+    const result = await execute(client, command);
+    await onApplied?.(result, () => recordOf(client, found.task.id));
+    return result;
+  });
+}
+
+/**
+ * A run that needed review resumes if the change lets it continue.
+ *
+ * @throws SwarmError as `Run.apply`; WRONG_STATE if the task's run has ended.
+ */
+export async function applyToTask<T>(
+  { run, task }: FoundTask,
+  change: (client: TaskClient) => Promise<T>,
+): Promise<Applied<T>> {
+  // A task whose own run was cancelled gets the log's answer, such as STALE_FENCE.
+  if (run.record !== undefined && hasEnded(run.record.state) && !run.log.isLive) {
+    throw new SwarmError('WRONG_STATE', `cannot change ${task.id}: its run is ${run.record.state}; start a new run`);
+  }
+  return run.apply(change, { resume: 'if-unblocked' });
+}

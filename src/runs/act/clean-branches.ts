@@ -1,0 +1,70 @@
+/** Removes the worktrees and branches that the runs of a project no longer need. */
+import { taskBranch } from '../../git/place.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { findRun } from '../../swarm/client/run-scope.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } from '../../worktree/cleanup/clean-up.ts';
+import type { ReadContext } from '../context.ts';
+import { Catalog } from '../read/catalog.ts';
+
+const MAX_LISTED = 10;
+
+/**
+ * As `cleanWorktrees`, and spares the branches of everything that is unfinished according to the project's logs.
+ * `run` may also be the key of a run, or the start of its id, except with `force`.
+ *
+ * @throws SwarmError UNKNOWN_RUN with the candidates; and as `cleanWorktrees`.
+ */
+export async function cleanRuns(
+  context: ReadContext,
+  repository: string,
+  { force = false, run: name }: Omit<CleanOptions, 'active' | 'resumable' | 'unfinished'>,
+): Promise<Cleaned> {
+  const { active, resumable, runs, unfinished } = await readRuns(new Catalog(context));
+  const run = name === undefined ? undefined : resolveName(name, runs, await runsWithLeftovers(repository));
+  if (force && run !== name) {
+    throw new SwarmError('BAD_INPUT', `--force discards unmerged work and requires the full name: --run ${run}`);
+  }
+  return cleanWorktrees(repository, { active, force, resumable, run, unfinished });
+}
+
+interface RunsInLogs extends Required<Pick<CleanOptions, 'active' | 'resumable' | 'unfinished'>> {
+  readonly runs: readonly RunJson[];
+}
+
+async function readRuns(catalog: Catalog): Promise<RunsInLogs> {
+  const runs = (await catalog.runs()).map(({ run }) => run);
+  const unfinished = new Set(runs.filter(({ state }) => !hasEnded(state)).map(({ id }) => id));
+  const log = catalog.logs().find(({ kind }) => kind === 'project');
+  const active = new Set<string>();
+  const resumable = new Set<string>();
+  for (const task of await catalog.tasks()) {
+    const { id, runId, state } = task;
+    const worktree = mayContinue(task) ? (await log?.spec(id))?.worktree : undefined;
+    if (worktree !== undefined) unfinished.add(worktree.run);
+    const run = runId ?? worktree?.run;
+    if (run === undefined || state === 'completed' || state === 'cancelled') continue;
+    if (state === 'running') active.add(taskBranch(run, bareId(id)));
+    if (unfinished.has(run)) resumable.add(taskBranch(run, bareId(id)));
+  }
+  return { active, resumable, runs, unfinished };
+}
+
+/** For tasks that were added to a swarm. They share branches without being a run in the log. */
+function mayContinue({ runId, state }: TaskJson): boolean {
+  return (runId ?? null) === null && (state === 'parked' || !isSettled(state));
+}
+
+/** Branches outlive the history of their run, and a run may have none left. */
+function resolveName(name: string, runs: readonly RunJson[], withBranches: readonly string[]): string {
+  if (withBranches.includes(name)) return name;
+  if (runs.some(({ id, key }) => key === name || id.startsWith(name))) return findRun(runs, name).id;
+  const more = withBranches.length > MAX_LISTED ? `, and ${withBranches.length - MAX_LISTED} more` : '';
+  const known =
+    withBranches.length === 0
+      ? 'no run has branches in this repository'
+      : `runs with branches: ${withBranches.slice(0, MAX_LISTED).join(', ')}${more}`;
+  throw new SwarmError('UNKNOWN_RUN', `run ${name} does not exist; ${known}`, { candidates: withBranches });
+}

@@ -1,0 +1,100 @@
+/** Applies a user's decision to a task, wherever its run is. */
+import type { Environment } from '../../hooks/environment.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { parseCommand } from '../../tasks/commands/schema.ts';
+import { hasEnded } from '../../tasks/run/run.ts';
+import { type Choice, choicesOf, commandFor, type Decision, waitsForPerson } from '../../tasks/task/decision.ts';
+import { whyUngrantable } from '../../tasks/task/denial.ts';
+import type { TaskDetail, TaskJson } from '../../tasks/task/task.ts';
+import { visibleCommand } from '../../tasks/task/visible-command.ts';
+import type { Review } from '../host/start.ts';
+import { sendDecisions } from '../host/start.ts';
+import type { FoundTask } from '../project.ts';
+import type { Run } from '../run.ts';
+import { changeTask } from './change-task.ts';
+import { checkAnswer, checkApproval, checkOutsideTask } from './own-work.ts';
+
+export interface Decided {
+  /** After the decision, with its full id. */
+  readonly task: TaskDetail;
+  /** The run was stopped, and continues. */
+  readonly resumed: boolean;
+}
+
+/**
+ * Decides on a task that is parked or has failed. `by` names the user. A stopped run is resumed, and its other tasks stay as
+ * they are.
+ *
+ * @throws SwarmError WRONG_STATE if the decision does not apply; NOT_RUNNING for a task without a run whose
+ *   swarm is down; the errors of resuming a run.
+ */
+export async function decideTask(
+  { id, run, task }: Omit<FoundTask, 'shown'>,
+  decision: Decision,
+  by: string,
+): Promise<Decided> {
+  checkMayDecide(task, decision.choice, run.context.environment);
+  if (run.record !== undefined && hasEnded(run.record.state)) {
+    throw new SwarmError('WRONG_STATE', `cannot ${decision.choice} ${task.id}: its run is ${run.record.state}`);
+  }
+  checkChoice(task, decision.choice);
+  checkDecision(task, decision, by);
+  const resumed = await applyReview(run, { by, decisions: new Map([[id, decision]]) });
+  return { task: (await run.log.task(task.id)) ?? task, resumed };
+}
+
+/** Returns whether the run was resumed. Its new host sends the decisions, so a run that cannot resume stays unchanged. */
+async function applyReview(run: Run, review: Review): Promise<boolean> {
+  if (run.isStopped && (await run.resume(review))) return true;
+  const { stopped } = await run.apply((client) => sendDecisions(client, review), { resume: 'always' });
+  return stopped?.resumed === true;
+}
+
+/** As `decideTask`, but a task that needs no review is cancelled or retried as by `changeTask`. */
+export async function decideOrChangeTask(found: FoundTask, decision: Decision, by: string): Promise<void> {
+  if (waitsForPerson(found.task, 'run')) await decideTask(found, decision, by);
+  else await changeTask(found, commandFor(found.id, decision, by));
+}
+
+/** @throws SwarmError OWN_WORK if the caller is a task that would accept its own work, answer for the user or extend its permissions. */
+export function checkMayDecide(task: TaskJson, choice: Choice, environment: Environment): void {
+  if (choice === 'approve') checkApproval(task, environment);
+  if (choice === 'answer') checkAnswer(task, environment);
+  if (choice === 'grant') checkOutsideTask(environment);
+}
+
+/** Checks a decision before its run is resumed for it. @throws SwarmError WRONG_STATE with the cause; BAD_INPUT. */
+export function checkDecision(task: TaskJson, decision: Decision, by: string): void {
+  checkGrant(task, decision);
+  parseCommand(commandFor(task.id, decision, by));
+}
+
+function checkGrant(task: TaskJson, decision: Decision): void {
+  if (decision.choice !== 'grant') return;
+  if (decision.scope === 'run' && task.runId == null) {
+    throw new SwarmError('WRONG_STATE', `${task.id} belongs to no run; grant the command for the task`);
+  }
+  for (const command of decision.commands) {
+    const cause = whyUngrantable(task, command);
+    if (cause !== undefined) throw cannotGrant(task, command, cause);
+  }
+}
+
+function cannotGrant({ id }: TaskJson, command: string, cause: string): SwarmError {
+  return new SwarmError('WRONG_STATE', `cannot grant ${visibleCommand(command)} to ${id}: ${cause}`);
+}
+
+/** @throws SwarmError WRONG_STATE with the choices that apply. */
+export function checkChoice(task: TaskJson, choice: Choice): void {
+  if (!waitsForPerson(task, 'run')) {
+    throw new SwarmError('WRONG_STATE', `cannot ${choice} ${task.id}: it is ${task.state} and does not need review`);
+  }
+  const choices = choicesOf(task);
+  if (choices.includes(choice)) return;
+  const latest = task.ungrantable?.at(-1);
+  if (choice === 'grant' && latest !== undefined) throw cannotGrant(task, latest.command, latest.cause);
+  throw new SwarmError(
+    'WRONG_STATE',
+    `cannot ${choice} ${task.id} in its current state; options: ${choices.join(', ')}`,
+  );
+}

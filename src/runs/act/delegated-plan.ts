@@ -1,0 +1,106 @@
+/** Turns a model's request for a run into a plan. The model chooses the work; the user chooses who does it. */
+import { existsSync, statSync } from 'node:fs';
+import { extname, resolve, sep } from 'node:path';
+import type { ExecutorName } from '../../agents/executor-name.ts';
+import { DEFAULT_AGENT } from '../../agents/places.ts';
+import { configuresAgent } from '../../executors/variables.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { realPathOf, standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { executorOf, loadRoster } from '../../swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { BOOTSTRAP_DEFAULTS, workforceFrom } from '../../swarm/hosting/bootstrap.ts';
+import { admitTasks } from '../../task-file/admit.ts';
+import { type Fields, type KeyOf, keysOf, pickFields, taskDefaults } from '../../task-file/fields.ts';
+import { type InlineTask, inlineInput } from '../../task-file/inline-tasks.ts';
+import type { PlanSource } from '../../task-file/source.ts';
+import { openTasks } from '../../task-file/source.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { isPrompt } from '../../tasks/task/task.ts';
+import type { PlanOptions } from '../host/plan.ts';
+
+/** Either `tasks` or `file`. The other fields are those of `raft-manager run`. */
+export interface DelegatedPlan extends Fields<KeyOf<'mcpRun'>>, Pick<PlanOptions, 'agents' | 'withBase'> {
+  readonly tasks?: readonly InlineTask[];
+  /** A task file in the project, relative to the working directory. */
+  readonly file?: string;
+  /** The start of the id of a run with inline tasks. */
+  readonly name?: string;
+}
+
+/** The user's choice of workers for the runs that a model starts. */
+export type WorkerChoice = Pick<PlanOptions, 'agentFile' | 'executor'>;
+
+const DEFAULT_EXECUTOR: ExecutorName = 'claude-code';
+
+/** @throws SwarmError BAD_INPUT */
+export function sourceOf({ file, name = 'run', tasks, ...plan }: DelegatedPlan, cwd: string): PlanSource {
+  if (file !== undefined && tasks === undefined) return { path: planFile(file, cwd) };
+  if (tasks === undefined || file !== undefined) throw new SwarmError('BAD_INPUT', 'specify either tasks or file');
+  // A command that follows a coding task must see its changes, so all tasks get worktrees.
+  const isCoding =
+    tasks.some(({ run }) => run === undefined) ||
+    (plan.verify ?? plan.setup ?? plan.into ?? plan.history ?? plan.batch) !== undefined ||
+    Boolean(plan.review);
+  const defaults = isCoding ? ({ workspace: 'worktree' } as const) : {};
+  const named = tasks.map((task, at) => ({ id: `task-${at + 1}`, ...task }));
+  // Its errors name the task, where those of a plan would name a position in text that the model has not seen.
+  admitTasks(inlineInput(named), { otherwise: defaults, given: taskDefaults(plan) });
+  return { name, plan: { ...defaults, tasks: named } };
+}
+
+/** Validation errors quote the file, so other files must not be readable this way. Nor may it be the server's input. */
+function planFile(file: string, cwd: string): string {
+  const path = realPathOf(resolve(cwd, file));
+  if (!path.startsWith(`${realPathOf(cwd)}${sep}`) || !['.json', '.yaml', '.yml'].includes(extname(path))) {
+    throw new SwarmError('BAD_INPUT', `file: expected a .yaml, .yml or .json file inside ${cwd}, got ${file}`);
+  }
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() === true) return path;
+  throw new SwarmError('BAD_INPUT', `file: ${path} does not exist or is not a regular file`);
+}
+
+/** The options of the run. Its workers are `choice`, else like those of the project's swarm. */
+export function optionsOf(plan: DelegatedPlan, project: ProjectFolder, choice: WorkerChoice): PlanOptions {
+  const work = { ...pickFields(keysOf('mcpRun'), plan), ...present({ agents: plan.agents, withBase: plan.withBase }) };
+  return { ...BOOTSTRAP_DEFAULTS, ...swarmWorkers(project), ...choice, ...work };
+}
+
+/** What the user chose with `up`. Its agent files restrict tools and run hooks, which a run must not bypass. */
+function swarmWorkers(project: ProjectFolder): Partial<PlanOptions> {
+  const folder = standingSwarm(project);
+  if (!existsSync(folder.roster) || existsSync(folder.implicit)) return {};
+  const roster = loadRoster(folder);
+  const files = roster.nodes.flatMap(({ agentFile, isAgentChosen }) =>
+    isAgentChosen || agentFile !== DEFAULT_AGENT ? agentFile : [],
+  );
+  return present({
+    agentFile: files.length === 0 ? undefined : [...new Set(files)],
+    executor: roster.nodes.map((node) => executorOf(roster, node)).find((name) => name !== 'command'),
+    model: roster.model,
+    maxTurns: roster.maxTurns,
+    requireHooks: roster.requireHooks ? (true as const) : undefined,
+  });
+}
+
+/** Adds the default executor if the plan has prompts, and neither the options nor their agent files name one. */
+export async function withPromptExecutor(options: PlanOptions, source: PlanSource): Promise<PlanOptions> {
+  if (options.executor !== undefined || (await workforceFrom(options)).name !== 'command') return options;
+  const { tasks } = admitTasks(await openTasks(source), { given: taskDefaults(options) });
+  return tasks.some(isPrompt) ? { ...options, executor: DEFAULT_EXECUTOR } : options;
+}
+
+/**
+ * Checks that no prompt sets a variable that lifts its agent's restrictions, or redirects the user's credentials. A shell
+ * command has neither, so it may set any.
+ *
+ * @throws SwarmError BAD_INPUT
+ */
+export function checkAgentVariables(tasks: readonly Partial<Pick<TaskSpec, 'env' | 'run'>>[]): void {
+  const names = tasks.flatMap(({ env = {}, run }) => (run === undefined ? Object.keys(env) : []));
+  const rejected = [...new Set(names.filter(configuresAgent))];
+  if (rejected.length === 0) return;
+  throw new SwarmError(
+    'BAD_INPUT',
+    `env: ${rejected.join(', ')} would configure the agent's program, which only the user may do; set it in the verify or setup command instead, or ask the user to use the command line`,
+  );
+}

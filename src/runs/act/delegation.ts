@@ -1,0 +1,181 @@
+/** Starts and continues runs on behalf of a model, within the limits that the user has set. */
+import { SwarmError } from '../../protocol/errors.ts';
+import type { Overview, Swarm } from '../../swarm/port.ts';
+import { RUN_LEVEL, type RunJson } from '../../tasks/run/run.ts';
+import type { Decision } from '../../tasks/task/decision.ts';
+import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
+import type { UsageLimits } from '../../tasks/task/usage.ts';
+import type { RunContext } from '../context.ts';
+import { detachRun, UNATTENDED } from '../host/detach.ts';
+import { type PlannedRun, planRun } from '../host/plan.ts';
+import { planResume } from '../host/resume.ts';
+import { type LandOptions, landEndedRun } from '../land/land-ended.ts';
+import type { Landing } from '../land/landing.ts';
+import { Project } from '../project.ts';
+import { cancelRun } from './cancel.ts';
+import { type Decided, decideTask } from './decide.ts';
+import {
+  checkAgentVariables,
+  type DelegatedPlan,
+  optionsOf,
+  sourceOf,
+  type WorkerChoice,
+  withPromptExecutor,
+} from './delegated-plan.ts';
+import { checkNotWorker } from './own-work.ts';
+import { type Revert, startRevert } from './revert.ts';
+import { planRevert } from './revert-plan.ts';
+import { type TellRequest, type Told, tellTask } from './tell.ts';
+
+/** The session on whose behalf runs are started. */
+export interface Delegate {
+  /** The project's swarm. */
+  readonly swarm: Pick<Swarm, 'query'>;
+  /** Every name under which the session claims tasks. The first is the author of its decisions. */
+  readonly names: readonly [string, ...string[]];
+  readonly workers: WorkerChoice;
+}
+
+/**
+ * Methods that start workers reject with PAUSED or BUDGET_EXHAUSTED where the user's commands would lift a pause or renew a
+ * budget. The other errors are those of the operations that they call.
+ */
+export class DelegatedRuns {
+  readonly #context: RunContext;
+  readonly #project: Project;
+  readonly #delegate: Delegate;
+
+  constructor(context: RunContext, delegate: Delegate) {
+    // These would give a run a separate swarm, outside the budget of the project's.
+    const { RAFT_MANAGER_ENGINE: _engine, RAFT_MANAGER_COMPACT_ETCD: _compact, ...environment } = context.environment;
+    this.#context = { ...context, environment };
+    this.#project = new Project(this.#context);
+    this.#delegate = delegate;
+  }
+
+  /** Starts a detached run that shares the swarm's budget. `budget` limits it further. */
+  async start(plan: DelegatedPlan, budget: UsageLimits): Promise<RunJson> {
+    return detachRun(await this.#withinLimits(await this.#plan(plan)), { ...UNATTENDED, budget }, this.#context);
+  }
+
+  async #withinLimits(planned: PlannedRun): Promise<PlannedRun> {
+    const overview = await this.#checkSwarm();
+    checkBudgetLeft('the swarm', overview);
+    checkSharedBudget(overview);
+    return { ...planned, settings: { ...planned.settings, sharesBudget: true } };
+  }
+
+  /** Resumes a stopped run, detached, and retries its failed and parked tasks. */
+  async resume(name: string): Promise<RunJson> {
+    const { run, tasks } = await (await this.#project.run(name)).read();
+    const planned = await this.#planResume(run);
+    for (const task of tasks) checkTaskBudget(task);
+    return detachRun(planned, UNATTENDED, this.#context);
+  }
+
+  /** @throws SwarmError OWN_WORK if the session approves, or grants a command to, a task that it worked on. */
+  async decide(name: string, decision: Decision): Promise<Decided> {
+    const { names } = this.#delegate;
+    const found = await this.#project.task(name);
+    const { run, task } = found;
+    if (decision.choice === 'approve') checkNotWorker('approve', [task], names);
+    if (decision.choice === 'grant') checkNotWorker('grant commands for', [task], names);
+    if (decision.choice !== 'drop') checkTaskBudget(task);
+    if (run.record !== undefined && run.isStopped) await this.#planResume(run.record);
+    return decideTask(found, decision, names[0]);
+  }
+
+  /** Sends a message in the session's name. @throws SwarmError OWN_WORK if the session has worked on the task. */
+  async tell(name: string, message: Pick<TellRequest, 'interrupt' | 'text'>): Promise<Told> {
+    const { names } = this.#delegate;
+    const { task } = await this.#project.task(name);
+    checkNotWorker('steer', [task], names);
+    return tellTask(this.#project, task.id, { ...message, by: names[0] });
+  }
+
+  /** Adds a task that reverts a merged one. @throws SwarmError OWN_WORK if that would land work of the session. */
+  async revert(name: string): Promise<Revert> {
+    const plan = await planRevert(this.#project, name);
+    const { newRun, run } = plan;
+    const overview = await this.#checkSwarm();
+    checkBudgetLeft('the swarm', overview);
+    if (run === undefined || run.state === 'running') return startRevert(this.#project, plan);
+    if (newRun === undefined) {
+      await this.#planResume(run);
+      return startRevert(this.#project, plan);
+    }
+    checkBudgetLeft(`run ${run.id}`, run);
+    checkSharedBudget(overview);
+    const merged = (await this.#project.tasks({ run: run.key })).filter((task) => task.merged);
+    if (newRun.into !== undefined || newRun.settings.worktrees?.pullRequest !== undefined) {
+      checkNotWorker('land', merged, this.#delegate.names);
+    }
+    return startRevert(this.#project, {
+      ...plan,
+      newRun: { ...newRun, settings: { ...newRun.settings, sharesBudget: true } },
+    });
+  }
+
+  async cancel(name: string): Promise<RunJson> {
+    return cancelRun(await this.#project.run(name), this.#delegate.names[0]);
+  }
+
+  /** @throws SwarmError OWN_WORK if the session worked on a merged task of the run. */
+  async land(name: string, options: LandOptions): Promise<Landing> {
+    const run = await this.#project.run(name);
+    const merged = (await run.tasks()).filter((task) => task.merged);
+    checkNotWorker('land', merged, this.#delegate.names);
+    return landEndedRun(run, { ...options, beforeAgent: (planned) => this.#withinLimits(planned) });
+  }
+
+  async #plan(plan: DelegatedPlan): Promise<PlannedRun> {
+    const { cwd, project, warn } = this.#context;
+    const source = sourceOf(plan, cwd);
+    const options = optionsOf(plan, project, this.#delegate.workers);
+    const planned = await planRun(source, await withPromptExecutor(options, source), this.#context);
+    checkAgentVariables(planned.tasks);
+    if (planned.tasks.some((task) => isPrompt(task) && task.worktree === undefined)) {
+      warn('prompts without `workspace: worktree` share the checkout, and their changes are not verified or merged');
+    }
+    return planned;
+  }
+
+  async #planResume(run: RunJson): Promise<PlannedRun> {
+    const planned = await planResume({ run: run.key }, {}, this.#context);
+    await this.#checkSwarm();
+    checkNotPaused(`run ${run.id}`, run);
+    checkBudgetLeft(`run ${run.id}`, run);
+    checkAgentVariables(planned.changed);
+    return planned;
+  }
+
+  async #checkSwarm(): Promise<Overview> {
+    const overview = await this.#delegate.swarm.query({ kind: 'overview' });
+    checkNotPaused('the swarm', overview);
+    return overview;
+  }
+}
+
+function checkSharedBudget({ budget, level }: Overview): void {
+  if (level >= RUN_LEVEL || (budget.maxCostUsd ?? budget.maxTokens) === null) return;
+  const message =
+    'the swarm has a budget, and a member of an older release cannot apply it to runs; upgrade all members';
+  throw new SwarmError('LEVEL_TOO_LOW', message);
+}
+
+function checkNotPaused(name: string, { paused }: Pick<Overview, 'paused'>): void {
+  if (paused !== null) throw new SwarmError('PAUSED', `${name} is paused${paused === '' ? '' : ` (${paused})`}`);
+}
+
+function checkBudgetLeft(name: string, { budget: { exhausted } }: Pick<Overview, 'budget'>): void {
+  if (exhausted !== null) throw new SwarmError('BUDGET_EXHAUSTED', `the budget of ${name} is used up: ${exhausted}`);
+}
+
+/** A retry gives a task its whole budget again. */
+function checkTaskBudget({ code, history = [], id, state }: TaskJson): void {
+  if (state !== 'parked' || (code !== 'BUDGET' && history.at(-1)?.outcome !== 'over-budget')) return;
+  throw new SwarmError(
+    'BUDGET_EXHAUSTED',
+    `task ${id} has used up its budget; the user can renew it with "raft-manager review"`,
+  );
+}

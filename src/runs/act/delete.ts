@@ -1,0 +1,46 @@
+/** Removes a run from the history. */
+import { existsSync } from 'node:fs';
+import { ifCode, SwarmError } from '../../protocol/errors.ts';
+import { removeRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { TranscriptFolder } from '../../swarm/data-dir/transcript-folder.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { removeArchives } from '../../worktree/cleanup/archive.ts';
+import { removePrivateLog } from '../host/clean-up.ts';
+import { takeRunLock } from '../host/lock.ts';
+import { worktreesOf } from '../host/settings.ts';
+import { keepRunCosts } from '../read/costs.ts';
+import type { NamedRun } from '../run.ts';
+
+/**
+ * Removes a run, its tasks, their transcripts and archives from the history. Branches, worktrees and its cost file stay.
+ *
+ * @throws SwarmError WRONG_STATE if it is running.
+ */
+export async function deleteRun(run: NamedRun): Promise<RunJson> {
+  const { context, record } = run;
+  const { id: runId, key, state, fence } = record;
+  if (state === 'running') {
+    throw new SwarmError('WRONG_STATE', `run ${runId} is running; cancel it first: raft-manager runs cancel ${runId}`);
+  }
+  const folder = runFolderOf(context.project, key);
+  const repository = worktreesOf(context.project, record)?.repository;
+  const unlock = await takeRunLock(context, key);
+  try {
+    await keepRunCosts(run);
+    if (run.kind === 'project') {
+      await run.connect(async (client) => {
+        // The log still has the run as running if its host died.
+        await client.execute({ kind: 'stop-run', runId, fence }).catch(ifCode('STALE_FENCE'));
+        await client.execute({ kind: 'delete-run', runId });
+      });
+    }
+    await removePrivateLog(folder, context);
+    removeRun(folder);
+    await run.log.reset();
+    if (repository !== undefined && existsSync(repository)) await removeArchives(repository, runId);
+    new TranscriptFolder(context.project.state).removeRun(key);
+  } finally {
+    unlock();
+  }
+  return record;
+}

@@ -1,0 +1,82 @@
+/** Builds the task that follows up a finished one. */
+import { SwarmError } from '../../protocol/errors.ts';
+import { MAX_WORK_CHARS } from '../../protocol/limits.ts';
+import { clip, withoutMiddle } from '../../protocol/text.ts';
+import { plain } from '../../shell/plain-text.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { isFinished, isPrompt, type TaskJson } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
+
+/** Of the earlier prompt and result, each. It also bounds the prompt in a chain of follow-ups. */
+const MAX_QUOTED_CHARS = 16 * 1024;
+const MAX_TEXT_CHARS = MAX_WORK_CHARS - 3 * MAX_QUOTED_CHARS;
+const MAX_TITLE_CHARS = 72;
+/** Leaves room for the suffix in an id of 64 characters. */
+const MAX_STEM_CHARS = 48;
+
+export interface FinishedTask {
+  readonly task: TaskJson;
+  readonly spec: TaskSpec;
+  /** The name of its conversation. */
+  readonly history: string;
+}
+
+/**
+ * The follow-up has the settings of the finished task, but no dependencies, gate or source. Its prompt quotes the earlier
+ * prompt and result, because only some workers can continue the conversation.
+ *
+ * @throws SwarmError BAD_INPUT for empty or overlong text; WRONG_STATE if the task is not a finished prompt task.
+ */
+export function followUpSpec(
+  { history, spec, task }: FinishedTask,
+  { id, text }: { readonly id: string; readonly text: string },
+): TaskSpec {
+  checkFinished(task, spec);
+  const request = text.trim();
+  if (request === '' || request.length > MAX_TEXT_CHARS) {
+    const message = `expected the text of the follow-up, with 1 to ${MAX_TEXT_CHARS} characters; got ${request.length}`;
+    throw new SwarmError('BAD_INPUT', message);
+  }
+  const { gate: _gate, source: _source, ...settings } = spec;
+  const quoted = (earlier: string): string => withoutMiddle(earlier.trim(), MAX_QUOTED_CHARS);
+  const prompt = [
+    request,
+    `---\nThis follows up task ${bareId(task.id)}, which ${outcomeOf(task, spec)}.`,
+    `Its prompt was:\n${quoted(spec.prompt ?? '')}`,
+    ...(task.output.trim() === '' ? [] : [`Its result was:\n${quoted(task.output)}`]),
+  ].join('\n\n');
+  const title = clip(plain(request.split('\n', 1)[0] ?? ''), MAX_TITLE_CHARS).trim() || id;
+  const worktree = spec.worktree && { worktree: withoutRevert(spec.worktree) };
+  return { ...settings, ...worktree, id, title, prompt, dependsOn: [], continues: history };
+}
+
+function withoutRevert({ reverts: _reverts, ...worktree }: WorktreeSpec): WorktreeSpec {
+  return worktree;
+}
+
+/** `api-follow-up`, `api-follow-up-2`, …: the first that is not `taken`, and not the id of the task itself. */
+export function followUpId(taskId: string, taken: readonly string[]): string {
+  const own = bareId(taskId);
+  const stem = `${own.replace(/-follow-up(-\d+)?$/, '').slice(0, MAX_STEM_CHARS)}-follow-up`;
+  let id = stem;
+  for (let number = 2; id === own || taken.includes(id); number++) id = `${stem}-${number}`;
+  return id;
+}
+
+function checkFinished({ id, state }: TaskJson, spec: TaskSpec): void {
+  if (!isPrompt(spec)) {
+    const message = `${id} is a shell command and has no conversation; add a task with "raft-manager task add"`;
+    throw new SwarmError('WRONG_STATE', message);
+  }
+  if (isFinished(state)) return;
+  const command = state === 'parked' ? 'review answer' : 'task comment';
+  const message = `${id} is ${state}, not finished; to send its agent a message, run: raft-manager ${command} ${id} TEXT`;
+  throw new SwarmError('WRONG_STATE', message);
+}
+
+function outcomeOf({ reason, state }: TaskJson, { worktree }: TaskSpec): string {
+  if (state === 'completed') return 'is completed';
+  const outcome = `${state === 'failed' ? 'failed' : 'was cancelled'}${reason === '' ? '' : ` (${reason})`}`;
+  return worktree === undefined ? outcome : `${outcome}; its changes were not merged and are not in your worktree`;
+}

@@ -1,0 +1,102 @@
+/** Continues the conversation of a finished task as a new task. */
+
+import { commitOf, resultBranch } from '../../git/place.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { DEFAULT_CHECKS } from '../../task-file/checks.ts';
+import { SHARED_KEYS, writeKeys } from '../../task-file/fields.ts';
+import type { InlineTask } from '../../task-file/inline-tasks.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
+import { secretWarning } from '../../views/secrets.ts';
+import { findRepository } from '../../worktree/open/check.ts';
+import type { RunContext } from '../context.ts';
+import { isSharedResult } from '../host/worktree-plan.ts';
+import type { FoundTask, Project } from '../project.ts';
+import { historyNameOf } from '../read/transcript.ts';
+import { keepsTarget, planContinuation } from '../submit/continuation.ts';
+import { type Destination, destinationIn } from '../submit/destination.ts';
+import { receivingRun } from '../submit/submit.ts';
+import { followUpId, followUpSpec } from './follow-up-task.ts';
+
+export interface FollowUpRequest {
+  /** `RUN/TASK` or an unambiguous bare id. */
+  readonly task: string;
+  /** The next message for the agent. */
+  readonly text: string;
+  /** The bare id of the new task. Default: `TASK-follow-up`, with a number if that is taken. */
+  readonly id?: string | undefined;
+}
+
+export interface FollowUp {
+  /** Of the new task: `RUN/TASK` in a run. */
+  readonly taskId: string;
+  /** Null: the default run. */
+  readonly runId: string | null;
+  /** The earlier run had ended, so the task is in a new, detached one. */
+  readonly isNewRun: boolean;
+  /** Surfaces must show them. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Adds the follow-up to the run of the finished task, or starts a new run with the same settings if that has ended. A run
+ * that needs review is resumed for it, and its other tasks stay as they are.
+ *
+ * @throws SwarmError UNKNOWN_TASK; WRONG_STATE unless it is a finished prompt task; BAD_INPUT; DUPLICATE_TASK; NOT_RUNNING for
+ *   a task without a run whose swarm is down; the errors of starting a run.
+ */
+export async function addFollowUp(project: Project, request: FollowUpRequest): Promise<FollowUp> {
+  const { context } = project;
+  const found = await project.task(request.task);
+  const spec = await specOf(found, request);
+  const { record } = found.run;
+  const isNewRun = record !== undefined && hasEnded(record.state);
+  const addition = isNewRun
+    ? { continuation: await planContinuation(context, spec, record) }
+    : {
+        tasks: [await withWorkspace(context, spec, record)],
+        renewsBase: true,
+        ...present({ remote: spec.worktree?.remote }),
+      };
+  const run = record === undefined ? await receivingRun(project, undefined) : found.run;
+  const { runId, taskIds, warnings } = (await run.add(addition, { resume: 'if-needed-review' })).result;
+  // The warnings of the submission would say that the run is stopped.
+  const hasNewHost = isNewRun || record?.state === 'needs-review';
+  return { taskId: taskIds[0] ?? spec.id, runId, isNewRun, warnings: hasNewHost ? warningsAbout(spec) : warnings };
+}
+
+async function specOf({ run, task }: FoundTask, request: FollowUpRequest): Promise<TaskSpec> {
+  const spec = await run.spec(task.id);
+  if (spec === null) throw new SwarmError('UNKNOWN_TASK', `task ${task.id} was removed from the history`);
+  const takenIds = (await run.tasks()).map((sibling) => sibling.id);
+  const { id = followUpId(task.id, takenIds), text } = request;
+  if (id.includes('/')) throw new SwarmError('BAD_INPUT', `invalid id ${id}: expected an id without a run`);
+  return followUpSpec({ task, spec, history: historyNameOf({ run, task }) }, { id, text });
+}
+
+/** Where `addFollowUp` would put its task. */
+export function followUpDestination({ run: { context, record: run }, task }: FoundTask): Destination {
+  const destination = destinationIn(context, run);
+  if (run === undefined) return destination;
+  // Unlike a run that needs review, an interrupted one is not resumed.
+  const placement = run.state === 'interrupted' ? 'added' : destination.placement;
+  const isDelivered = task.worktree !== null && (placement !== 'new' || keepsTarget(run));
+  return { ...destination, placement, ...(!isDelivered && { into: null, pullRequestBase: null }) };
+}
+
+/** Outside runs a result branch is deleted or reset once it is merged; the task then starts from `HEAD`. */
+async function withWorkspace({ cwd }: RunContext, spec: TaskSpec, run: RunJson | undefined): Promise<InlineTask> {
+  const { worktree, ...task } = spec;
+  if (worktree === undefined) return { ...task, workspace: 'shared' };
+  if (worktree.run === run?.id) return spec;
+  const result = await commitOf({ repository: await findRepository(cwd) }, `refs/heads/${resultBranch(worktree.run)}`);
+  if (result !== undefined && !isSharedResult(worktree.run)) return spec;
+  const keys = writeKeys(SHARED_KEYS, { directory: TOP_DIRECTORY, ...DEFAULT_CHECKS, ...worktree });
+  return { ...task, ...keys, workspace: 'worktree' };
+}
+
+function warningsAbout(spec: TaskSpec): readonly string[] {
+  return [secretWarning([spec]) ?? []].flat();
+}

@@ -1,0 +1,134 @@
+/** Validates the revert of a task, and decides which run makes it. Nothing is changed, and no process is started. */
+import { commitOf } from '../../git/place.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { executorOf } from '../../swarm/data-dir/roster.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { QUEUE_LEVEL } from '../../tasks/queue/queue-record.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { isPrompt, PROMPT_WORK, type TaskJson } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { checkRepository } from '../../worktree/open/check.ts';
+import { findTaskCommit } from '../../worktree/result/revert.ts';
+import type { RunContext } from '../context.ts';
+import type { PlannedRun } from '../host/plan.ts';
+import { planResume } from '../host/resume.ts';
+import { settingsOf } from '../host/settings.ts';
+import type { Project } from '../project.ts';
+import type { Run } from '../run.ts';
+import { planContinuation } from '../submit/continuation.ts';
+import { type Destination, destinationAfter, destinationIn } from '../submit/destination.ts';
+import { checkOutsideRun } from './own-work.ts';
+import { checkRevertible, dependentsOf, revertSpec } from './revert-task.ts';
+
+export interface PlannedRevert {
+  /** The full id of the merged task. */
+  readonly reverts: string;
+  /** With full ids. */
+  readonly dependents: readonly Pick<TaskJson, 'id' | 'state'>[];
+  /** The new task, with a bare id. */
+  readonly spec: TaskSpec;
+  /** The run that has the latest form of the result. Undefined: the default run. */
+  readonly run: RunJson | undefined;
+  readonly destination: Destination;
+  /** Present if `run` has ended. */
+  readonly newRun?: PlannedRun;
+}
+
+/**
+ * `name`: `RUN/TASK`, or a bare id that is in `runName` or unambiguous.
+ *
+ * @throws SwarmError UNKNOWN_TASK; UNKNOWN_RUN; WRONG_STATE if the task is not merged, is already reverted, or its commit is
+ *   gone; OWN_WORK if the caller is a task of the run; NOT_RUNNING or LEVEL_TOO_LOW for the swarm of a task without a run;
+ *   the errors of planning a run.
+ */
+export async function planRevert(project: Project, name: string, runName?: string): Promise<PlannedRevert> {
+  const { context } = project;
+  const { run: origin, task } = await project.task(name, { run: runName });
+  const tasks = await project.tasks();
+  const run = origin.record && (await latestRun(project, origin.record, tasks));
+  const spec = await origin.spec(task.id);
+  const runId = run?.id ?? null;
+  checkOutsideRun('revert', origin.id, context.environment);
+  checkOutsideRun('revert', runId, context.environment);
+  const isNewRun = run !== undefined && hasEnded(run.state);
+  checkRevertible(task, tasks, isNewRun ? undefined : run?.id);
+  if (spec?.worktree === undefined || task.commit === null) {
+    throw new SwarmError('WRONG_STATE', `cannot revert ${task.id}: the log has no commit for it`);
+  }
+  const { worktree } = spec;
+  const { repository, root } =
+    (run && settingsOf(context.project, run).worktrees) ?? (await checkRepository(context.cwd));
+  const place = { repository, root, run: worktree.run };
+  const found = await findTaskCommit(place, { taskId: bareId(task.id), commit: task.commit, worktree });
+  const siblings = isNewRun ? [] : tasks.filter((other) => (other.runId ?? null) === runId);
+  const result = run === undefined || run.id === origin.id ? worktree.run : run.id;
+  const revert = revertSpec(
+    { ...found, task, spec: { ...spec, worktree: { ...worktree, run: result } } },
+    {
+      hasAgent: run === undefined ? await hasSwarmAgent(origin, task) : hasRunAgent(context, run, spec),
+      taken: new Set(siblings.map(({ id }) => bareId(id))),
+    },
+  );
+  const dependents = dependentsOf(task.id, tasks).map(({ id, state }) => ({ id, state }));
+  const plan = { reverts: task.id, dependents, spec: revert, run };
+  if (isNewRun) {
+    const newRun = await planRevertRun(context, revert, run);
+    return { ...plan, newRun, destination: destinationAfter(run, newRun) };
+  }
+  // The task must not be added to a run that cannot be resumed here.
+  if (run !== undefined && run.state !== 'running')
+    await planResume({ run: run.key }, {}, { ...context, warn: () => undefined });
+  return { ...plan, destination: destinationIn(context, run) };
+}
+
+/** Each revert in an ended run builds on the one before, so that one result has them all. */
+async function latestRun(project: Project, run: RunJson, tasks: readonly TaskJson[]): Promise<RunJson> {
+  if (!hasEnded(run.state)) return run;
+  const revertsIn = (record: RunJson) => settingsOf(project.context.project, record).revertsIn;
+  const first = revertsIn(run) ?? run.key;
+  const withWork = new Set(tasks.filter(({ merged }) => merged).map(({ runId }) => runId));
+  const later = (await project.runs())
+    .map(({ record }) => record)
+    .filter(({ createdAt, id, state }) => createdAt > run.createdAt && (!hasEnded(state) || withWork.has(id)));
+  return later.find((record) => revertsIn(record) === first) ?? run;
+}
+
+function hasRunAgent({ embedWorkers, project }: RunContext, run: RunJson, spec: TaskSpec): boolean {
+  const { isEmbedded, roster } = settingsOf(project, run);
+  if (isEmbedded) return !hasEnded(run.state) || embedWorkers !== undefined;
+  const agents = roster.nodes.filter((node) => executorOf(roster, node) !== 'command');
+  // In a mixed run, only a worker without an agent may have the capabilities of a command.
+  return agents.length === roster.nodes.length || (agents.length > 0 && (isPrompt(spec) || spec.requires.length === 0));
+}
+
+async function hasSwarmAgent(defaultRun: Run, task: TaskJson): Promise<boolean> {
+  const { instances, level } = await defaultRun.query({ kind: 'overview' });
+  if (level < QUEUE_LEVEL) {
+    const message = `reverting requires log level ${QUEUE_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end`;
+    throw new SwarmError('LEVEL_TOO_LOW', message);
+  }
+  const needs = [PROMPT_WORK, ...task.requires];
+  return instances.some(
+    ({ capabilities, capacity, runKey }) =>
+      capacity !== 0 && runKey === undefined && needs.every((need) => capabilities.includes(need)),
+  );
+}
+
+/** Unlike a follow-up, a revert also lands on a branch that the user chose after the run. */
+async function planRevertRun(context: RunContext, spec: TaskSpec, run: RunJson): Promise<PlannedRun> {
+  const planned = await planContinuation(context, spec, run);
+  const { isEmbedded: _isEmbedded, ...settings } = planned.settings;
+  const landedOn = run.result?.into ?? undefined;
+  const { worktrees } = settings;
+  const isThere =
+    landedOn !== undefined &&
+    worktrees !== undefined &&
+    (await commitOf(worktrees, `refs/heads/${landedOn}`)) === planned.base;
+  const revertsIn = settingsOf(context.project, run).revertsIn ?? run.key;
+  return {
+    ...planned,
+    settings: { ...settings, revertsIn, ...present({ isEmbedded: context.embedWorkers && (true as const) }) },
+    ...(isThere && { into: landedOn }),
+  };
+}

@@ -1,0 +1,127 @@
+/** Adds the task that reverts a merged one, and waits for its merge. */
+import { resultBranch } from '../../git/place.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { isSettled, type TaskDetail, type TaskJson } from '../../tasks/task/task.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
+import { resultMergeCommand } from '../../worktree/result/local-result.ts';
+import type { FoundTask, Project } from '../project.ts';
+import { taskAfter } from '../read/progress.ts';
+import type { Applied } from '../run.ts';
+import type { Submission } from '../submit/add.ts';
+import { receivingRun } from '../submit/submit.ts';
+import { warningsAfterResume } from '../submit/submit-warnings.ts';
+import type { PlannedRevert } from './revert-plan.ts';
+
+/** A revert as `--json` prints it. Task ids are full ids. */
+export interface Revert extends Pick<PlannedRevert, 'dependents' | 'reverts'> {
+  /** Of the new task. */
+  readonly taskId: string;
+  /** Null: the default run. */
+  readonly runId: string | null;
+  /** The earlier run had ended, so the task is in a new one. */
+  readonly isNewRun: boolean;
+  readonly state: TaskJson['state'];
+  /** The revert; null until it is merged. */
+  readonly commit: string | null;
+  /** The branch on which the revert has landed, or else its result branch. */
+  readonly branch: string;
+  /** Why the revert was not merged or did not land. Null while it may still succeed. */
+  readonly error: string | null;
+  /** What is left to do with a merged revert. */
+  readonly next: string | null;
+  /** Surfaces must show them. */
+  readonly warnings: readonly string[];
+}
+
+type Started = Pick<Revert, 'dependents' | 'isNewRun' | 'reverts' | 'warnings'>;
+
+/**
+ * Resolves once the task is in the log. A stopped run is resumed, without retrying its failed and parked tasks.
+ *
+ * @throws SwarmError as `submitTasks` does, so WRONG_STATE if the run has ended since the plan was made; the errors of starting a run.
+ */
+export async function startRevert(project: Project, plan: PlannedRevert): Promise<Revert> {
+  const { dependents, newRun, reverts, spec } = plan;
+  const run = await receivingRun(project, plan.run?.key);
+  const addition = newRun === undefined ? { tasks: [spec], renewsBase: true } : { continuation: newRun };
+  const added = await run.add(addition, { resume: 'always' });
+  const found = await project.task(added.result.taskIds[0] ?? spec.id);
+  const warnings = warningsAfter(added, found.run.record);
+  return describe({ reverts, dependents, isNewRun: newRun !== undefined, warnings }, found);
+}
+
+function warningsAfter(
+  { result: { warnings }, stopped }: Applied<Submission>,
+  run: RunJson | undefined,
+): readonly string[] {
+  if (stopped !== undefined) {
+    const others = warningsAfterResume(warnings, stopped.runId);
+    return [...others, `run ${stopped.runId} was resumed for the revert; its queued tasks continue too`];
+  }
+  const isPaused = run?.state === 'running' && run.paused !== null;
+  return isPaused ? [...warnings, `run ${run.id} is paused, so the revert waits`] : warnings;
+}
+
+/**
+ * Waits until the task has settled or its run has stopped. For a new run it also waits for the landing. An abort ends only
+ * the wait.
+ *
+ * @throws SwarmError NOT_RUNNING or NO_QUORUM if the swarm of a task without a run is down.
+ */
+export async function awaitRevert(project: Project, revert: Revert, signal?: AbortSignal): Promise<Revert> {
+  const { isNewRun, runId, taskId } = revert;
+  const { id, run, task } = await project.task(taskId);
+  if (runId !== null && isNewRun) await (await project.run(runId)).wait({ signal });
+  else if (!isSettled(task.state)) {
+    for await (const change of run.watch(signal)) {
+      const latest = await taskAfter(run, id, change);
+      if (latest !== undefined && isSettled(latest.state)) break;
+    }
+  }
+  return describe(revert, await project.task(taskId));
+}
+
+function describe(
+  { dependents, isNewRun, reverts, warnings }: Started,
+  { run: { record: run }, task }: FoundTask,
+): Revert {
+  const { commit, id: taskId, merged, runId = null, state, worktree } = task;
+  const isMerged = state === 'completed' && merged;
+  const into = run?.result?.into ?? null;
+  const branch = into ?? resultBranch(worktree?.run ?? '');
+  const error = isMerged ? landingError(task, run) : mergeError(task, run);
+  const next = isMerged && into === null && error === null && worktree != null ? nextStep(worktree, run) : null;
+  return {
+    taskId,
+    runId,
+    isNewRun,
+    reverts,
+    dependents,
+    state,
+    commit: isMerged ? commit : null,
+    branch,
+    error,
+    next,
+    warnings,
+  };
+}
+
+function landingError({ id }: TaskDetail, run: RunJson | undefined): string | null {
+  if (run?.result?.error == null) return null;
+  return `${id} is merged but did not land: ${run.result.error}; to try again, run: raft-manager runs land ${run.id}`;
+}
+
+function mergeError({ id, reason, state }: TaskDetail, run: RunJson | undefined): string | null {
+  if (state === 'completed') return `${id} changed nothing: the result no longer has the changes of the task`;
+  const cause = `${id} is ${state}${reason === '' ? '' : `: ${reason}`}`;
+  if (state === 'parked') return `${cause}; decide on it with "raft-manager review"`;
+  if (isSettled(state)) return cause;
+  if (run === undefined || run.state === 'running') return null;
+  return `${cause}, but its run has stopped; resume it with "raft-manager runs resume ${run.id}"`;
+}
+
+function nextStep(worktree: WorktreeSpec, run: RunJson | undefined): string | null {
+  if (run?.branch !== resultBranch(worktree.run)) return `to merge the result: ${resultMergeCommand(worktree)}`;
+  if (run.result?.pullRequest != null) return `pull request: ${run.result.pullRequest}`;
+  return hasEnded(run.state) ? `to land the result with the revert: raft-manager runs land ${run.id}` : null;
+}

@@ -1,0 +1,177 @@
+/** Finds the tasks that need review, in all runs and in the running swarm, and applies decisions to them. */
+import { ifBadInput, ifCode, SwarmError } from '../../protocol/errors.ts';
+import { isUp } from '../../swarm/data-dir/discovery.ts';
+import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import { type Choice, type Decision, dependentsOf, waitsForPerson } from '../../tasks/task/decision.ts';
+import { isParkedFor } from '../../tasks/task/denial.ts';
+import type { TaskDetail, TaskJson } from '../../tasks/task/task.ts';
+import { findWork, type ShownWork } from '../../worktree/diff/task-work.ts';
+import { findRepository } from '../../worktree/open/check.ts';
+import { settingsOf } from '../host/settings.ts';
+import type { Project } from '../project.ts';
+import { ambiguousTaskAmong, bestMatches } from '../read/names.ts';
+import type { Run } from '../run.ts';
+import { checkChoice, checkDecision, checkMayDecide, decideTask } from './decide.ts';
+
+/** A task that needs review. */
+export interface ReviewItem {
+  /** The bare id if `find` resolves it to this task, and `RUN/TASK` otherwise. */
+  readonly name: string;
+  /** With its bare id. */
+  readonly task: TaskDetail;
+  /** Its worktree and commits; undefined if it has none on this machine. */
+  readonly work: ShownWork | undefined;
+  readonly run: Run;
+}
+
+/** The review queue of a project: the tasks without a run, then those of running runs, then those of stopped runs. */
+export class ReviewQueue {
+  /** Decisions on tasks of stopped runs, by run and bare task id. They take effect only when the run is resumed with them. */
+  readonly deferred = new Map<string, Map<string, Decision>>();
+  readonly #project: Project;
+  readonly #runs: readonly Run[];
+  readonly #preferredRun: string | null;
+
+  /** `preferredRun`: its tasks take precedence when a bare id is resolved. */
+  constructor(project: Project, runs: readonly Run[], preferredRun: string | null) {
+    this.#project = project;
+    this.#runs = runs;
+    this.#preferredRun = preferredRun;
+  }
+
+  async list(): Promise<readonly ReviewItem[]> {
+    const pending = await this.#pending();
+    // All tasks are read before git is called, so that a stopped log is replayed once.
+    const read: Omit<ReviewItem, 'work'>[] = [];
+    for (const one of pending) read.push(await this.#itemOf(one, pending));
+    const items: ReviewItem[] = [];
+    for (const item of read) items.push(await withWork(item));
+    return items;
+  }
+
+  /**
+   * Yields each task once, with the number of tasks left. The queue is read again before each item, so it
+   * reflects earlier decisions.
+   */
+  async *items(): AsyncGenerator<ReviewItem & { readonly remaining: number }> {
+    const seen = new Set<string>();
+    for (;;) {
+      const pending = await this.#pending();
+      const [next, ...others] = pending.filter(({ fullId }) => !seen.has(fullId));
+      if (next === undefined) return;
+      seen.add(next.fullId);
+      yield { ...(await withWork(await this.#itemOf(next, pending))), remaining: others.length };
+    }
+  }
+
+  /**
+   * `name`: `RUN/TASK` or a bare id.
+   *
+   * @throws SwarmError UNKNOWN_TASK if no such task needs review, or several do; WRONG_STATE if `choice` does not apply.
+   */
+  async find(name: string, choice: Choice): Promise<ReviewItem> {
+    const pending = await this.#pending();
+    const matches = this.#named(name, pending);
+    const [found] = matches;
+    if (found === undefined) {
+      const ids = pending.slice(0, MAX_LISTED).map(({ fullId }) => fullId);
+      const advice = `list the tasks that do with "raft-manager review"${ids.length === 0 ? '' : ` (${ids.join(', ')})`}`;
+      throw new SwarmError('UNKNOWN_TASK', `${name} does not need review${await this.#stateOf(name)}; ${advice}`);
+    }
+    if (matches.length > 1) {
+      throw ambiguousTaskAmong(name, matches.map(({ fullId }) => fullId).toReversed());
+    }
+    const item = await withWork(await this.#itemOf(found, pending));
+    checkMayDecide(item.task, choice, this.#project.context.environment);
+    checkChoice(item.task, choice);
+    return item;
+  }
+
+  /**
+   * Applies a decision, or adds it to `deferred` if the run is stopped. `by` names the user. Returns the ids of the
+   * unfinished tasks that depend on this one.
+   *
+   * @throws SwarmError BAD_INPUT, LIMIT_EXCEEDED, OWN_WORK, UNKNOWN_TASK or WRONG_STATE if the decision is rejected.
+   */
+  async decide({ run, task }: ReviewItem, decision: Decision, by: string): Promise<readonly string[]> {
+    checkMayDecide(task, decision.choice, this.#project.context.environment);
+    checkDecision(task, decision, by);
+    const dependents = dependentsOf(task.id, await run.tasks());
+    if (run.id === null) await decideTask({ id: task.id, run, task }, decision, by);
+    else if (run.isStopped) this.deferred.set(run.id, (this.deferred.get(run.id) ?? new Map()).set(task.id, decision));
+    // The run may have stopped while the user was reading.
+    else await decideTask(await this.#project.task(run.fullId(task.id)), decision, by);
+    return dependents;
+  }
+
+  /** The commands that deferred decisions grant for the whole run. Tasks that are parked for them need no decision. */
+  #grantedIn({ id }: Run): readonly string[] {
+    const decisions = id === null ? [] : [...(this.deferred.get(id)?.values() ?? [])];
+    return decisions.flatMap((one) => (one.choice === 'grant' && one.scope === 'run' ? one.commands : []));
+  }
+
+  /** A suffix that explains why a task is not in the queue; empty unless `name` selects exactly one task. */
+  async #stateOf(name: string): Promise<string> {
+    const matches: TaskJson[] = [];
+    for (const run of this.#runs) {
+      matches.push(...(await run.tasks()).filter(({ id }) => id === name || run.fullId(id) === name));
+    }
+    const [task, ...others] = matches;
+    if (task === undefined || others.length > 0) return '';
+    return `: it is ${task.state}${task.state === 'blocked' ? ` (${task.reason})` : ''}`;
+  }
+
+  async #pending(): Promise<readonly Pending[]> {
+    const pending: Pending[] = [];
+    for (const run of this.#runs) {
+      const granted = this.#grantedIn(run);
+      for (const task of await run.tasks()) {
+        const needsDecision = waitsForPerson(task, run.id === null ? 'service' : 'run') && !isParkedFor(task, granted);
+        if (needsDecision) pending.push({ run, id: task.id, fullId: run.fullId(task.id) });
+      }
+    }
+    return pending;
+  }
+
+  #named(name: string, pending: readonly Pending[]): readonly Pending[] {
+    const matches = pending.filter(({ fullId, id }) => fullId === name || id === name);
+    const best = bestMatches(matches, this.#preferredRun);
+    // The tasks of two default runs have no longer name that could tell them apart.
+    return best[0]?.fullId === name ? best.slice(0, 1) : best;
+  }
+
+  async #itemOf({ fullId, id, run }: Pending, pending: readonly Pending[]): Promise<Omit<ReviewItem, 'work'>> {
+    const name = this.#named(id, pending).every((one) => one.fullId === fullId) ? id : fullId;
+    const task = await run.task(id);
+    if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${fullId} no longer exists`);
+    return { name, run, task };
+  }
+}
+
+interface Pending {
+  readonly run: Run;
+  readonly id: string;
+  readonly fullId: string;
+}
+
+const MAX_LISTED = 10;
+
+/** The queue of the named run, or else of all unfinished runs and running swarms. @throws SwarmError UNKNOWN_RUN */
+export async function openReviewQueue(project: Project, runName: string | undefined): Promise<ReviewQueue> {
+  const runs = runName === undefined ? await project.runs() : [await project.run(runName)];
+  const stopped = runs.filter(({ isStopped }) => isStopped);
+  const running = runs.filter(({ record }) => record.state === 'running');
+  if (runName !== undefined) return new ReviewQueue(project, [...running, ...stopped], null);
+  const defaultRuns = project.defaultRuns().filter(({ folder }) => isUp(folder));
+  const current = running.length > 0 ? await project.current().catch(ifCode('NOT_RUNNING')) : undefined;
+  return new ReviewQueue(project, [...defaultRuns, ...running, ...stopped], current?.run.id ?? null);
+}
+
+async function withWork(item: Omit<ReviewItem, 'work'>): Promise<ReviewItem> {
+  const { context, folder, record } = item.run;
+  const repository =
+    record === undefined
+      ? await findRepository(loadRoster(folder).workspace).catch(ifBadInput)
+      : settingsOf(context.project, record).worktrees?.repository;
+  return { ...item, work: await findWork(item.task, repository) };
+}

@@ -1,0 +1,139 @@
+/** Sends a user's message to the agent of a task, and says when the agent receives it. */
+import { SwarmError } from '../../protocol/errors.ts';
+import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { withBareIds } from '../../swarm/client/run-view.ts';
+import { recordOf } from '../../swarm/client/task-requests.ts';
+import type { CommandOf } from '../../tasks/commands/command.ts';
+import { parseCommand } from '../../tasks/commands/schema.ts';
+import { STEERING_LEVEL } from '../../tasks/task/messages.ts';
+import type { MessageDelivery } from '../../tasks/task/note.ts';
+import { isFinished, isSettled, type TaskDetail } from '../../tasks/task/task.ts';
+import type { Project, TaskLookup } from '../project.ts';
+import { fullIdInRun } from '../read/names.ts';
+import { applyToTask } from './change-task.ts';
+import { checkSender } from './own-work.ts';
+
+export interface TellRequest extends Pick<TaskLookup, 'run'> {
+  /** 1 to 4,096 characters, not counting surrounding whitespace. */
+  readonly text: string;
+  /** Abort the agent's running tool or model request. Default: false. */
+  readonly interrupt?: boolean | undefined;
+  /** The name of the user. */
+  readonly by: string;
+}
+
+export interface Told {
+  /** With the message. */
+  readonly task: TaskDetail;
+  readonly delivery: MessageDelivery;
+  /** Whether the agent's running tool is aborted. Only with `next-request`. */
+  readonly interrupts: boolean;
+  /** For the user, in one line: when the agent receives the message, and what is left to do. */
+  readonly message: string;
+}
+
+/**
+ * Resolves once the message is in the log. `name` is resolved in the caller's view.
+ *
+ * @throws SwarmError BAD_INPUT for empty or overlong text; UNKNOWN_TASK; WRONG_STATE for a command, a finished task or
+ *   one whose merge is decided; LIMIT_EXCEEDED if too many messages are undelivered; OWN_WORK if the caller is a task.
+ */
+export async function tellTask(project: Project, name: string, request: TellRequest): Promise<Told> {
+  const { by, interrupt = false, run } = request;
+  const { context } = project;
+  const text = checkedText(request.text);
+  checkSender(context.environment, context.project.state, 'all-tasks');
+  const found = await project.task(name, { run, view: 'caller' });
+  const { shown: before } = found;
+  checkListening(before);
+  const { result, stopped } = await applyToTask(found, async (client) => {
+    const isTracked = (await client.query({ kind: 'overview' })).level >= STEERING_LEVEL;
+    const command = { kind: 'comment', taskId: before.id, by, text, ...(interrupt && isTracked && { interrupt }) };
+    const { delivery } = await client.execute(parseCommand(command) as CommandOf<'comment'>);
+    return { delivery, task: { ...(await recordOf(client, before.id)), ...namesOf(before) } };
+  });
+  const { task } = result;
+  const isStopped = stopped !== undefined && !stopped.resumed && result.delivery !== 'on-resume';
+  const delivery = isStopped ? 'on-resume' : (result.delivery ?? untrackedDelivery(task));
+  const interrupts = interrupt && delivery === 'next-request';
+  const parts = [
+    isStopped ? stoppedText(task, stopped.runId) : deliveryText(task, delivery, interrupts),
+    ...(result.delivery === undefined ? [OLD_SWARM] : []),
+    ...(interrupt && !interrupts ? [notInterruptedText(task, delivery)] : []),
+  ];
+  return { task, delivery, interrupts, message: parts.join('; ') };
+}
+
+/** Like `tellTask`, for a caller that sees only one run. The task is returned with bare ids. */
+export async function tellTaskOfRun(
+  project: Project,
+  { name, runId }: { readonly name: string; readonly runId: string },
+  request: TellRequest,
+): Promise<Told> {
+  const told = await tellTask(project, fullIdInRun(runId, name), request);
+  return { ...told, task: withBareIds(runId, told.task) };
+}
+
+const OLD_SWARM = `the swarm is below log level ${STEERING_LEVEL}, so it cannot deliver messages sooner or record their delivery until all members are upgraded`;
+
+/** A client that is scoped to a run returns bare ids. */
+function namesOf({ dependsOn, id }: TaskDetail): Pick<TaskDetail, 'dependsOn' | 'id'> {
+  return { dependsOn, id };
+}
+
+function checkedText(given: string): string {
+  // The log cannot store half of a surrogate pair.
+  const text = given.replaceAll(/\p{Cs}/gu, '\uFFFD').trim();
+  if (text === '') throw new SwarmError('BAD_INPUT', 'the message is empty; give the text to send to the agent');
+  if (text.length <= MAX_NOTE_CHARS) return text;
+  throw new SwarmError(
+    'BAD_INPUT',
+    `the message has ${text.length} characters, but the limit is ${MAX_NOTE_CHARS}; shorten it, or name a file that the agent can read`,
+  );
+}
+
+function checkListening({ id, isPrompt, state }: TaskDetail): void {
+  if (isPrompt === false) {
+    const message = `${id} is a shell command and has no agent; to stop it, run: raft-manager task cancel ${id}`;
+    throw new SwarmError('WRONG_STATE', message);
+  }
+  if (!isFinished(state)) return;
+  const message = `${id} is ${state}, so no agent would receive the message; to continue its conversation, run: raft-manager task follow-up ${id} TEXT`;
+  throw new SwarmError('WRONG_STATE', message);
+}
+
+function untrackedDelivery({ state }: TaskDetail): MessageDelivery {
+  if (state === 'running') return 'after-turn';
+  return isSettled(state) && state !== 'blocked' ? 'on-resume' : 'at-start';
+}
+
+function stoppedText({ id }: TaskDetail, runId: string): string {
+  return `the agent of ${id} receives the message when its run continues: raft-manager runs resume ${runId}`;
+}
+
+function deliveryText({ agent, id, worktree }: TaskDetail, delivery: MessageDelivery, interrupts: boolean): string {
+  const receives = `the agent of ${id} receives the message`;
+  switch (delivery) {
+    case 'next-request':
+      return interrupts
+        ? `the agent of ${id} is interrupted, and continues with the message`
+        : `${receives} with its next model request`;
+    case 'after-turn':
+      return `${receives} after its current turn, before the task is completed`;
+    case 'at-start':
+      return `${receives} when it starts`;
+    case 'after-review':
+      return `${receives} after the current review, before its work is merged`;
+    case 'recalled':
+      return `the work of ${id} was taken out of the merge queue, and returns to its agent with the message`;
+    case 'on-resume':
+      return `${receives} when the task continues; it is waiting for you: raft-manager review`;
+    case 'claimant':
+      return `${id} is claimed by ${agent ?? 'another agent'}, which receives the message ${worktree === null ? 'only if it reads the task again' : 'when it completes the task, before its work is merged'}`;
+  }
+}
+
+function notInterruptedText({ id }: TaskDetail, delivery: MessageDelivery): string {
+  if (delivery !== 'after-turn' && delivery !== 'claimant') return 'no agent is working, so nothing was interrupted';
+  return `this agent cannot be interrupted; to stop it now, run: raft-manager task cancel ${id}`;
+}

@@ -1,0 +1,53 @@
+/** Brings a fix that the user has committed into a run whose base fails `verify`. */
+
+import { isAncestor } from '../../git/place.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { canProgress } from '../../tasks/run/completion.ts';
+import { openCheckout } from '../../worktree/open/merge-checkout.ts';
+import { updateResult } from '../../worktree/result/stack.ts';
+import type { RunContext } from '../context.ts';
+import type { HeldResult } from '../land/held-result.ts';
+import type { RunStore } from '../land/run-store.ts';
+import { settingsOf } from './settings.ts';
+
+interface BaseFix {
+  /** The user's latest commit. */
+  readonly commit: string;
+  /** A task that is parked because of the failure. Its commands verify the fix. */
+  readonly task: TaskSpec;
+}
+
+/** Undefined unless the run cannot progress because its base fails, and the user has committed since. */
+export async function findBaseFix({ project }: RunContext, store: RunStore): Promise<BaseFix | undefined> {
+  const run = await store.run();
+  const { base, queue } = run;
+  const [parked] = queue?.standby ?? [];
+  if (base === null || queue == null || parked === undefined || canProgress(await store.tasks())) return undefined;
+  const settings = settingsOf(project, run);
+  const { joinRun } = await import('../submit/submit-base.ts');
+  const { place } = await joinRun({ ...run, base }, settings, { merging: {}, remote: undefined, dryRun: true });
+  const task = await store.spec(parked);
+  if (task === null || settings.worktrees === undefined) return undefined;
+  const isKnown = await isAncestor(settings.worktrees, place.base, queue.head);
+  return isKnown ? undefined : { commit: place.base, task };
+}
+
+/** Moves the head onto the fix if the two pass together. The log then returns the parked work to the queue. */
+export async function adoptBaseFix(result: HeldResult, { commit: onto, task }: BaseFix): Promise<undefined> {
+  const { head } = await result.read();
+  const { history, remote } = task.worktree ?? {};
+  const checkout = await openCheckout(result.place);
+  const update = await updateResult(checkout, { head, onto, history, remote }).finally(() => checkout.release());
+  const intro = `the base fails, and your branch has new commits up to ${onto.slice(0, 12)}`;
+  if (update.kind === 'conflict') return void result.say(`${intro}, but they conflict with the result`);
+  result.say(`${intro}; verifying the result with them`);
+  const verdict = await result.verify(update.commit, task);
+  if (verdict.kind === 'failed') return void result.say(`they are left out, because ${verdict.reason}`);
+  await result.decide({
+    from: head,
+    to: update.commit,
+    rewritten: update.rewritten,
+    verified: true,
+    flaky: verdict.flaky,
+  });
+}

@@ -1,0 +1,58 @@
+/** What happens to the directory of a run when its host stops. */
+import { existsSync } from 'node:fs';
+import { messageOf } from '../../protocol/errors.ts';
+import { MAX_ENDED_RUNS } from '../../protocol/limits.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import type { TaskClient } from '../../swarm/client/run-view.ts';
+import { runFolders } from '../../swarm/data-dir/discovery.ts';
+import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import {
+  clearRun,
+  closeRun,
+  hasUnfinishedSwarm,
+  isArchiveOnly,
+  type RunArchive,
+  removeRun,
+  saveArchive,
+} from '../../swarm/data-dir/run-folder.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { qualifiedId } from '../../tasks/task/task-id.ts';
+import type { RunContext } from '../context.ts';
+
+/** Copies a run from its private log, if it has one, so that it can still be read without that log. */
+export async function archiveRun(client: TaskClient, folder: SwarmFolder, run: RunJson): Promise<void> {
+  if (!hasUnfinishedSwarm(folder)) return;
+  const inRun = <T extends { readonly id: string; readonly dependsOn: readonly string[] }>(task: T): T => ({
+    ...task,
+    id: qualifiedId(run.id, task.id),
+    dependsOn: task.dependsOn.map((id) => qualifiedId(run.id, id)),
+  });
+  const tasks: RunArchive['tasks'][number][] = [];
+  for (const { id } of await client.query({ kind: 'tasks' })) {
+    const [detail, spec] = await Promise.all([client.query({ kind: 'task', id }), client.query({ kind: 'spec', id })]);
+    if (detail !== null && spec !== null) tasks.push({ detail: inRun(detail), spec: inRun(spec) });
+  }
+  const queue = run.queue == null ? null : await client.query({ kind: 'queue', name: run.id });
+  saveArchive(folder, { run, tasks, ...(queue !== null && { queue }) });
+}
+
+/** Removes what a run that has ended no longer needs, including a private log. `keep` keeps its directory. */
+export async function releaseRun(
+  folder: SwarmFolder,
+  context: RunContext,
+  { keep }: { readonly keep: boolean },
+): Promise<void> {
+  if (keep) return closeRun(folder);
+  await removePrivateLog(folder, context);
+  clearRun(folder);
+  for (const old of runFolders(context.project).filter(isArchiveOnly).slice(MAX_ENDED_RUNS)) removeRun(old);
+}
+
+/** Deletes the part of a private log that is outside the run's directory. */
+export async function removePrivateLog(folder: SwarmFolder, { removeLog, warn }: RunContext): Promise<void> {
+  const roster = existsSync(folder.roster) ? loadRoster(folder) : undefined;
+  if (roster?.engine === undefined) return;
+  await removeLog(roster).catch((error: unknown) => {
+    warn(`failed to delete the log of this run from etcd: ${messageOf(error)}`);
+  });
+}

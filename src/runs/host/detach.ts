@@ -1,0 +1,112 @@
+/** Hosts a run in a process that outlives its caller. */
+import { closeSync } from 'node:fs';
+import { withoutSession } from '../../executors/variables.ts';
+import { asSwarmError, type ErrorCode, type ErrorKind, SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { spawnOwn } from '../../shell/own-environment.ts';
+import { sendToParent } from '../../shell/parent-channel.ts';
+import { loadSpawn } from '../../shell/spawn.ts';
+import { hostLogOf, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
+import { describeExit, openLog } from '../../swarm/hosting/child.ts';
+import { RAFT_MANAGER } from '../../swarm/hosting/own-program.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import type { Decision } from '../../tasks/task/decision.ts';
+import type { RunContext } from '../context.ts';
+import { Catalog } from '../read/catalog.ts';
+import type { RunEvent } from './events.ts';
+import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
+import type { PlannedRun } from './plan.ts';
+import type { RunReport } from './report.ts';
+
+/** What the caller sends to the detached process. */
+export interface HostRequest {
+  /** The state directory. */
+  readonly dir: string;
+  readonly cwd: string;
+  readonly run: PlannedRun;
+  readonly options: Omit<RunOptions, 'review'>;
+  readonly review?: { readonly by: string; readonly decisions: readonly (readonly [string, Decision])[] };
+}
+
+type HostMessage =
+  | { readonly type: 'warning'; readonly text: string }
+  | { readonly type: 'started' }
+  | { readonly type: 'failed'; readonly code: ErrorCode; readonly kind?: ErrorKind; readonly message: string };
+
+export interface StartContext extends RunContext {
+  /** Hosts a run that a change resumes or continues, and returns its id once it has started. Default: in a detached process. */
+  resume?(run: PlannedRun, options: RunOptions): Promise<string>;
+}
+
+/** The options of a run that no user follows in a terminal. */
+export const UNATTENDED = { budget: {}, keep: false, withPatches: false, isAttended: false } as const;
+
+/** Hosts a run where the context says. Returns its id once its tasks are in the log. */
+export async function startUnattended(
+  run: PlannedRun,
+  overrides: Partial<RunOptions>,
+  context: StartContext,
+): Promise<string> {
+  const options = { ...UNATTENDED, ...overrides };
+  return context.resume?.(run, options) ?? (await detachRun(run, options, context)).id;
+}
+
+/** Returns the run once its tasks are in the log. @throws SwarmError the error with which the host failed until then. */
+export async function detachRun(
+  run: PlannedRun,
+  { review, ...options }: RunOptions,
+  context: RunContext,
+): Promise<RunJson> {
+  const { cwd, environment, project, warn } = context;
+  prepareStateFolder(project.state);
+  const logFile = hostLogOf(runFolderOf(project, run.key));
+  const log = openLog(logFile, 'a', (reason) => warn(`the run has no log file: ${reason}`));
+  const spawned = spawnOwn(await loadSpawn(), [...RAFT_MANAGER, 'run-host'], log, withoutSession(environment));
+  if (log !== 'ignore') closeSync(log);
+  if (spawned.kind === 'failed')
+    throw new SwarmError('STOPPED', `cannot start the run: ${(await spawned.error).message}`);
+  const { child } = spawned;
+  const sent = review && { by: review.by, decisions: [...review.decisions] };
+  const request: HostRequest = { dir: project.state, cwd, run, options, ...present({ review: sent }) };
+  const outcome = await new Promise<Exclude<HostMessage, { type: 'warning' }>>((resolve) => {
+    child.on('message', (received) => {
+      const message = received as HostMessage;
+      if (message.type === 'warning') warn(message.text);
+      else resolve(message);
+    });
+    child.once('close', (code, signal) => {
+      const message = `the host of the run exited with ${describeExit({ code, signal })}; see ${logFile}`;
+      resolve({ type: 'failed', code: 'STOPPED', message });
+    });
+    // If the process has exited, that is reported above.
+    child.send(request, () => undefined);
+  });
+  if (child.connected) child.disconnect();
+  child.unref();
+  if (outcome.type === 'failed') throw new SwarmError(outcome.code, outcome.message, {}, outcome.kind);
+  return (await new Catalog(context).run(run.key)).run;
+}
+
+/** The detached side of `detachRun`. It reports to its parent until the run has started. */
+export async function hostDetached(
+  { options, review, run }: HostRequest,
+  host: RunHost,
+  context: RunContext,
+): Promise<RunReport> {
+  const report = (message: HostMessage): void => sendToParent(message);
+  const onEvent = (event: RunEvent): void => {
+    if (event.type === 'warning') report(event);
+    if (event.type === 'started') report({ type: 'started' });
+    host.onEvent(event);
+  };
+  const reviewed = review && { by: review.by, decisions: new Map(review.decisions) };
+  const detached = { ...options, isAttended: false, withPatches: false, ...present({ review: reviewed }) };
+  try {
+    return await executeRun(run, detached, { ...host, onEvent }, context);
+  } catch (error) {
+    const { code, kind, message } = asSwarmError(error, 'STOPPED');
+    report({ type: 'failed', code, kind, message });
+    throw error;
+  }
+}

@@ -1,0 +1,354 @@
+/** Hosts a planned run: starts its workers, follows the tasks, lands the result and cleans up. */
+
+import { basename } from 'node:path';
+import type { RunEnd } from '../../integrations/notifications/message.ts';
+import { type Notifier, openNotifier } from '../../integrations/notifications/notify.ts';
+import { hasCode, hasUsageCode, ifCode, ifSwarmError, messageOf, reworded } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { rmSync } from '../../shell/files.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import type { ClusterClient } from '../../swarm/client/client.ts';
+import { executorOf } from '../../swarm/data-dir/roster.ts';
+import { saveRunCosts } from '../../swarm/data-dir/run-costs.ts';
+import { type RunOrder, readRunOrder, removeRun, runFolderOf, saveRunOrder } from '../../swarm/data-dir/run-folder.ts';
+import { refreshSchemaCopy } from '../../swarm/data-dir/schema-comment.ts';
+import { type Host, openHost } from '../../swarm/hosting/host.ts';
+import { withStartLock } from '../../swarm/hosting/start-lock.ts';
+import { withoutRepeatedWarnings } from '../../swarm/hosting/supervisor.ts';
+import type { RunFence } from '../../tasks/commands/command.ts';
+import { hasEnded } from '../../tasks/run/run.ts';
+import { spendingOf } from '../../tasks/run/spending.ts';
+import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
+import type { UsageLimits } from '../../tasks/task/usage.ts';
+import { readResultTip } from '../../worktree/result/result-branch.ts';
+import { repairSharedState } from '../../worktree/shared-state/guard.ts';
+import type { RunContext } from '../context.ts';
+import { Lander } from '../land/landing.ts';
+import { logStore } from '../land/run-store.ts';
+import { subscribe } from '../read/watch.ts';
+import { budgetWarnings } from '../submit/budget-warnings.ts';
+import { archiveRun, releaseRun } from './clean-up.ts';
+import type { RunListener } from './events.ts';
+import { RunFollower } from './follow.ts';
+import { takeRunLock } from './lock.ts';
+import { placeRun } from './placement.ts';
+import type { PlannedRun } from './plan.ts';
+import { type RunReport, readPatches, saveFailureOutput, summaryOf } from './report.ts';
+import { worktreesOf } from './settings.ts';
+import { PATIENT, queueTasks, type Review, recordStart, takenNames, tasksInRun } from './start.ts';
+
+export interface RunOptions {
+  /** Limits for all tasks together; an absent limit keeps its stored value. */
+  readonly budget: UsageLimits;
+  /** Keep the directory of the run after its last task. Also applies when the run is resumed. */
+  readonly keep: boolean;
+  /** Include the diff of each merged task in the report. */
+  readonly withPatches: boolean;
+  /** Whether a user can log in to an agent's account while the run waits. */
+  readonly isAttended: boolean;
+  /** Where to send notifications: `desktop` or a URL. Default: where they were sent before the run was resumed. */
+  readonly notify?: string;
+  /** For a resumed run: apply these decisions instead of retrying all failed and parked tasks. */
+  readonly review?: Review;
+}
+
+/** The program that hosts a run. */
+export interface RunHost {
+  /** Interrupts the run: running tasks get a grace period, and the run can be resumed. */
+  readonly signal: AbortSignal;
+  /** Kills the workers without a grace period. The run can still be resumed. */
+  readonly haltSignal: AbortSignal;
+  readonly onEvent: RunListener;
+}
+
+type Execution = RunOptions & RunHost & { readonly context: RunContext; readonly notifier: Notifier | undefined };
+
+/**
+ * Hosts a run until no task can progress, or it is interrupted or cancelled. Failed tasks are in the report; they are not
+ * errors.
+ *
+ * @throws SwarmError ALREADY_RUNNING; NO_QUORUM if too many instances stay down; the error of an instance that cannot start.
+ */
+export async function executeRun(
+  run: PlannedRun,
+  options: RunOptions,
+  host: RunHost,
+  caller: RunContext,
+): Promise<RunReport> {
+  const context = { ...caller, warn: (text: string) => host.onEvent({ type: 'warning', text }) };
+  const unlock = await takeRunLock(context, run.key);
+  const folder = runFolderOf(context.project, run.key);
+  let notifier: Notifier | undefined;
+  try {
+    if (run.file !== undefined) refreshSchemaCopy(run.file, context.project);
+    const stored: Partial<RunOrder> = readRunOrder(folder) ?? {};
+    const { notify = stored.notify } = options;
+    const keep = options.keep || stored.keep === true;
+    notifier =
+      notify === undefined
+        ? undefined
+        : openNotifier(notify, { run: basename(run.file ?? run.name), warn: context.warn });
+    const report = await new HostedRun(run, {
+      ...options,
+      ...host,
+      context,
+      keep,
+      notifier,
+      ...present({ notify }),
+    }).execute();
+    saveRunCosts(folder, report.tasks.flatMap(spendingOf));
+    if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
+    else saveFailureOutput(folder, report.tasks);
+    // A user who interrupts a run needs no notification of its end.
+    await notifier?.end(host.signal.aborted ? undefined : endOf(report));
+    return report;
+  } catch (error) {
+    await notifier?.end({ state: 'failed', summary: messageOf(error) });
+    throw error;
+  } finally {
+    unlock();
+  }
+}
+
+function endOf(report: RunReport): RunEnd {
+  const { landing, run } = report;
+  const missedTarget = run.into !== null && landing?.into === null && landing.pullRequest === undefined;
+  const suffix = missedTarget || landing?.record?.error !== undefined ? ', not landed' : '';
+  return { state: run.state, summary: `${summaryOf(report)}${suffix}` };
+}
+
+/** For the last command of a run that has failed, possibly because its swarm is gone. */
+const LAST_COMMAND = { timeoutMs: 2_000 } as const;
+
+/** The connections and processes of a run, from its start in the log to its stop. */
+interface Session {
+  readonly client: ClusterClient;
+  readonly follower: RunFollower;
+  readonly host: Host;
+  readonly swarm: SwarmFolder;
+  readonly held: RunFence;
+}
+
+class HostedRun {
+  readonly #run: PlannedRun;
+  readonly #execution: Execution;
+  readonly #startedAt = Date.now();
+  /** The parts of the session that exist so far. */
+  #parts: Partial<Session> = {};
+  #mayBeInLog: boolean;
+  #lander: Lander | undefined;
+  /** The latest update of the result before the run closes. */
+  #preparing: Promise<void> | undefined;
+
+  constructor(run: PlannedRun, execution: Execution) {
+    this.#run = run;
+    this.#execution = execution;
+    this.#mayBeInLog = run.resumedIn !== undefined;
+  }
+
+  async execute(): Promise<RunReport> {
+    const { context, onEvent } = this.#execution;
+    try {
+      const session = await withStartLock(context.project, () => this.#start());
+      await this.#work(session);
+      return await this.#conclude(session);
+    } catch (error) {
+      throw await this.#abandon(error);
+    } finally {
+      onEvent({ type: 'stopping' });
+      await this.#parts.client?.close();
+      await this.#parts.host?.stop();
+      if (!this.#mayBeInLog) removeRun(this.#folder);
+      onEvent({ type: 'stopped' });
+    }
+  }
+
+  get #folder(): SwarmFolder {
+    return runFolderOf(this.#execution.context.project, this.#run.key);
+  }
+
+  #saveOrder(tasks: RunOrder['tasks']): void {
+    const { keep, notify } = this.#execution;
+    saveRunOrder(this.#folder, { tasks, keep, ...present({ notify }) });
+    this.#mayBeInLog = true;
+  }
+
+  async #start(): Promise<Session> {
+    const { budget, context, haltSignal, onEvent } = this.#execution;
+    const run = this.#run;
+    const { folder: swarm, isCreated } = await placeRun(run, context);
+    const taken = await takenNames(run, swarm.root, context);
+    const client: ClusterClient = subscribe({ ...context.identity, folder: swarm }, (change) =>
+      change.type === 'resync' ? follower.onReconnected() : follower.onNotice(change),
+    );
+    const beforeClose = (settled: AbortSignal): Promise<void> => {
+      this.#preparing = this.#prepareLanding(client, settled);
+      return this.#preparing;
+    };
+    const follower = new RunFollower({ ...this.#execution, beforeClose, client, key: run.key });
+    const host = await openHost({
+      folder: swarm,
+      assignment: { runKey: run.key, workers: run.settings.roster, ...present({ staleFence: run.staleFence }) },
+      version: context.identity.version,
+      environment: context.environment,
+      embedWorkers: context.embedWorkers,
+      onEvent: withoutRepeatedWarnings((event) => onEvent({ type: 'supervisor', event })),
+      onFailed: (error) => follower.fail(error),
+    }).catch((error: unknown) => {
+      // The next start must not be bound to options that cannot work.
+      if (isCreated && hasUsageCode(error)) rmSync(swarm.root, { recursive: true, force: true });
+      throw error;
+    });
+    this.#parts = { client, host };
+    void whenAborted(haltSignal)
+      .then(() => host.halt())
+      // A killed sandbox leaves `config.lock`. The next run repeats a repair that fails.
+      .then(() => run.settings.worktrees && repairSharedState(run.settings.worktrees.repository).catch(ifSwarmError))
+      .then(() => onEvent({ type: 'halted' }));
+    onEvent({ type: 'launched' });
+    const open = async (): Promise<RunFence> => {
+      await client.watch(PATIENT.timeoutMs);
+      // From here on the log may have the run, so its tasks must be on disk. Edits are saved once the log has them.
+      this.#saveOrder(readRunOrder(this.#folder)?.tasks ?? run.tasks);
+      return recordStart(client, run, { budget, context, taken });
+    };
+    const opening = open();
+    const held = await Promise.race([opening, follower.settled.then(() => opening)]);
+    this.#parts = { client, host, held };
+    return { client, follower, held, host, swarm };
+  }
+
+  /** Resolves when the run's tasks are settled, or have had their grace period after an interrupt. */
+  async #work({ client, follower, held, swarm }: Session): Promise<void> {
+    const { context, onEvent, review, signal } = this.#execution;
+    const { runId } = held;
+    const start = async (): Promise<void> => {
+      await follower.begin(held);
+      this.#lander = await this.#openLander(client, held);
+      await this.#warnAboutBudget(client, runId);
+      await startResult(this.#run, runId);
+      // Otherwise the agents of parked tasks would be called again on the same base.
+      if (this.#run.resumedIn !== undefined) await this.#lander?.fixBase(signal);
+      await queueTasks(client, this.#run, { review, runId, warn: context.warn });
+      const { changed, name, resumedIn } = this.#run;
+      if (changed.length > 0) await client.execute({ kind: 'resume' }, PATIENT);
+      if (changed.length > 0 || (resumedIn === undefined && runId !== name))
+        this.#saveOrder(tasksInRun(this.#run, runId));
+      onEvent({ type: 'started', runId, folder: swarm });
+      await follower.follow();
+    };
+    const starting = start();
+    await Promise.race([starting, follower.settled.then(() => starting)]);
+    await Promise.race([follower.settled, whenAborted(signal).then(() => follower.drain())]);
+  }
+
+  /** Reads the budget from the log, because a resumed run keeps its limits. */
+  async #warnAboutBudget(client: ClusterClient, runId: string): Promise<void> {
+    const { settings, tasks } = this.#run;
+    const { isEmbedded, roster } = settings;
+    if (isEmbedded || !tasks.some(isPrompt)) return;
+    const executors = roster.nodes.map((node) => executorOf(roster, node));
+    const run = await logStore(client, runId).run();
+    for (const text of await budgetWarnings(run, executors)) this.#execution.context.warn(text);
+  }
+
+  /** Undefined for a run without worktrees. */
+  async #openLander(client: ClusterClient, { runId }: RunFence): Promise<Lander | undefined> {
+    const { context, onEvent, signal } = this.#execution;
+    const store = logStore(client, runId);
+    if (this.#run.settings.worktrees === undefined) return undefined;
+    const run = await store.run();
+    const worktrees = worktreesOf(context.project, run);
+    return worktrees && new Lander({ context, hasEnded: false, onEvent, run, signal, store, worktrees });
+  }
+
+  /** A conflict with the target needs an agent, so the result is updated while the run still takes tasks. */
+  async #prepareLanding(client: ClusterClient, settled: AbortSignal): Promise<void> {
+    const task = await this.#lander?.prepare(AbortSignal.any([this.#execution.signal, settled]));
+    if (task === undefined) return;
+    // The run may have been cancelled.
+    await client
+      .execute({ kind: 'submit', key: `landing/${task.id}`, tasks: [task] }, PATIENT)
+      .catch(ifCode('WRONG_STATE'));
+  }
+
+  async #conclude({ client, follower, held, host }: Session): Promise<RunReport> {
+    const { context, onEvent, signal, withPatches } = this.#execution;
+    const store = logStore(client, held.runId);
+    await this.#preparing;
+    const isLanding = await closeOrStop(client, held);
+    const { coordinator = null, elections, term } = follower.leadership;
+    const durationMs = Date.now() - this.#startedAt;
+    // Draining releases the tasks that are still running.
+    const stopped = await store.tasks();
+    onEvent({ type: 'stopping' });
+    const closed = await store.run();
+    const lander = this.#lander;
+    // Workers remove their worktrees after they have reported a task.
+    if (lander !== undefined) await host.drain();
+    const isHalted = signal.aborted || closed.state === 'cancelled';
+    const delivery = isLanding ? 'all' : isHalted ? 'none' : 'pull-request';
+    const landed = await lander?.land(delivery);
+    const tasks = lander === undefined ? stopped : withMerged(stopped, await store.tasks());
+    const worktrees = worktreesOf(context.project, closed);
+    // Cleaning up may delete the branches.
+    const changes = worktrees && withPatches ? await readPatches(worktrees, tasks) : undefined;
+    const landing = landed && (await lander?.cleanUp(landed, delivery));
+    if (isLanding) await client.execute({ kind: lander?.isInterrupted ? 'stop-run' : 'finish-run', ...held }, PATIENT);
+    const run = await store.run();
+    await archiveRun(client, this.#folder, run);
+    const outcome = {
+      run,
+      swarm: run.key,
+      coordinator,
+      term,
+      elections,
+      tasks,
+      durationMs,
+      exhausted: run.budget.exhausted,
+    };
+    return { ...outcome, ...present({ changes, landing }) };
+  }
+
+  /** Marks the run as interrupted if its swarm still responds. Returns the error for the caller. */
+  async #abandon(error: unknown): Promise<unknown> {
+    const { client, held } = this.#parts;
+    if (client === undefined || held === undefined) return error;
+    await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
+    if (!hasCode(error, 'NO_QUORUM')) return error;
+    const remedy = `progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume ${held.runId}"`;
+    return reworded(error, `${error.message}; ${remedy}`);
+  }
+}
+
+/** The first task would start the result at its own base, which may not be that of the run. */
+async function startResult({ base, settings, tasks }: PlannedRun, run: string): Promise<void> {
+  if (base === undefined || settings.worktrees === undefined) return;
+  if (tasks.every(({ worktree }) => worktree === undefined || worktree.base === base)) return;
+  await readResultTip({ ...settings.worktrees, run }, { base });
+}
+
+/** Landing completes tasks whose merge was decided, and gives restacked tasks new commits. */
+function withMerged(stopped: readonly TaskJson[], latest: readonly TaskJson[]): readonly TaskJson[] {
+  const merged = new Map(latest.filter((task) => task.merged).map((task) => [task.id, task]));
+  return stopped.map((task) => merged.get(task.id) ?? task);
+}
+
+/** Returns whether the run is landing. Tasks may have finished during the grace period of an interrupt. */
+async function closeOrStop(client: ClusterClient, held: RunFence): Promise<boolean> {
+  try {
+    return (await client.execute({ kind: 'close-run', ...held }, PATIENT)).phase === 'landing';
+  } catch (error) {
+    // A stale fence: the run has already stopped, or was cancelled.
+    if (!hasCode(error, 'WRONG_STATE', 'STALE_FENCE')) throw error;
+    await client.execute({ kind: 'stop-run', ...held }, PATIENT).catch(ifCode('STALE_FENCE'));
+    return false;
+  }
+}
+
+function whenAborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve(), { once: true });
+  });
+}

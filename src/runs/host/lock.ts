@@ -1,0 +1,33 @@
+/** The lock that makes a process the only one to host or land a run. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { isCode } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { lockRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
+import type { ReadContext } from '../context.ts';
+import { Catalog } from '../read/catalog.ts';
+import { stillRunning } from './resume.ts';
+
+/** A host that has stopped its run may still be opening a pull request or stopping its workers. */
+const TIMEOUT_MS: Millis = 60_000;
+const POLL_MS: Millis = 100;
+
+/**
+ * Takes the lock of a run that is not running, once its last host has exited. Returns the function that releases it.
+ *
+ * @throws SwarmError ALREADY_RUNNING if another process hosts the run; DATA_LOCKED after a minute.
+ */
+export async function takeRunLock(context: ReadContext, key: string): Promise<() => void> {
+  prepareStateFolder(context.project.state);
+  const folder = runFolderOf(context.project, key);
+  for (const deadline = performance.now() + TIMEOUT_MS; ; await delay(POLL_MS)) {
+    try {
+      return lockRun(folder);
+    } catch (error) {
+      // The last host may be removing the directory.
+      if (!isCode(error, 'DATA_LOCKED', 'ENOENT') || performance.now() > deadline) throw error;
+    }
+    const { run } = await new Catalog(context).run(key);
+    if (run.state === 'running') throw stillRunning(run);
+  }
+}

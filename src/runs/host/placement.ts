@@ -1,0 +1,182 @@
+/** Decides which swarm a run uses, and prepares its data directory. The caller holds the start lock. */
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { ifCode, orElse, SwarmError } from '../../protocol/errors.ts';
+import type { NodeId } from '../../protocol/ids.ts';
+import { DEFAULT_LEASE_MS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import { members } from '../../protocol/state.ts';
+import { renameSync, rmSync } from '../../shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
+import { withClient } from '../../swarm/client/client.ts';
+import { hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
+import { isLeftDown, memberIdOf, standingOf } from '../../swarm/data-dir/identity.ts';
+import {
+  createSwarmFolder,
+  draftSwarm,
+  loadRoster,
+  newClusterId,
+  type Roster,
+  updateRoster,
+} from '../../swarm/data-dir/roster.ts';
+import { runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { isSecured } from '../../swarm/data-dir/security-folder.ts';
+import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { supervisorOf } from '../../swarm/hosting/launch.ts';
+import { isImplicit, isInUse, markImplicit, reshapeSwarm } from '../../swarm/hosting/reshape.ts';
+import { hasGuests } from '../../swarm/hosting/run-helper.ts';
+import { finishReplacement } from '../../swarm/hosting/take-over.ts';
+import { RUN_LEVEL } from '../../tasks/run/run.ts';
+import type { RunContext } from '../context.ts';
+import type { PlannedRun } from './plan.ts';
+
+export interface Placement {
+  readonly folder: SwarmFolder;
+  /** The project's swarm was created for this run. */
+  readonly isCreated: boolean;
+}
+
+/** The project's swarm, unless the run cannot use it; the run then gets a private one, with a warning that says why. */
+export async function placeRun(run: PlannedRun, context: RunContext): Promise<Placement> {
+  const { project, warn } = context;
+  const { roster } = run.settings;
+  const standing = standingSwarm(project);
+  await finishReplacement(project);
+  const isNew = !existsSync(standing.roster);
+  if (run.resumedIn !== undefined && run.resumedIn !== standing.root) {
+    const folder = swarmFolder(run.resumedIn);
+    saveRetention(folder, run.retentionMs);
+    return { folder, isCreated: false };
+  }
+  // History must be readable without etcd, so only `up` puts the project's log there.
+  if (roster.engine === undefined && (isNew || mayReshape(standing))) {
+    await shapeSwarm(project, sharedRoster(roster));
+    return { folder: standing, isCreated: isNew };
+  }
+  if (run.resumedIn !== undefined) return { folder: standing, isCreated: false };
+  if (!isNew) {
+    const conflict = await findConflict(run, context);
+    if (conflict === undefined) return { folder: standing, isCreated: false };
+    warn(`this run uses a separate swarm, because ${conflict}; it does not see the reservations of other runs`);
+  }
+  return { folder: createPrivateSwarm(project, run), isCreated: false };
+}
+
+function mayReshape(standing: SwarmFolder): boolean {
+  return isImplicit(standing) && !isSecured(standing) && !isInUse(standing);
+}
+
+/** The budget and the lease belong to the run. */
+function sharedRoster({ maxCostMicros: _cost, maxTokens: _tokens, ...roster }: Roster): Roster {
+  return {
+    ...roster,
+    name: 'swarm',
+    clusterId: newClusterId(),
+    createdAt: new Date().toISOString(),
+    leaseMs: DEFAULT_LEASE_MS,
+  };
+}
+
+async function shapeSwarm(project: ProjectFolder, wanted: Roster): Promise<void> {
+  const folder = standingSwarm(project);
+  if (!existsSync(folder.roster)) {
+    // `up` may be faster.
+    const created = orElse(() => createSwarmFolder(folder.root, wanted), ifCode('ALREADY_RUNNING'));
+    if (created !== undefined) markImplicit(created);
+    return;
+  }
+  const current = loadRoster(folder);
+  const shapeOf = ({ nodes }: Roster): unknown => nodes.map(({ id, voter }) => [id, voter]);
+  const isIntact = !hasGuests(project, current) && !current.nodes.some(({ id }) => isLeftDown(folder, id as NodeId));
+  if (isIntact && isDeepStrictEqual(shapeOf(current), shapeOf(wanted))) {
+    updateRoster(folder, { ...wanted, clusterId: current.clusterId, createdAt: current.createdAt });
+    return;
+  }
+  const reshaped = await reshapeSwarm(project, wanted).catch(ifCode('ALREADY_RUNNING'));
+  if (reshaped !== undefined) markImplicit(reshaped);
+}
+
+/** Why the run cannot use the project's swarm as it is. */
+async function findConflict(run: PlannedRun, context: RunContext): Promise<string | undefined> {
+  const folder = standingSwarm(context.project);
+  try {
+    const current = loadRoster(folder);
+    const flag = conflictingFlag(run, current);
+    if (flag !== undefined) return `${flag} conflicts with the project's swarm`;
+    return supervisorOf(folder) === undefined
+      ? await whyNotStart(context, current)
+      : await whyNotJoin(context, current);
+  } catch (error) {
+    if (!(error instanceof SwarmError)) throw error;
+    return `the project's swarm is unavailable (${error.message})`;
+  }
+}
+
+function conflictingFlag(
+  { retentionMs, settings: { roster: wanted } }: PlannedRun,
+  current: Roster,
+): string | undefined {
+  const flagsOf = ({ engine, host, nodes: [first], verifyEveryMs }: Roster): Readonly<Record<string, unknown>> =>
+    present({
+      '--engine': engine,
+      '--host': host,
+      '--port': first?.port === 0 ? undefined : first?.port,
+      '--advertise': first?.advertised,
+      '--verify-every': verifyEveryMs,
+    });
+  const conflict = Object.entries(flagsOf(wanted)).find(([flag, value]) => flagsOf(current)[flag] !== value);
+  return conflict?.[0] ?? (retentionMs === undefined || retentionMs === 0 ? undefined : '--compact-etcd');
+}
+
+const LEFT_DOWN = "an instance of the project's swarm is removed or quarantined";
+const OLDER_LEVEL = "a member of the project's swarm may run an older release, or a task of one is in progress";
+
+async function whyNotJoin({ identity, project }: RunContext, { level = 1 }: Roster): Promise<string | undefined> {
+  if (level >= RUN_LEVEL) return undefined;
+  const folder = standingSwarm(project);
+  const overview = await withClient({ ...identity, folder }, (client) => client.query({ kind: 'overview' }));
+  return overview.level < RUN_LEVEL ? OLDER_LEVEL : undefined;
+}
+
+/** A run does not open a swarm to the network, and cannot wait for members on other machines. */
+async function whyNotStart({ project }: RunContext, roster: Roster): Promise<string | undefined> {
+  const folder = standingSwarm(project);
+  const names = roster.nodes.map(({ id }) => id as NodeId);
+  if (roster.engine !== undefined || roster.host !== undefined) {
+    return `the project's swarm is stopped and uses ${roster.engine === undefined ? '--host' : '--engine'}`;
+  }
+  if (names.some((name) => isLeftDown(folder, name))) return LEFT_DOWN;
+  // The instances of a supervisor that has just died, or a swarm that never started.
+  if (hasLiveNode(folder) || !names.some((name) => existsSync(folder.wal(name)))) return undefined;
+  const { findSurvivingData, hasMajority, readStoppedSwarm } = await import('../../swarm/data-dir/surviving-data.ts');
+  const data = await findSurvivingData({ ...project, joined: '' });
+  if (!hasMajority(data)) return "the project's swarm is stopped and needs voters that run elsewhere";
+  if (names.some((name) => isFormerMember(folder, name, members(data.configuration)))) return LEFT_DOWN;
+  const own = new Set(names.map((name) => memberIdOf(folder, name)));
+  const isAlone = members(data.configuration).every((id) => own.has(id));
+  if ((roster.level ?? 1) >= RUN_LEVEL) return undefined;
+  if (!isAlone) return OLDER_LEVEL;
+  // A claim outlives its swarm, and keeps the log at its level.
+  const machine = await readStoppedSwarm(folder);
+  return machine !== undefined && machine.level < RUN_LEVEL && machine.leased().length > 0 ? OLDER_LEVEL : undefined;
+}
+
+/** An instance that was down when it was removed has no record of that, and would never get a task. */
+function isFormerMember(folder: SwarmFolder, name: NodeId, memberIds: readonly NodeId[]): boolean {
+  const standing = standingOf(folder, name, { isFounder: false });
+  return standing.kind === 'member' && standing.admission === undefined && !memberIds.includes(standing.memberId);
+}
+
+/** The run's directory already exists, so the roster is moved into it last. */
+function createPrivateSwarm(project: ProjectFolder, { key, retentionMs, settings }: PlannedRun): SwarmFolder {
+  const folder = runFolderOf(project, key);
+  const draft = draftSwarm(`${folder.root}.draft`, settings.roster);
+  const names = readdirSync(draft.root).filter((name) => join(draft.root, name) !== draft.roster);
+  for (const name of names) renameSync(join(draft.root, name), join(folder.root, name));
+  saveRetention(folder, retentionMs);
+  renameSync(draft.roster, folder.roster);
+  rmSync(draft.root, { recursive: true });
+  return folder;
+}

@@ -1,0 +1,141 @@
+/** Validates a new run. Nothing is changed, and no process is started. */
+
+import { resolve } from 'node:path';
+import { loadAgentFile } from '../../agents/load.ts';
+import { WORKTREE_AGENT } from '../../agents/places.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { DEFAULT_INSTANCES } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
+import type { Roster } from '../../swarm/data-dir/roster.ts';
+import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
+import { stepsIn } from '../../swarm/hosting/agent-commands.ts';
+import { type BootstrapOptions, planFromOptions, workforceFrom } from '../../swarm/hosting/bootstrap.ts';
+import { admitTasks, type TaskFile } from '../../task-file/admit.ts';
+import { taskDefaults } from '../../task-file/fields.ts';
+import { openTasks, type PlanSource } from '../../task-file/source.ts';
+import { checkCapabilities, checkVariables, checkWork } from '../../task-file/task-file.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { secretWarning } from '../../views/secrets.ts';
+import type { RunContext } from '../context.ts';
+import { executorFor } from '../planning/executor-choice.ts';
+import { checkReviews } from '../submit/review-preflight.ts';
+import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
+import { checkStrict } from '../submit/strict-checks.ts';
+import type { RunSettings } from './settings.ts';
+import { planWorktrees, runName, type WorktreeOptions } from './worktree-plan.ts';
+
+export interface PlanOptions extends BootstrapOptions, WorktreeOptions {
+  /** How many `verify` commands may run concurrently. */
+  readonly verifyJobs?: number;
+}
+
+/** A run that is ready to be hosted. Plain data, so that it can be passed to a detached host. */
+export interface PlannedRun {
+  readonly key: string;
+  /** The id of a resumed run. The log may add a number to that of a new one. */
+  readonly name: string;
+  /** For a resumed run: the data directory of the swarm whose log has it. */
+  readonly resumedIn?: string;
+  /** For a resumed run whose host died, and which is therefore still running in the log: the fence of that host. */
+  readonly staleFence?: number;
+  /** The absolute path of the task file. */
+  readonly file?: string;
+  /** For a run in worktrees: the commit at which its branches start, and the branch to merge the result into. */
+  readonly base?: string;
+  readonly into?: string;
+  readonly settings: RunSettings;
+  /** With bare ids. */
+  readonly tasks: readonly TaskSpec[];
+  /** Tasks that were edited in the task file since the run was interrupted. */
+  readonly changed: readonly TaskSpec[];
+  /** The value of `--compact-etcd`. */
+  readonly retentionMs?: Millis;
+}
+
+/**
+ * @throws SwarmError BAD_INPUT for an invalid file or options, or tasks that no instance can run; HOOK_DENIED; DISK_FULL;
+ *   SANDBOX_UNAVAILABLE.
+ */
+export async function planRun(source: PlanSource, given: PlanOptions, context: RunContext): Promise<PlannedRun> {
+  const { cwd, environment, warn } = context;
+  const agents = given.worker?.length ?? given.agents ?? DEFAULT_INSTANCES;
+  const besides = { given: taskDefaults(given), otherwise: await stepsIn(given.agentFile ?? []) };
+  const input = await openTasks(source);
+  const name = runName(input.name, new Date());
+  const parsed = admitTasks(input, besides);
+  // A function takes both scripts and prompts.
+  const isEmbedded = context.embedWorkers === undefined ? undefined : (true as const);
+  const executor = isEmbedded ? undefined : await executorFor(parsed, given, context);
+  const options = { ...given, ...present({ executor }) };
+  const file = 'path' in source && source.path !== '-' ? resolve(source.path) : undefined;
+  const { taskFile, base, into, merging, worktrees } = await planWorktrees(parsed, {
+    cwd,
+    environment,
+    agents,
+    name,
+    options,
+    path: file,
+    warn,
+  });
+  if (!isEmbedded) checkWork(taskFile, await workforceFrom(options));
+  checkVariables(taskFile, environment);
+  for (const warning of warningsOf(taskFile)) warn(warning);
+
+  for (const note of await checkStrict(taskFile.tasks, { environment, repository: worktrees?.repository })) warn(note);
+
+  const key = newRunKey();
+  const swarmOptions =
+    worktrees === undefined ? options : { ...options, agentFile: options.agentFile ?? [WORKTREE_AGENT] };
+  const planned = await planFromOptions(swarmOptions, { ...context, name: key, secured: false });
+  const roster: Roster = { ...planned, ...present({ worktrees: worktrees?.root, verifyJobs: options.verifyJobs }) };
+  checkCapabilities(taskFile, await capabilitiesOf(roster));
+  const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);
+  const settings = { roster, besides, defaults: parsed.defaults, ...present({ isEmbedded, merging, worktrees }) };
+  await checkReviews(taskFile.tasks, settings, environment);
+  if (!isEmbedded) for (const text of await sandboxWarnings(taskFile.tasks, roster, environment)) warn(text);
+  return { key, name, settings, tasks: taskFile.tasks, changed: [], ...present({ base, file, into, retentionMs }) };
+}
+
+function warningsOf({ tasks, warnings }: TaskFile): readonly string[] {
+  return warnings.concat(secretWarning(tasks) ?? []);
+}
+
+/** Task ids in groups. Each task depends on a task of the group before it, and on none of a later group. */
+export function stagesOf(tasks: readonly TaskSpec[]): readonly (readonly string[])[] {
+  const byId = new Map(tasks.map((task) => [task.id, task]));
+  const depths = new Map<string, number>();
+  // The task file has no cycles, and its size limits the depth.
+  const depthOf = (id: string): number => {
+    const depth = depths.get(id) ?? Math.max(-1, ...(byId.get(id)?.dependsOn ?? []).map(depthOf)) + 1;
+    depths.set(id, depth);
+    return depth;
+  };
+  const stages: string[][] = [];
+  for (const { id } of tasks) {
+    const stage = stages[depthOf(id)] ?? [];
+    stages[depthOf(id)] = stage;
+    stage.push(id);
+  }
+  return stages;
+}
+
+function capabilitiesOf({ nodes }: Roster): Promise<{ id: string; capabilities: readonly string[] }[]> {
+  return Promise.all(
+    nodes.map(async ({ id, agentFile }) => ({ id, capabilities: (await loadAgentFile(agentFile)).capabilities })),
+  );
+}
+
+/** What a run would do. */
+export interface RunPreview {
+  readonly tasks: readonly TaskSpec[];
+  /** Task ids in groups. The tasks of one group can run concurrently. */
+  readonly stages: readonly (readonly string[])[];
+  /** Null for a run without worktrees. */
+  readonly base: string | null;
+  readonly into: string | null;
+}
+
+export function previewOf({ base, into, tasks }: PlannedRun): RunPreview {
+  return { tasks, stages: stagesOf(tasks), base: base ?? null, into: into ?? null };
+}

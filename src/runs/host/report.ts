@@ -1,0 +1,132 @@
+/** The outcome of a run, in the forms that all surfaces share. */
+import { join } from 'node:path';
+import { elapsed } from '../../protocol/duration.ts';
+import { present } from '../../protocol/present.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { writeWhole } from '../../swarm/data-dir/files.ts';
+import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
+import { allCompleted, isActive } from '../../tasks/run/completion.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '../../tasks/task/task.ts';
+import { addUsage, NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
+import { costUsdOf } from '../../views/cost-rows.ts';
+import type { Landing } from '../land/landing.ts';
+
+/** A run that has stopped, whether or not its tasks are completed. */
+export interface RunReport {
+  readonly run: RunJson;
+  /** The key of the run. */
+  readonly swarm: string;
+  readonly coordinator: string | null;
+  readonly term: number;
+  readonly elections: number;
+  /** With bare ids. */
+  readonly tasks: readonly TaskJson[];
+  readonly durationMs: number;
+  /** Why the budget allowed no further tasks; null if it did. */
+  readonly exhausted: string | null;
+  /** Present for a run in worktrees. */
+  readonly landing?: Landing;
+  /** Present for a run in worktrees, on request. */
+  readonly changes?: RunChanges;
+}
+
+export interface RunChanges {
+  /** The output of `git diff` for each merged task, by id. */
+  readonly patches: ReadonlyMap<string, string>;
+  /** The number of tasks that are missing from `patches` because of the size limit. */
+  readonly omitted: number;
+}
+
+/** Whether all tasks are completed and the result has landed if it was to. */
+export function hasSucceeded({ landing, run, tasks }: RunReport): boolean {
+  return run.state === 'finished' && allCompleted(tasks) && landing?.record?.error === undefined;
+}
+
+/** The state of a task after its run has stopped, when no task is running. */
+export function finalState(state: TaskState): string {
+  return isActive(state) ? 'interrupted' : state;
+}
+
+const SUMMARY_ORDER: readonly TaskState[] = [
+  'completed',
+  'failed',
+  'blocked',
+  'parked',
+  'cancelled',
+  'running',
+  'assigned',
+  'queued',
+];
+
+/** `11 completed, 1 parked in 3:07` */
+export function summaryOf({ durationMs, tasks }: Pick<RunReport, 'durationMs' | 'tasks'>): string {
+  const counts = countStates(tasks);
+  const ordered: Record<string, number> = {};
+  for (const state of SUMMARY_ORDER) ordered[finalState(state)] = (ordered[finalState(state)] ?? 0) + counts[state];
+  return `${countsText(ordered) || 'no tasks'} in ${elapsed(durationMs)}`;
+}
+
+/** The object that `run --json` prints. */
+export function reportJson(report: RunReport): unknown {
+  const { changes: _changes, durationMs, exhausted: budgetExhausted, landing, run, tasks, ...rest } = report;
+  const { completed, failed, cancelled, blocked, parked } = countStates(tasks);
+  const summary = { completed, failed, cancelled, blocked, parked };
+  const priced = tasks.map((task) => ({ ...task, costUsd: task.usage === null ? null : costUsdOf(task.usage) }));
+  const { lines: _lines, record, ...result } = landing ?? { lines: [], record: undefined };
+  return {
+    run: run.id,
+    state: run.state,
+    ...rest,
+    ...result,
+    ...present({ landingError: record?.error }),
+    tasks: priced,
+    usage: sumUsage(tasks),
+    budgetExhausted,
+    summary,
+    durationMs,
+  };
+}
+
+export function sumUsage(tasks: readonly TaskJson[]): Usage {
+  return tasks.reduce((sum, { usage }) => (usage === null ? sum : addUsage(sum, usage)), NO_USAGE);
+}
+
+export function countStates(tasks: readonly TaskJson[]): StateCounts {
+  const counts = noTasks();
+  for (const { state } of tasks) counts[state] += 1;
+  return counts;
+}
+
+/** The file that has the output of a failed task and its hooks. */
+export function failureOutputFile({ root }: SwarmFolder, taskId: string): string {
+  return join(root, 'output', `${taskId}.txt`);
+}
+
+/** Writes the `failureOutputFile` of each failed task. */
+export function saveFailureOutput(folder: SwarmFolder, tasks: readonly TaskJson[]): void {
+  for (const { id, hooks, output, state } of tasks) {
+    if (state !== 'failed') continue;
+    const texts = [...hooks.flatMap(({ stdout, stderr }) => [stdout, stderr]), output];
+    writeWhole(failureOutputFile(folder, id), texts.filter((text) => text !== '').join('\n'), 0o600);
+  }
+}
+
+/** For all tasks together. A browser cannot usefully display more. */
+const MAX_PATCH_CHARS = 10_000_000;
+
+/** Reads the diffs of the merged tasks. */
+export async function readPatches(worktrees: RunWorktrees, tasks: readonly TaskJson[]): Promise<RunChanges> {
+  const { readPatch } = await import('../../worktree/diff/task-work.ts');
+  const patches = new Map<string, string>();
+  let omitted = 0;
+  let remaining = MAX_PATCH_CHARS;
+  for (const { commit, id, merged } of tasks) {
+    if (!merged) continue;
+    const { text = '' } = (await readPatch({ id, commit, worktree: worktrees }, worktrees.repository)) ?? {};
+    if (text.length > remaining) omitted += 1;
+    else patches.set(id, text);
+    remaining -= Math.min(remaining, text.length);
+  }
+  return { omitted, patches };
+}

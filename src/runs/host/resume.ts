@@ -1,0 +1,238 @@
+/** Prepares a stopped run for another start. Nothing is changed, and no process is started. */
+
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { checkExecutor, createWorkforce, type Workforce } from '../../executors/registry.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { runListText } from '../../swarm/client/run-scope.ts';
+import { realPathOf } from '../../swarm/data-dir/discovery.ts';
+import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
+import { executorOf } from '../../swarm/data-dir/roster.ts';
+import { readRunOrder, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import type { TaskFile } from '../../task-file/admit.ts';
+import { overlay, withChecks } from '../../task-file/checks.ts';
+import { flagNeedsWorktrees, mergeOptionsOf } from '../../task-file/fields.ts';
+import { checkVariables, checkWork, inWorktrees, readTaskFile } from '../../task-file/task-file.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { type SandboxSpec, sandboxSpecOf } from '../../tasks/task/sandbox.ts';
+import type { RunContext } from '../context.ts';
+import { Catalog, type RunEntry } from '../read/catalog.ts';
+import { checkReviews } from '../submit/review-preflight.ts';
+import { checkStrict, checkStrictKept } from '../submit/strict-checks.ts';
+import { checkDirectories } from '../submit/task-directories.ts';
+import type { PlannedRun, PlanOptions } from './plan.ts';
+import { type RunSettings, settingsOf } from './settings.ts';
+import { findPullRequestTarget } from './worktree-plan.ts';
+
+/** A run by name, or the latest stopped run of a task file. Default: the latest stopped run. */
+export interface ResumeChoice {
+  readonly run?: string | undefined;
+  readonly file?: string | undefined;
+}
+
+/** The options of a run that can change when it is resumed. */
+export type ResumeOptions = Pick<PlanOptions, 'compactEtcd' | 'pr' | 'prePush' | 'review' | 'sandbox' | 'sandboxHosts'>;
+
+/**
+ * Plans the continuation of a stopped run, with the edits made to its task file since then.
+ *
+ * @throws SwarmError UNKNOWN_RUN; BAD_INPUT if no run is unfinished or its task file is now invalid; WRONG_STATE if it has
+ *   ended; ALREADY_RUNNING; SANDBOX_UNAVAILABLE.
+ */
+export async function planResume(
+  which: ResumeChoice,
+  options: ResumeOptions,
+  context: RunContext,
+): Promise<PlannedRun> {
+  const { environment, project } = context;
+  const { log, run } = await findStopped(new Catalog(context), which, context);
+  const stored = withPrePush(settingsOf(project, run), options);
+  const settings = options.pr ? await withPullRequest(stored, run) : stored;
+  const { roster } = settings;
+  const retentionMs = chooseRetention(options, { ...roster, isNew: false }, environment);
+  const workforce = await workforceFor(run, settings, context);
+  const planned: PlannedRun = {
+    key: run.key,
+    name: run.id,
+    resumedIn: log.folder.root,
+    ...(run.endedAt === null && { staleFence: run.fence }),
+    settings,
+    tasks: readRunOrder(runFolderOf(project, run.key))?.tasks ?? [],
+    changed: [],
+    ...present({ base: run.base ?? undefined, file: run.file ?? undefined, into: run.into ?? undefined, retentionMs }),
+  };
+  if (planned.tasks.length === 0 && Object.values(run.counts).every((count) => count === 0)) {
+    throw new SwarmError(
+      'WRONG_STATE',
+      `run ${run.id} stopped before its tasks were submitted; delete it, and start a new run`,
+    );
+  }
+  const resumed = await withOptions(planned, { options, workforce }, context);
+  if (workforce !== undefined) await checkReviews(resumed.tasks, resumed.settings, environment);
+  checkStrictKept(planned.tasks, resumed.tasks);
+  await checkStrict(resumed.tasks, { environment, repository: settings.worktrees?.repository });
+  return resumed;
+}
+
+async function withOptions(
+  planned: PlannedRun,
+  { options, workforce }: { readonly options: ResumeOptions; readonly workforce: Workforce | undefined },
+  context: RunContext,
+): Promise<PlannedRun> {
+  const { review } = options;
+  const sandbox = sandboxSpecOf(options);
+  if (review === undefined && Object.keys(sandbox).length === 0) return withEdits(planned, workforce, context);
+  if (review && planned.settings.worktrees === undefined) throw flagNeedsWorktrees('review');
+  // The file is read with the new options. Tasks that it no longer has get them directly.
+  const reviewed = review === undefined ? planned : withReview(planned, review);
+  const edited = await withEdits(withSandbox(reviewed, sandbox), workforce, context);
+  return { ...edited, changed: compareTasks(planned.tasks, edited.tasks).changed };
+}
+
+/** Replaces the sandbox of the saved tasks, and of those that are read or added later. */
+function withSandbox(run: PlannedRun, sandbox: SandboxSpec): PlannedRun {
+  const { besides, defaults } = run.settings;
+  const settings = {
+    ...run.settings,
+    besides: { ...besides, given: { ...besides.given, ...sandbox } },
+    defaults: { ...defaults, ...sandbox },
+  };
+  return { ...run, settings, tasks: run.tasks.map((task) => ({ ...task, ...sandbox })) };
+}
+
+/** Turns the reviewer on or off for the saved tasks, and for those that are read or added later. */
+function withReview(run: PlannedRun, review: NonNullable<ResumeOptions['review']>): PlannedRun {
+  const { besides, defaults = {} } = run.settings;
+  const keys = overlay(defaults, { review });
+  const tasks = run.tasks.map((task) => {
+    const { worktree } = task;
+    if (worktree === undefined || (review && worktree.review !== undefined)) return task;
+    return { ...task, worktree: withChecks(worktree, { review: keys.review ?? review }) };
+  });
+  const given = overlay(besides.given, { review });
+  return { ...run, tasks, settings: { ...run.settings, besides: { ...besides, given }, defaults: keys } };
+}
+
+/** Undefined if a function executes the tasks. @throws SwarmError BAD_INPUT if the executor is not available here. */
+async function workforceFor(
+  { id }: RunJson,
+  { isEmbedded, roster }: RunSettings,
+  { embedWorkers, environment }: RunContext,
+): Promise<Workforce | undefined> {
+  if (embedWorkers !== undefined) return undefined;
+  if (isEmbedded) {
+    const message = `a function executes the tasks of run ${id}; continue it from a program, with openRun("${id}", { executor })`;
+    throw new SwarmError('BAD_INPUT', message);
+  }
+  const workforce = await createWorkforce(roster.nodes.map((node) => executorOf(roster, node)));
+  await checkExecutor(workforce, environment);
+  return workforce;
+}
+
+export function stillRunning({ id }: Pick<RunJson, 'id'>): SwarmError {
+  return new SwarmError(
+    'ALREADY_RUNNING',
+    `run ${id} is still running; monitor it with "raft-manager runs show ${id}"`,
+  );
+}
+
+async function findStopped(catalog: Catalog, which: ResumeChoice, context: RunContext): Promise<RunEntry> {
+  const entry = which.run === undefined ? await findLatest(catalog, which.file, context) : await catalog.run(which.run);
+  const { id, state } = entry.run;
+  if (state === 'running') throw stillRunning(entry.run);
+  if (!hasEnded(state)) return entry;
+  throw new SwarmError('WRONG_STATE', `run ${id} is ${state} and cannot be resumed; start a new run`);
+}
+
+async function findLatest(catalog: Catalog, file: string | undefined, { cwd, project }: RunContext): Promise<RunEntry> {
+  const unfinished = (await catalog.runs()).filter(({ run }) => !hasEnded(run.state));
+  const path = (name: string): string => realPathOf(resolve(cwd, name));
+  const isWanted = ({ run }: RunEntry): boolean =>
+    file === undefined || (run.file === null ? file === '-' : path(run.file) === path(file));
+  const wanted = unfinished.filter(isWanted);
+  const entry = wanted.find(({ run }) => run.state !== 'running') ?? wanted[0];
+  if (entry !== undefined) return entry;
+  const others = unfinished.length === 0 ? '' : `; unfinished runs: ${runListText(unfinished.map(({ run }) => run))}`;
+  const where = file === undefined ? `in ${project.state}` : `of ${file}`;
+  const message = `no unfinished run ${where}; start one with "raft-manager run ${file ?? 'FILE'}"${others}`;
+  throw new SwarmError('BAD_INPUT', message);
+}
+
+/** Tasks in worktrees keep their branches and base commit. */
+async function withEdits(
+  run: PlannedRun,
+  workforce: Workforce | undefined,
+  { environment, warn }: RunContext,
+): Promise<PlannedRun> {
+  const { base, file, name, settings } = run;
+  if (file === undefined || run.tasks.length === 0) return run;
+  if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) {
+    warn(`${file} no longer exists; resuming with the saved tasks`);
+    return run;
+  }
+  const read = await readTaskFile(file, settings.besides);
+  for (const warning of read.warnings) warn(warning);
+  const { directory, remote, repository } = settings.worktrees ?? {};
+  const merging = mergingAfter(read, settings, warn);
+  const taskFile =
+    base === undefined
+      ? read
+      : inWorktrees(read, { run: name, base, ...present({ directory, remote }), ...merging.effective });
+  if (workforce !== undefined) checkWork(taskFile, workforce);
+  checkVariables(taskFile, environment);
+  const { added, changed, tasks } = compareTasks(run.tasks, taskFile.tasks);
+  if (repository !== undefined) for (const warning of await checkDirectories(repository, changed)) warn(warning);
+  if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);
+  return { ...run, settings: { ...settings, defaults: read.defaults, merging }, changed, tasks };
+}
+
+/** An edit of `batch` applies, but a result keeps the `history` that it started with. */
+function mergingAfter(
+  file: TaskFile,
+  { merging }: RunSettings,
+  warn: RunContext['warn'],
+): NonNullable<RunSettings['merging']> {
+  const given = merging?.given ?? {};
+  const history = merging?.effective.history;
+  const wanted = { ...mergeOptionsOf(file), ...given };
+  if ((wanted.history ?? 'linear') !== (history ?? 'linear')) {
+    warn(`ignoring the change of \`history\`: the run keeps \`history: ${history ?? 'linear'}\``);
+  }
+  return { given, effective: present({ history, batch: wanted.batch }) };
+}
+
+function withPrePush(settings: RunSettings, { prePush }: ResumeOptions): RunSettings {
+  const { worktrees } = settings;
+  return prePush === false && worktrees !== undefined
+    ? { ...settings, worktrees: { ...worktrees, prePush } }
+    : settings;
+}
+
+async function withPullRequest(settings: RunSettings, { into }: RunJson): Promise<RunSettings> {
+  const { worktrees } = settings;
+  if (worktrees === undefined) throw new SwarmError('BAD_INPUT', '--pr requires a run whose tasks use worktrees');
+  const pullRequest = await findPullRequestTarget(worktrees.repository, into ?? undefined);
+  return { ...settings, worktrees: { ...worktrees, pullRequest } };
+}
+
+interface TaskChanges {
+  /** The tasks of the run in their current form. A task that was removed from the file stays. */
+  readonly tasks: readonly TaskSpec[];
+  readonly changed: readonly TaskSpec[];
+  /** Ids that are only in the file. */
+  readonly added: readonly string[];
+}
+
+function compareTasks(submitted: readonly TaskSpec[], inFile: readonly TaskSpec[]): TaskChanges {
+  const latest = new Map(inFile.map((task) => [task.id, task]));
+  const tasks = submitted.map((task) => latest.get(task.id) ?? task);
+  const known = new Set(submitted.map(({ id }) => id));
+  return {
+    tasks,
+    changed: tasks.filter((task, at) => !isDeepStrictEqual(task, submitted[at])),
+    added: inFile.map(({ id }) => id).filter((id) => !known.has(id)),
+  };
+}

@@ -1,0 +1,126 @@
+/** The settings of a run, which the log stores as JSON so that any process of the project can resume it. */
+import { dirname, join, relative } from 'node:path';
+import * as z from 'zod/mini';
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { parseJson } from '../../protocol/stored-format.ts';
+import { isWithin } from '../../shell/files.ts';
+import type { ProjectPlace } from '../../shell/state-layout.ts';
+import { fromStored, parseRoster, type Roster, toStored } from '../../swarm/data-dir/roster.ts';
+import { type RunWorktrees, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import type { MergeOptions, TaskDefaults } from '../../task-file/fields.ts';
+import { FILE_ONLY, type Keys, REVIEWER, SHARED } from '../../task-file/keys.ts';
+import type { Form } from '../../task-file/value-types.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { possibleRoots } from '../../worktree/open/directory-names.ts';
+import { defaultRoot } from '../../worktree/open/worktree-root.ts';
+
+/** Without the bounds of the reader, so that the values of every release stay valid. */
+function storedValue(form: Form): z.ZodMiniType {
+  if (form.kind === 'choice') return z.enum(form.choices);
+  if (form.kind === 'text') return z.string();
+  if (form.kind === 'list' || form.kind === 'hosts') return z.readonly(z.array(z.string()));
+  if (form.kind === 'variables') return z.record(z.string(), z.string());
+  if (form.kind === 'report') return z.union([z.string(), z.literal(false)]);
+  if (form.kind === 'review') return z.union([z.boolean(), storedFields(REVIEWER)]);
+  form.kind satisfies 'dollars' | 'duration' | 'integer' | 'size';
+  return z.int();
+}
+
+function storedFields<Stored>(keys: Keys): z.ZodMiniType<Stored> {
+  const shape = Object.entries(keys).map(([key, { field = key, type }]) => [
+    field,
+    z.exactOptional(storedValue(type.form)),
+  ]);
+  return z.object(Object.fromEntries(shape)) as z.ZodMiniType<Stored>;
+}
+
+const defaults = storedFields<TaskDefaults>(SHARED);
+const merging = storedFields<MergeOptions>({ history: FILE_ONLY.history, batch: FILE_ONLY.batch });
+
+const schema = z.object({
+  roster: z.unknown(),
+  /** The `runs` directory of the project that stored them. */
+  storedIn: z.string(),
+  /** Defaults from options (`given`) and from agent files (`otherwise`), for reading the task file again. */
+  besides: z.object({ given: defaults, otherwise: defaults }),
+  /** `besides` combined with the keys of the task file, for tasks that are added later. Absent in runs of older releases. */
+  defaults: z.exactOptional(defaults),
+  /** `history` and `batch` as options have `given` them, and as they apply to the run's tasks. Absent if none is set. */
+  merging: z.exactOptional(z.object({ given: merging, effective: merging })),
+  /** A function executes its tasks, so only a program can resume it. */
+  isEmbedded: z.exactOptional(z.literal(true)),
+  /** For a run that was started to revert a task of an ended run: the key of the first run with that result. */
+  revertsIn: z.exactOptional(z.string()),
+  /** As in `RunPlan`. */
+  sharesBudget: z.exactOptional(z.boolean()),
+  /** Present if tasks run in git worktrees. */
+  worktrees: z.exactOptional(
+    z.object({
+      repository: z.string(),
+      /** The parent directory of the worktrees. */
+      root: z.string(),
+      /** The directory of the repository in which the run was started. Absent: the top. */
+      directory: z.exactOptional(z.string()),
+      /** The branch that was checked out when the run started. */
+      branch: z.exactOptional(z.string()),
+      /** The git remote through which machines share the branches. */
+      remote: z.exactOptional(z.string()),
+      /** Present if the result is delivered as a pull request. */
+      pullRequest: z.exactOptional(z.object({ remote: z.string(), base: z.string() })),
+      /** As in `RunWorktrees`. */
+      prePush: z.exactOptional(z.boolean()),
+      withBase: z.exactOptional(
+        z.object({ base: z.string(), target: z.string(), branch: z.exactOptional(z.string()) }),
+      ),
+      /** The runs on whose result this one starts, oldest first. Their work lands with it. */
+      continues: z.exactOptional(z.readonly(z.array(z.string()))),
+    }),
+  ),
+});
+
+export interface RunSettings extends Readonly<Omit<z.output<typeof schema>, 'roster' | 'storedIn'>> {
+  /** The run's workers, as the swarm that they would form alone. */
+  readonly roster: Roster;
+}
+
+type Project = Pick<ProjectPlace, 'runs'>;
+
+/** Paths in the roster are relative to the run's directory, so that they stay valid when the project moves. */
+export function encodeSettings(project: Project, key: string, settings: RunSettings): string {
+  return JSON.stringify({
+    ...settings,
+    format: 1,
+    storedIn: project.runs,
+    roster: toStored(runFolderOf(project, key), settings.roster),
+  });
+}
+
+/**
+ * A repository that has moved or was copied together with its state directory is found at its new location, so that a run
+ * in a copy never changes the original.
+ *
+ * @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote them.
+ */
+export function settingsOf(project: Project, { id, key, settings }: RunJson): RunSettings {
+  const what = `the settings of run ${id}`;
+  const parsed = schema.safeParse(parseJson(settings, what));
+  if (!parsed.success) throw new SwarmError('DATA_DAMAGED', `${what} are invalid; delete the run`);
+  const { storedIn, worktrees: stored, ...rest } = parsed.data;
+  const roster = fromStored(runFolderOf(project, key), parseRoster(rest.roster, what));
+  if (stored === undefined) return { ...rest, roster };
+  const [before, now] = [dirname(dirname(storedIn)), dirname(dirname(project.runs))];
+  if (before === now || !isWithin(before, stored.repository)) return { ...rest, roster, worktrees: stored };
+  const repository = join(now, relative(before, stored.repository));
+  const root = possibleRoots(stored.repository).includes(stored.root) ? defaultRoot(repository) : stored.root;
+  return { ...rest, roster: { ...roster, worktrees: root }, worktrees: { ...stored, repository, root } };
+}
+
+/** Undefined for a run without worktrees. */
+export function worktreesOf(project: Project, run: RunJson): RunWorktrees | undefined {
+  const { worktrees } = settingsOf(project, run);
+  if (worktrees === undefined) return undefined;
+  const { branch, prePush, pullRequest, repository, root, withBase } = worktrees;
+  const delivery = present({ branch, into: run.into ?? undefined, prePush, pullRequest, withBase });
+  return { repository, root, run: run.id, ...delivery };
+}

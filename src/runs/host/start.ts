@@ -1,0 +1,125 @@
+/** Records a run and its tasks in the log. */
+import { runsWithBranches } from '../../git/branches.ts';
+import { present } from '../../protocol/present.ts';
+import type { ClusterClient } from '../../swarm/client/client.ts';
+import type { TaskClient } from '../../swarm/client/run-view.ts';
+import { readReleasedRun, runFolderOf, upgradeReleasedRun } from '../../swarm/data-dir/run-folder.ts';
+import type { ExecuteOptions } from '../../swarm/port.ts';
+import type { RunFence, TaskSpec } from '../../tasks/commands/command.ts';
+import { parseCommand } from '../../tasks/commands/schema.ts';
+import { choicesOf, commandFor, type Decisions, waitsForPerson } from '../../tasks/task/decision.ts';
+import { ABANDONED } from '../../tasks/task/submission.ts';
+import { waitsForSubmission } from '../../tasks/task/submission-gate.ts';
+import { limitsOf, type UsageLimits } from '../../tasks/task/usage.ts';
+import { pushResult } from '../../worktree/result/remote.ts';
+import type { RunContext } from '../context.ts';
+import { Catalog } from '../read/catalog.ts';
+import type { PlannedRun } from './plan.ts';
+import { encodeSettings } from './settings.ts';
+
+/** Review decisions by bare task id, and the name of the user who made them. */
+export interface Review {
+  readonly by: string;
+  readonly decisions: Decisions;
+}
+
+/** The first election can be slow on a busy machine. */
+export const PATIENT = { timeoutMs: 60_000 } as const;
+
+/** Creates or resumes the run's record, and scopes `client` to it. An absent limit of `budget` keeps its value. */
+export async function recordStart(
+  client: ClusterClient,
+  run: PlannedRun,
+  {
+    budget,
+    context,
+    taken,
+  }: { readonly budget: UsageLimits; readonly context: RunContext; readonly taken: readonly string[] },
+): Promise<RunFence> {
+  const { base, file, into, key, name, settings } = run;
+  const folder = runFolderOf(context.project, key);
+  const plan = {
+    settings: encodeSettings(context.project, key, settings),
+    leaseMs: settings.roster.leaseMs,
+    ...present({ base, file, into, sharesBudget: settings.sharesBudget }),
+  };
+  const adopt = readReleasedRun(folder) !== undefined;
+  const limits = { ...(run.resumedIn === undefined ? limitsOf(settings.roster) : {}), ...limitsOf(budget) };
+  // Otherwise an interrupted task could start again in its old form.
+  const paused = run.changed.length === 0 ? {} : { paused: 'applying the edits to the task file' };
+  const held = await client.execute(
+    { kind: 'start-run', key, name, taken, plan, adopt, ...limits, ...paused },
+    PATIENT,
+  );
+  upgradeReleasedRun(folder);
+  client.scopeTo(held.runId);
+  return held;
+}
+
+/** Names that a new run must not get, although its own log may not know them: those of branches and of other logs. */
+export async function takenNames(run: PlannedRun, swarmRoot: string, context: RunContext): Promise<readonly string[]> {
+  if (run.resumedIn !== undefined) return [];
+  const { worktrees } = run.settings;
+  const inOtherLogs = await new Catalog(context).namesOutside(swarmRoot);
+  const inGit = worktrees === undefined ? [] : await runsWithBranches(worktrees);
+  return [...inOtherLogs, ...inGit].filter((name) => name.startsWith(run.name));
+}
+
+/** The tasks with the branches of the run, whose id is known only once it has started. */
+export function tasksInRun({ tasks }: PlannedRun, runId: string): readonly TaskSpec[] {
+  return tasks.map((task) =>
+    task.worktree === undefined ? task : { ...task, worktree: { ...task.worktree, run: runId } },
+  );
+}
+
+/**
+ * Submits the tasks, unless the log has them all. Otherwise it applies the edits to the task file, and then `review`, or
+ * else retries all failed and parked tasks. `client` is scoped to the run.
+ */
+export async function queueTasks(
+  client: TaskClient,
+  run: PlannedRun,
+  { review, runId, warn }: { readonly review: Review | undefined; readonly runId: string; warn(text: string): void },
+): Promise<void> {
+  const known = run.resumedIn === undefined ? [] : await client.query({ kind: 'tasks' }, PATIENT);
+  const ids = new Set(known.map(({ id }) => id));
+  const isIncomplete = known.some(({ reason }) => reason === ABANDONED || waitsForSubmission(reason));
+  if (run.tasks.length > 0 && (isIncomplete || !run.tasks.some(({ id }) => ids.has(id))))
+    return submit(client, run, runId);
+  const completed = new Set(known.filter(({ state }) => state === 'completed').map(({ id }) => id));
+  for (const task of run.changed) {
+    if (completed.has(task.id)) {
+      warn(`${task.id} changed in the task file but is already completed`);
+      continue;
+    }
+    await client.execute({ kind: 'revise', task }, PATIENT);
+    warn(`${task.id} was updated from the task file`);
+  }
+  if (review === undefined) return retryFailed(client);
+  await sendDecisions(client, review, PATIENT);
+}
+
+/** `client` is scoped to the run. */
+export async function sendDecisions(
+  client: TaskClient,
+  { by, decisions }: Review,
+  options?: ExecuteOptions,
+): Promise<void> {
+  for (const [id, decision] of decisions) await client.execute(parseCommand(commandFor(id, decision, by)), options);
+}
+
+async function submit(client: TaskClient, run: PlannedRun, runId: string): Promise<void> {
+  const { worktrees } = run.settings;
+  if (worktrees?.remote !== undefined && run.base !== undefined) {
+    await pushResult({ ...worktrees, run: runId }, worktrees.remote, { commit: run.base });
+  }
+  await client.execute({ kind: 'submit', key: run.key, tasks: tasksInRun(run, runId) }, PATIENT);
+}
+
+/** Retrying a task also unblocks its dependents. */
+async function retryFailed(client: TaskClient): Promise<void> {
+  for (const task of await client.query({ kind: 'tasks' }, PATIENT)) {
+    const mayRetry = waitsForPerson(task, 'run') && choicesOf(task).includes('retry');
+    if (mayRetry) await client.execute({ kind: 'retry', taskId: task.id }, PATIENT);
+  }
+}

@@ -1,0 +1,152 @@
+/** Assigns branches to tasks that run in worktrees, before they are submitted. */
+
+import { basename, extname } from 'node:path';
+import { checkBranchName, currentBranch } from '../../git/branches.ts';
+import { commitOf, resultBranch } from '../../git/place.ts';
+import { toolNamed } from '../../integrations/import/tool.ts';
+import { present } from '../../protocol/present.ts';
+import { realPathOf } from '../../swarm/data-dir/discovery.ts';
+import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
+import type { TaskFile } from '../../task-file/admit.ts';
+import {
+  flagNeedsWorktrees,
+  type KeyOptions,
+  keyOptionsOf,
+  mergeOptionsOf,
+  WORKTREE_KEYS,
+  writeKeys,
+} from '../../task-file/fields.ts';
+import { checkRepository } from '../../worktree/open/check.ts';
+import { reviewBase } from '../land/landing-base.ts';
+import { checkTasksIn } from '../submit/task-checks.ts';
+import { directoryOf } from '../submit/task-directories.ts';
+import type { RunSettings } from './settings.ts';
+
+/** Each option has the name of its command-line flag. */
+export interface WorktreeOptions extends KeyOptions {
+  /** The git remote through which instances on several machines share branches. */
+  readonly remote?: string;
+  /** Open a pull request for the result, with `into` as its base. */
+  readonly pr?: true;
+  /** False skips the user's pre-push hook for the pull request. */
+  readonly prePush?: boolean;
+  /** Also land the commits of the run's base that `into` lacks when the run starts. */
+  readonly withBase?: boolean;
+  /** The parent directory of the worktrees. */
+  readonly worktrees?: string;
+}
+
+interface WorktreeRequest {
+  /** A directory inside the repository, in which tasks work unless they name another. */
+  readonly cwd: string;
+  /** The variables that workers will inherit. */
+  readonly environment: NodeJS.ProcessEnv;
+  /** The number of agents that work concurrently; used to check the free disk space. */
+  readonly agents: number;
+  /** The name for the branches until the log has allocated the run's id. */
+  readonly name: string;
+  readonly options: WorktreeOptions;
+  /** The path of the task file, if the tasks were read from one. */
+  readonly path?: string | undefined;
+  warn(text: string): void;
+}
+
+/** @throws SwarmError BAD_INPUT if an option is set that applies only to tasks in worktrees. */
+export function checkNoWorktrees(options: WorktreeOptions): void {
+  const { into, pr, remote, setup, verify, withBase } = options;
+  const flags = { pr, verify, setup, into, withBase, remote, ...mergeOptionsOf(options) };
+  const values = Object.entries({ ...flags, ...writeKeys(WORKTREE_KEYS, keyOptionsOf(options)) });
+  // Tasks without worktrees have no reviewer, which is all that `--no-review` asks for.
+  const [unused] = values.find(([, value]) => value !== undefined && value !== false) ?? [];
+  if (unused !== undefined) throw flagNeedsWorktrees(unused);
+}
+
+/**
+ * Checks the repository and assigns branches to the tasks of a file. Changes nothing.
+ *
+ * @throws SwarmError BAD_INPUT if worktrees cannot be created; DISK_FULL.
+ */
+export async function planWorktrees(
+  file: TaskFile,
+  { agents, cwd, environment, name: run, options, path, warn }: WorktreeRequest,
+): Promise<
+  { readonly taskFile: TaskFile; readonly base?: string; readonly into?: string } & Pick<
+    RunSettings,
+    'merging' | 'worktrees'
+  >
+> {
+  const { inWorktrees, needsWorktrees } = await import('../../task-file/task-file.ts');
+  if (!needsWorktrees(file)) {
+    checkNoWorktrees(options);
+    return { taskFile: file };
+  }
+  // The extra worktree is for merging.
+  const { base, notes, repository, root } = await checkRepository(cwd, {
+    count: agents + 1,
+    taskFile: path,
+    worktrees: options.worktrees,
+  });
+  for (const note of notes) warn(note);
+  const { prePush, remote } = options;
+  const into = options.into ?? file.into;
+  if (into !== undefined) await checkBranchName({ repository }, into);
+  const pullRequest = options.pr ? await findPullRequestTarget(repository, into) : undefined;
+  const given = mergeOptionsOf(options);
+  const effective = { ...mergeOptionsOf(file), ...given };
+  const branch = await currentBranch({ repository });
+  const review = await reviewBase({ base, branch, into, pullRequest, repository, withBase: options.withBase });
+  if (review.warning !== undefined) warn(review.warning);
+  const directory = repository === realPathOf(cwd) ? undefined : directoryOf(cwd);
+  const taskFile = inWorktrees(file, { run, base, ...present({ directory, remote }), ...effective });
+  for (const warning of await checkTasksIn(repository, taskFile.tasks, environment)) warn(warning);
+  return {
+    taskFile,
+    base,
+    worktrees: {
+      repository,
+      root,
+      continues: [],
+      ...present({ branch, directory, prePush, pullRequest, remote, withBase: review.approval }),
+    },
+    ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
+  };
+}
+
+/** Tasks that are added one at a time are merged into `raft/tasks/result`. */
+export const SINGLE_TASKS = 'tasks';
+/** Those with `sandbox: strict` cannot share a result with the others. */
+export const STRICT_TASKS = 'strict-tasks';
+
+/** True for the name of a result that tasks join one at a time. */
+export function isSharedResult(name: string): boolean {
+  return name === SINGLE_TASKS || name === STRICT_TASKS;
+}
+
+/** Checks that a pull request can be opened before any agent starts. @throws SwarmError BAD_INPUT */
+export async function findPullRequestTarget(
+  repository: string,
+  into: string | undefined,
+): Promise<NonNullable<RunWorktrees['pullRequest']>> {
+  const { planPullRequest } = await import('../../integrations/github/pull-request.ts');
+  return planPullRequest(toolNamed('gh', repository), repository, into);
+}
+
+/** `plan-1223-1405` for `plan.yaml` on 23 December at 14:05. */
+export function runName(file: string, now: Date): string {
+  const stem = basename(file, extname(file))
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, '-')
+    .replace(/^-|-$/g, '')
+    .slice(0, 30);
+  const two = (part: number): string => String(part).padStart(2, '0');
+  const time = `${two(now.getMonth() + 1)}${two(now.getDate())}-${two(now.getHours())}${two(now.getMinutes())}`;
+  return `${stem === '' ? 'run' : stem}-${time}`;
+}
+
+/** `name`, `name-2`, `name-3`, …: the first that has no result branch. */
+export async function unusedRunName(repository: string, name: string): Promise<string> {
+  for (let number = 1; ; number += 1) {
+    const run = number === 1 ? name : `${name}-${number}`;
+    if ((await commitOf({ repository }, `refs/heads/${resultBranch(run)}`)) === undefined) return run;
+  }
+}

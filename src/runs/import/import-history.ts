@@ -1,0 +1,58 @@
+/** Each run has its own tasks, so an import can repeat work that another run has done or is doing. */
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { isFinished, type TaskJson } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { namesText } from '../../views/evidence-text.ts';
+import { effectiveRevertOf } from '../act/revert-task.ts';
+import { Catalog } from '../read/catalog.ts';
+import type { SubmitContext } from '../submit/submit-target.ts';
+
+const MAX_LISTED_IDS = 10;
+
+/** Warns about runs other than `ownRunId` that have completed or unfinished tasks for the same items as `specs`. */
+export async function otherRunWarnings(
+  context: SubmitContext,
+  specs: readonly TaskSpec[],
+  ownRunId?: string,
+): Promise<readonly string[]> {
+  if (specs.length === 0) return [];
+  const catalog = new Catalog({ ...context, warn: () => undefined });
+  const history = { runs: (await catalog.runs()).map(({ run }) => run), tasks: await catalog.tasks() };
+  return warningsIn(history, new Set(specs.map(({ source }) => source)), ownRunId);
+}
+
+interface History {
+  readonly runs: readonly Pick<RunJson, 'id' | 'state'>[];
+  readonly tasks: readonly TaskJson[];
+}
+
+/** As `otherRunWarnings`, for the items with these `sources`. */
+export function warningsIn(
+  { runs, tasks }: History,
+  sources: ReadonlySet<string | undefined>,
+  ownRunId?: string,
+): readonly string[] {
+  // A run that has ended can still have tasks that are blocked by a dropped one.
+  const ended = new Set(runs.filter(({ state }) => hasEnded(state)).map(({ id }) => id));
+  const revertOf = effectiveRevertOf(tasks);
+  const completed = new Map<string, string[]>();
+  const unfinished = new Set<string>();
+  for (const task of tasks) {
+    const { id, runId, source, state } = task;
+    if (runId == null || runId === ownRunId || !sources.has(source ?? '')) continue;
+    if (!isFinished(state) && !ended.has(runId)) unfinished.add(runId);
+    if (state !== 'completed' || revertOf(task) !== undefined) continue;
+    if (completed.get(runId)?.push(bareId(id)) === undefined) completed.set(runId, [bareId(id)]);
+  }
+  return [
+    ...[...completed].map(
+      ([runId, ids]) =>
+        `run ${runId} has already completed ${namesText(ids, MAX_LISTED_IDS)}; to mark such items as done instead of repeating them, import with --write-back --run ${runId}`,
+    ),
+    ...[...unfinished].map(
+      (runId) =>
+        `run ${runId} has unfinished tasks for the same items; to import into that run instead, use --run ${runId}`,
+    ),
+  ];
+}

@@ -1,0 +1,128 @@
+/** Decides when the items of completed tasks are marked as done at their source. */
+import { type FollowResult, ItemMarking } from '../../integrations/import/marking.ts';
+import type { ParsedSource } from '../../integrations/import/source.ts';
+import type { Source } from '../../integrations/import/sources.ts';
+import { canProgress } from '../../tasks/run/completion.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { effectiveRevertOf } from '../act/revert-task.ts';
+import type { RunContext } from '../context.ts';
+import { worktreesOf } from '../host/settings.ts';
+import { Project } from '../project.ts';
+import type { RunChange } from '../read/watch.ts';
+import type { Run } from '../run.ts';
+import type { SubmitContext } from '../submit/submit-target.ts';
+
+export interface WriteBackJob {
+  readonly context: RunContext;
+  readonly source: Source;
+  readonly parsed: ParsedSource;
+  /** See `ImportPlan.outdated`. */
+  readonly outdated: readonly string[];
+  /** Stops waiting. The result then has `isInterrupted`. */
+  readonly signal: AbortSignal;
+  /** Called with a message for each item that was marked, and before waiting for a run to land. */
+  onProgress(message: string): void;
+}
+
+/** Whether a run lands on a local branch. Its items are then marked afterwards, because landing may reject the work. */
+export function landsLocally({ project }: SubmitContext, run: RunJson): boolean {
+  return run.into !== null && worktreesOf(project, run)?.pullRequest === undefined;
+}
+
+/**
+ * Marks each item when its task completes, until no task can continue without a decision, or the run stops.
+ *
+ * @throws SwarmError NOT_RUNNING when the swarm stops before that.
+ */
+export async function markWhenCompleted(run: Run, job: WriteBackJob): Promise<FollowResult> {
+  const { context, signal } = job;
+  const marking = new ItemMarking(job, await revertedTasks(context, run.record));
+  const followed = new Map<string, TaskJson>();
+  // A notice may be older than the list that was read before it.
+  const isCurrent = ({ changedIndex = 0, id }: TaskJson): boolean => {
+    const known = followed.get(id);
+    return known?.state !== 'completed' && changedIndex >= (known?.changedIndex ?? 0);
+  };
+  const markCompleted = async (change: RunChange): Promise<{ readonly isOver: boolean }> => {
+    const { hasStopped, tasks } = await stateAfter(run, change);
+    const changed = tasks.filter((task) => marking.isFollowed(task) && isCurrent(task));
+    for (const task of changed) followed.set(task.id, task);
+    // A notice has a task once for each of its events.
+    const distinct = new Map(changed.map((task) => [task.id, task]));
+    await marking.mark([...distinct.values()].filter(({ state }) => state === 'completed'));
+    const mayBeOver = changed.length > 0 || change.type === 'resync';
+    return { isOver: hasStopped || (mayBeOver && !canProgress([...followed.values()])) };
+  };
+  let hasRead = false;
+  try {
+    for await (const change of run.watch(signal, 'swarm-stops')) {
+      hasRead ||= change.type === 'resync';
+      if (hasRead && (await markCompleted(change)).isOver) break;
+    }
+    // An early interrupt still reports the tasks.
+    if (!hasRead) await markCompleted({ type: 'resync' });
+  } finally {
+    await marking.mark([...followed.values()].filter((task) => marking.hasFailed(task)));
+  }
+  return marking.result([...followed.values()], signal.aborted);
+}
+
+/** `tasks`: those of the run that may have changed. */
+async function stateAfter(run: Run, change: RunChange): Promise<{ hasStopped: boolean; tasks: readonly TaskJson[] }> {
+  if (change.type === 'resync') {
+    const { run: record, tasks } = await run.read();
+    return { hasStopped: record !== undefined && record.state !== 'running', tasks };
+  }
+  if (change.type !== 'applied') return { hasStopped: false, tasks: [] };
+  return {
+    hasStopped: change.events.some(
+      (event) => event.type === 'run' && event.runId === run.id && event.change !== 'running',
+    ),
+    tasks: change.tasks.filter(({ runId = null }) => runId === run.id),
+  };
+}
+
+/**
+ * Waits until a run stops, and marks the items of its completed tasks unless merged work has failed to land.
+ *
+ * @throws SwarmError UNKNOWN_RUN if the run is deleted meanwhile.
+ */
+export async function markAfterLanding({ id, into, key, state }: RunJson, job: WriteBackJob): Promise<FollowResult> {
+  const { context, signal } = job;
+  if (state === 'running') job.onProgress(`items are marked when run ${id} has landed on ${into}`);
+  const project = quietProject(context);
+  await (await project.run(key)).wait({ signal });
+  const { run, tasks } = await (await project.run(key)).read();
+  const isPending = run.state === 'running' || (run.result?.into == null && tasks.some(({ merged }) => merged));
+  const reasons = isPending
+    ? new Map(tasks.map((task) => [task.id, notLanded(run)]))
+    : await revertedTasks(context, run);
+  const marking = new ItemMarking(job, reasons);
+  const followed = tasks.filter((task) => marking.isFollowed(task));
+  await marking.mark(followed.filter((task) => task.state === 'completed'));
+  return marking.result(followed, signal.aborted);
+}
+
+function notLanded({ id, into, state }: RunJson): string {
+  const command = hasEnded(state) ? 'land' : 'resume';
+  const first = state === 'running' ? '' : `run "raft-manager runs ${command} ${id}", then `;
+  return `run ${id} has not landed on ${into}; ${first}repeat the import with --run ${id}`;
+}
+
+/** The reverted tasks of a run, or those without a run, as a map from the bare id to a message. */
+async function revertedTasks(context: RunContext, run: RunJson | undefined): Promise<ReadonlyMap<string, string>> {
+  const tasks = await quietProject(context).tasks();
+  const revertOf = effectiveRevertOf(tasks);
+  return new Map(
+    tasks.flatMap((task) => {
+      const revert = (task.runId ?? undefined) === run?.id ? revertOf(task) : undefined;
+      return revert === undefined ? [] : [[bareId(task.id), `its work was reverted by ${revert.id}`] as const];
+    }),
+  );
+}
+
+function quietProject(context: RunContext): Project {
+  return new Project({ ...context, warn: () => undefined });
+}

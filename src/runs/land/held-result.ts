@@ -1,0 +1,237 @@
+/** The result of a run while this process holds its merge queue. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { tipOf } from '../../git/branches.ts';
+import { headRef, type RunPlace, resultBranch } from '../../git/place.ts';
+import { lackingVariable } from '../../hooks/environment.ts';
+import { backOffMs, lineOf } from '../../merge-queue/back-off.ts';
+import { pause, systemClock } from '../../node/clock.ts';
+import { hasCode, ifSwarmError, invariant, isTransient, SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import { clip } from '../../protocol/text.ts';
+import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
+import {
+  dropStaging,
+  fetchCommits,
+  followDecision,
+  followHead,
+  pinCandidate,
+  readResultTip,
+} from '../../worktree/result/result-branch.ts';
+import { type BranchEdit, findBranchEdit } from '../../worktree/result/result-edit.ts';
+import type { RunListener } from '../host/events.ts';
+import type { HeadChange, HeldQueue } from '../read/run-log.ts';
+import type { ResultWork } from './result-work.ts';
+import { lastMerged, type RunStore } from './run-store.ts';
+import { type Verdict, verifyCommit } from './verify-commit.ts';
+
+export interface ResultOptions {
+  readonly place: RunPlace;
+  /** With the target of this landing. */
+  readonly worktrees: RunWorktrees;
+  /** The command that repeats this landing. */
+  readonly retryCommand: string;
+  /** Those on which this landing has run every check. The log does not record which checks a head has passed. */
+  readonly checkedCommits: Set<string>;
+  /** The commit at which the run started. */
+  readonly base: string;
+  readonly remote: string | undefined;
+  readonly store: RunStore;
+  /** Commands inherit variables from it, as those of a worker do. */
+  readonly environment: NodeJS.ProcessEnv;
+  /** The project's state directory, which confined commands cannot read. */
+  readonly stateDir: string;
+  readonly verifyJobs: number | undefined;
+  /** The run had ended before, so the user may have worked on its result branch. */
+  readonly hasEnded: boolean;
+  /** Aborts `verify` and waiting. Refs and the log are still updated. */
+  readonly signal: AbortSignal;
+  readonly onEvent: RunListener;
+  readWork(): Promise<ResultWork>;
+  /** Receives what the user must know about the result branch. */
+  onNotice(notice: string): void;
+}
+
+/** The sum of the pauses that a lock or an unreachable remote may cause. */
+const RETRY_TIMEOUT_MS: Millis = 120_000;
+/** An idle worker releases the queue within this time, so the wait is silent and ignores the signal. */
+const RELEASE_MS: Millis = 3_000;
+const POLL_MS: Millis = 100;
+
+/**
+ * Takes the queue, lets the branches follow its head and calls `use`. Waits while a worker holds the queue, and starts
+ * again after a transient error or the loss of the lease, so `use` must be repeatable.
+ *
+ * @throws SwarmError STOPPED after `signal`; the last transient error after two minutes.
+ */
+export async function withResult<T>(options: ResultOptions, use: (result: HeldResult) => Promise<T>): Promise<T> {
+  const wait = openWaiter(options);
+  for (;;) {
+    try {
+      return await holdOnce(options, use);
+    } catch (error) {
+      if (!isTransient(error) && !hasCode(error, 'RESERVED', 'STALE_FENCE')) throw error;
+      await wait(error);
+    }
+  }
+}
+
+/** Returns a function that pauses before the next try, or throws if there is to be none. */
+function openWaiter({ onEvent, signal }: ResultOptions): (error: unknown) => Promise<void> {
+  let [polls, errors, waitedMs, shown] = [0, 0, 0, ''];
+  return async (error) => {
+    const isHeld = hasCode(error, 'RESERVED');
+    polls = isHeld ? polls + 1 : 0;
+    if (isHeld && polls * POLL_MS <= RELEASE_MS) return delay(POLL_MS);
+    const reason = lineOf(error);
+    if (signal.aborted) throw new SwarmError('STOPPED', reason);
+    if (waitedMs >= RETRY_TIMEOUT_MS) throw error;
+    if (reason !== shown) onEvent({ type: 'warning', text: `waiting to update the result: ${reason}` });
+    shown = reason;
+    if (isHeld) return delay(POLL_MS);
+    errors += 1;
+    waitedMs += backOffMs(errors);
+    await pause(systemClock, backOffMs(errors), signal);
+  };
+}
+
+async function holdOnce<T>(options: ResultOptions, use: (result: HeldResult) => Promise<T>): Promise<T> {
+  const { base, place, remote, signal, store } = options;
+  if ((await store.queue()) === undefined) await store.startQueue(await readResultTip(place, { base, remote }));
+  return store.hold(async (queue) => {
+    try {
+      const result = new HeldResult(options, queue);
+      await result.open();
+      return await use(result);
+    } catch (error) {
+      if (!queue.signal.aborted || signal.aborted) throw error;
+      throw new SwarmError('STALE_FENCE', 'the lease of the merge queue was lost');
+    }
+  });
+}
+
+/** The log has one notice for each decision. */
+function joinNotices(notices: readonly (string | undefined)[]): string | undefined {
+  return clip(notices.filter((notice) => notice !== undefined).join('. '), MAX_NOTE_CHARS) || undefined;
+}
+
+export class HeldResult {
+  readonly place: RunPlace;
+  readonly worktrees: RunWorktrees;
+  readonly retryCommand: string;
+  readonly checkedCommits: Set<string>;
+  readonly #options: ResultOptions;
+  readonly #queue: HeldQueue;
+  #edit: BranchEdit | undefined;
+  #work: ResultWork | undefined;
+
+  constructor(options: ResultOptions, queue: HeldQueue) {
+    this.place = options.place;
+    this.worktrees = options.worktrees;
+    this.retryCommand = options.retryCommand;
+    this.checkedCommits = options.checkedCommits;
+    this.#options = options;
+    this.#queue = queue;
+  }
+
+  /** What the user has done to the result branch since the run ended. Until a decision, the branch stays as it is. */
+  get edit(): BranchEdit | undefined {
+    return this.#edit;
+  }
+
+  async open(): Promise<void> {
+    const { base, hasEnded, place, remote } = this.#options;
+    const { decision, head } = await this.read();
+    await fetchCommits(place, [head], { remote });
+    if (hasEnded && decision === undefined) this.#edit = await findBranchEdit(place, { base, head, remote });
+    if (this.#edit === undefined) await this.#follow();
+  }
+
+  async read(): Promise<QueueRecord> {
+    const queue = await this.#options.store.queue();
+    invariant(queue !== undefined, 'a queue that is held exists');
+    return queue;
+  }
+
+  /** No task is merged while the queue is held, so it is read once. */
+  async work(): Promise<ResultWork> {
+    this.#work ??= await this.#options.readWork();
+    return this.#work;
+  }
+
+  /** Adds a line to the report of this landing. */
+  notify(notice: string): void {
+    this.#options.onNotice(notice);
+  }
+
+  /** A name for the head: the result branch, unless that could not follow. */
+  async name(): Promise<string> {
+    const branch = resultBranch(this.place.run);
+    const tip = this.#edit?.tip ?? (await this.read()).head;
+    return (await tipOf(this.place, branch)) === tip ? branch : headRef(this.place.run);
+  }
+
+  async history(): Promise<Pick<WorktreeSpec, 'history' | 'remote'>> {
+    const { remote, store } = this.#options;
+    return present({ history: (await lastMerged(store, () => true))?.worktree?.history, remote });
+  }
+
+  /** Reports progress among the output of `verify`. */
+  say(line: string): void {
+    this.#options.onEvent({ type: 'verify-output', text: `${line}\n` });
+  }
+
+  /**
+   * With the commands of `task`.
+   *
+   * @throws SwarmError STOPPED after the signal.
+   */
+  async verify(commit: string, task: TaskSpec): Promise<Verdict> {
+    const { environment, onEvent, place, stateDir, verifyJobs } = this.#options;
+    const lacking = lackingVariable(environment, task.envFrom ?? []);
+    if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the result: ${lacking}`);
+    const signal = AbortSignal.any([this.#options.signal, this.#queue.signal]);
+    const onOutput = (text: string): void => onEvent({ type: 'verify-output', text });
+    return verifyCommit(commit, { environment, onOutput, place, signal, stateDir, task, verifyJobs });
+  }
+
+  /** Moves the head, and then the branches. The run keeps `notices`. */
+  async decide(
+    { flaky, ...change }: Omit<HeadChange, 'flaky'> & { readonly flaky?: string | undefined },
+    notices: readonly string[] = [],
+  ): Promise<void> {
+    const { onNotice, place, remote } = this.#options;
+    await pinCandidate(place, { commit: change.to, fence: this.#queue.fence, remote });
+    await this.#queue.decide({ ...change, ...present({ flaky }) });
+    // Also directly, because a retry after an error records the decision without them.
+    const notice = joinNotices(notices);
+    if (notice !== undefined) onNotice(notice);
+    await this.#follow(notice);
+    if (this.#edit !== undefined) onNotice(`included the commits that were added to ${resultBranch(place.run)}`);
+    this.#edit = undefined;
+  }
+
+  decideLanding(into: string, to: string): Promise<void> {
+    return this.#queue.decideLanding({ into, to });
+  }
+
+  async #follow(aboutDecision?: string): Promise<void> {
+    const { onNotice, place, remote } = this.#options;
+    const { decision, head, replaced } = await this.read();
+    const follow = { head, previous: this.#edit?.tip ?? replaced, confirm: () => this.#queue.confirm() };
+    if (decision === undefined) {
+      // The remote has followed every decision, so landing does not depend on it.
+      const notices = [await followHead(place, follow)];
+      if (remote !== undefined) notices.push(await followHead(place, { ...follow, remote }).catch(ifSwarmError));
+      for (const notice of notices) if (notice !== undefined) onNotice(notice);
+      return;
+    }
+    const notice = joinNotices([aboutDecision, await followDecision(place, decision, { ...follow, remote })]);
+    await this.#queue.record({ head, ...present({ notice }) });
+    await dropStaging(place, { fence: this.#queue.fence, remote });
+  }
+}

@@ -1,0 +1,131 @@
+/** Decides what becomes of the commits that a run builds on and its target lacks. */
+import { switchCommand, tipOf } from '../../git/branches.ts';
+import { commitOf, isAncestor, type RunPlace, resultBranch } from '../../git/place.ts';
+import { fetchObjects, hasObjects, listRemote } from '../../git/remote-refs.ts';
+import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { shellWord } from '../../shell/processes.ts';
+import type { BaseApproval, RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
+import { type Division, lackedText } from '../../worktree/result/base-commits.ts';
+import { USER_BRANCHES } from '../../worktree/result/landed.ts';
+import { readCheckout } from '../../worktree/result/later-base.ts';
+import { readLog } from '../../worktree/task-start.ts';
+
+type Repository = Pick<RunPlace, 'repository'>;
+type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
+
+/** A branch, local or remote, and its tip. */
+export interface NamedCommit {
+  readonly name: string;
+  readonly commit: string;
+}
+
+interface RunStart extends Repository {
+  readonly base: string;
+  /** The branch that is checked out. */
+  readonly branch: string | undefined;
+  readonly into: string | undefined;
+  readonly pullRequest: PullRequestPlan | undefined;
+  readonly withBase: boolean | undefined;
+}
+
+/**
+ * Lists the commits of a new run's base that its target lacks. `approval` is present if they are to land.
+ *
+ * @throws SwarmError BAD_INPUT for `withBase` without a target.
+ */
+export async function reviewBase(
+  start: RunStart,
+): Promise<{ readonly warning?: string; readonly approval?: BaseApproval }> {
+  const { base, branch, into, pullRequest, withBase } = start;
+  if (withBase && into === undefined && pullRequest === undefined) {
+    throw new SwarmError('BAD_INPUT', '--with-base requires a target; add --into BRANCH, or pass it to "runs land"');
+  }
+  const target = await (pullRequest === undefined ? localBranch(start, into) : trackedBase(start, pullRequest));
+  if (target === undefined || target.commit === base) return {};
+  const commits = await readLog(start, [base, `^${target.commit}`]);
+  if (commits.length === 0) return {};
+  const fact = `the run starts from ${branch ?? 'HEAD'}, which has ${lackedText(commits, target.name)}`;
+  if (pullRequest !== undefined) return { warning: `${fact}. The pull request will include and name these commits` };
+  if (!withBase) return { warning: `${fact}. Only the tasks' commits will land; to land these too, pass --with-base` };
+  const approval = { base, target: target.commit, ...present({ branch }) };
+  return { warning: `${fact}. These commits will land too`, approval };
+}
+
+/** Undefined if there is no such branch. */
+export async function localBranch(place: Repository, name: string | undefined): Promise<NamedCommit | undefined> {
+  const commit = name === undefined ? undefined : await tipOf(place, name);
+  return name === undefined || commit === undefined ? undefined : { name, commit };
+}
+
+/** The base branch of a pull request, as of the last fetch. `gh` prefers the remote `upstream` to a fork. */
+async function trackedBase(place: Repository, { base, remote }: PullRequestPlan): Promise<NamedCommit | undefined> {
+  for (const name of [`upstream/${base}`, `${remote}/${base}`]) {
+    const commit = await commitOf(place, `refs/remotes/${name}`);
+    if (commit !== undefined) return { name, commit };
+  }
+  return undefined;
+}
+
+/** The base branch of a pull request as its remote has it now, or else as of the last fetch. Moves no ref. */
+export async function fetchBase(
+  place: RunPlace,
+  plan: PullRequestPlan,
+  signal: AbortSignal,
+): Promise<NamedCommit | undefined> {
+  const tracked = await trackedBase(place, plan);
+  const options = { remote: tracked?.name.startsWith('upstream/') ? 'upstream' : plan.remote, signal };
+  const ref = `refs/heads/${plan.base}`;
+  const commit = (await listRemote(place, ref, options).catch(ifSwarmError))?.get(ref);
+  if (commit === undefined) return tracked;
+  if (!(await hasObjects(place, [commit], options))) await fetchObjects(place, [ref], options);
+  return { name: `${options.remote}/${plan.base}`, commit };
+}
+
+/** Whether the base has a commit that the user has amended, dropped or force-pushed away, so that only runs still have it. */
+export async function hasDiscarded(place: Repository, { baseTips }: Division): Promise<boolean> {
+  if (baseTips.length === 0) return false;
+  const checkout = await readCheckout(place).catch(ifSwarmError);
+  const detached = checkout !== undefined && checkout.branch === undefined ? [checkout.commit] : [];
+  return (await readLog(place, ['--max-count=1', ...baseTips, '--not', ...detached, ...USER_BRANCHES])).length > 0;
+}
+
+/**
+ * Whether the base lands. `undecided`: the user approved it when the run started, but it has since gained other commits
+ * that the target lacks, or its branch was rewritten.
+ */
+export async function fateOfBase(
+  place: RunPlace,
+  { base }: Division,
+  withBase: RunWorktrees['withBase'],
+): Promise<'included' | 'omitted' | 'undecided'> {
+  if (typeof withBase !== 'object') return withBase ? 'included' : 'omitted';
+  const listed = await readLog(place, ['--ignore-missing', withBase.base, `^${withBase.target}`]);
+  const approved = new Set(listed.map(({ id }) => id));
+  if (!base.some(({ id }) => approved.has(id))) return 'omitted';
+  const branch = await localBranch(place, withBase.branch);
+  const isRewritten = branch !== undefined && !(await isAncestor(place, withBase.base, branch.commit));
+  return isRewritten || base.some(({ id }) => !approved.has(id)) ? 'undecided' : 'included';
+}
+
+/** The command that repeats a landing with the same target. */
+export function landCommand({ into, pullRequest, run }: RunWorktrees): string {
+  const branch = pullRequest?.base ?? into;
+  const target = branch === undefined ? '' : ` --into ${shellWord(branch)}`;
+  return `raft-manager runs land ${run}${pullRequest === undefined ? '' : ' --pr'}${target}`;
+}
+
+/** The user's choices if the work cannot land without its base, one per line. */
+export async function baseChoices(worktrees: RunWorktrees, division: Division): Promise<string> {
+  const { baseTips, isEntangled } = division;
+  const { branch, into, pullRequest, run } = worktrees;
+  const caveat = (await hasDiscarded(worktrees, division)) ? ', including what you have amended or dropped' : '';
+  const otherBranch = branch === undefined || branch === into ? 'BRANCH' : shellWord(branch);
+  const commits = [resultBranch(run), '--not', ...baseTips.map((id) => id.slice(0, 12)), 'HEAD'].join(' ');
+  const prefix = into === undefined || pullRequest !== undefined ? '' : `${await switchCommand(worktrees, into)} && `;
+  return [
+    `to land the work on another branch: raft-manager runs land ${run} --into ${otherBranch} --no-with-base`,
+    `to land it with these commits${caveat}: ${landCommand(worktrees)} --with-base`,
+    ...(isEntangled ? [] : [`to apply it by hand, unverified: ${prefix}git cherry-pick --no-merges ${commits}`]),
+  ].join('\n');
+}

@@ -1,0 +1,30 @@
+/** The reasons why a result does not land. */
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+
+/** A reason not to land that no agent can remove. `advice` has one choice per line. */
+export interface Refusal {
+  readonly kind: 'obstacle';
+  readonly reason: string;
+  readonly advice: string;
+}
+
+/** The result and the new commits on its target do not work together. An agent can fix that. */
+export type Mismatch = { readonly into: string; readonly target: string } & (
+  | { readonly kind: 'conflict'; readonly files: readonly string[] }
+  | { readonly kind: 'incompatible'; readonly check: TaskSpec; readonly reason: string; readonly output: string }
+);
+
+/** Why the result cannot land. `failing`: it fails `verify`, and not because of an interaction with the target. */
+export type Blocker = Mismatch | Refusal | (Omit<Refusal, 'kind'> & { readonly kind: 'failing' });
+
+export function isMismatch(outcome: { readonly kind: string } | undefined): outcome is Mismatch {
+  return outcome?.kind === 'conflict' || outcome?.kind === 'incompatible';
+}
+
+const MAX_NAMED_FILES = 5;
+
+/** Names the first files, and counts the others. */
+export function filesText(files: readonly string[]): string {
+  const more = files.length > MAX_NAMED_FILES ? ` and ${files.length - MAX_NAMED_FILES} more files` : '';
+  return `${files.slice(0, MAX_NAMED_FILES).join(', ')}${more}`;
+}

@@ -1,0 +1,95 @@
+/** Builds the commit that would land on a target. Only creates objects. The caller holds the merge queue. */
+import { haveSameFiles } from '../../git/branches.ts';
+import { isMergedInto } from '../../git/place.ts';
+import { openCheckout } from '../../worktree/open/merge-checkout.ts';
+import { type Division, divideResult, hasTaskCommits, lackedText } from '../../worktree/result/base-commits.ts';
+import { type ResultUpdate, updateResult } from '../../worktree/result/stack.ts';
+import { transplant } from '../../worktree/result/transplant.ts';
+import { readLog } from '../../worktree/task-start.ts';
+import type { HeldResult } from './held-result.ts';
+import { baseChoices, fateOfBase, landCommand, type NamedCommit } from './landing-base.ts';
+import { filesText, type Refusal } from './landing-blocker.ts';
+
+/** Commits that the result builds on and the target lacks. `text` names them. */
+interface LackedBase {
+  readonly division: Division;
+  readonly text: string;
+}
+
+/** At most one of `omitted` and `included` is present. */
+export interface Candidate extends Extract<ResultUpdate, { kind: 'updated' }> {
+  readonly omitted?: LackedBase;
+  readonly included?: LackedBase;
+}
+
+/** `contained`: the target already has the work. */
+export type Built = Candidate | Extract<ResultUpdate, { kind: 'conflict' }> | Refusal | typeof CONTAINED;
+
+const CONTAINED = { kind: 'contained' } as const;
+
+/** The candidate contains `onto`, the work of `head`, and the rest of `head` only if the user has approved that. */
+export async function buildCandidate(result: HeldResult, head: string, onto: NamedCommit): Promise<Built> {
+  const { place } = result;
+  if (await isMergedInto(place, head, onto.commit)) return CONTAINED;
+  const division = await divideResult(place, { head, target: onto.commit }, await result.work());
+  const move = { head, onto: onto.commit };
+  const built = await (division.base.length === 0
+    ? update(result, move)
+    : withLackedBase(result, move, { division, text: await baseText(result, division, onto) }));
+  if (built.kind !== 'updated' || built.commit === head) return built;
+  // The user has squashed or rebased the result onto the target.
+  return (await haveSameFiles(place, [built.commit, onto.commit])) ? CONTAINED : built;
+}
+
+/** Says so if the target has the same changes, as after `git pull --rebase`. */
+async function baseText({ place }: HeldResult, { base, baseTips }: Division, onto: NamedCommit): Promise<string> {
+  const text = lackedText(base, onto.name);
+  for (const tip of baseTips) {
+    const unmatched = await readLog(place, ['--cherry-pick', '--right-only', `${onto.commit}...${tip}`]);
+    if (unmatched.length > 0) return text;
+  }
+  return `${text} but has in rebased form`;
+}
+
+type Move = Parameters<typeof updateResult>[1];
+
+async function update(result: HeldResult, move: Move): Promise<ResultUpdate> {
+  const { head, onto } = move;
+  if (await isMergedInto(result.place, onto, head)) return { kind: 'updated', commit: head, rewritten: [] };
+  const history = await result.history();
+  const checkout = await openCheckout(result.place);
+  return updateResult(checkout, { ...history, ...move }).finally(() => checkout.release());
+}
+
+async function withLackedBase(result: HeldResult, move: Move, base: LackedBase): Promise<Built> {
+  const { place, worktrees } = result;
+  const fate = await fateOfBase(place, base.division, worktrees.withBase);
+  if (fate === 'omitted') return withoutBase(result, move.onto, base);
+  if (fate === 'included') {
+    // A restack would rewrite the user's commits.
+    const updated = await update(result, { ...move, history: 'merge' });
+    return updated.kind === 'updated' ? { ...updated, included: base } : updated;
+  }
+  const refusal = await refuseBase(result, base, 'your history has changed since --with-base was given');
+  return { ...refusal, advice: `to land only the work: ${landCommand(worktrees)} --no-with-base\n${refusal.advice}` };
+}
+
+async function withoutBase(result: HeldResult, onto: string, base: LackedBase): Promise<Built> {
+  const { baseTips: bases, isEntangled, work } = base.division;
+  const isOnlyTasks = !isEntangled && work.every((entry) => entry.tasks.length > 0);
+  const tasks = work.flatMap((entry) => entry.tasks);
+  if (isOnlyTasks && (await hasTaskCommits(result.place, { bases, target: onto }, tasks))) return CONTAINED;
+  const copy = await transplant(result.place, base.division, onto);
+  if (copy.kind === 'updated') return { ...copy, omitted: base };
+  const cause =
+    copy.kind === 'conflict'
+      ? `without them its work conflicts in ${filesText(copy.files)}`
+      : 'its work cannot be separated from them';
+  return refuseBase(result, base, cause);
+}
+
+/** Explains that the work cannot land without its base. */
+export async function refuseBase({ worktrees }: HeldResult, base: LackedBase, cause: string): Promise<Refusal> {
+  const reason = `the result builds on ${base.text}, and ${cause}`;
+  return { kind: 'obstacle', reason, advice: await baseChoices(worktrees, base.division) };
+}

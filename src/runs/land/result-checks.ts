@@ -1,0 +1,91 @@
+/** Verifies a candidate for the head with every check of the run. The caller holds the merge queue. */
+import { commitOf, privatePrefix } from '../../git/place.ts';
+import { updateRefs } from '../../git/refs.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { divideResult } from '../../worktree/result/base-commits.ts';
+import { transplant } from '../../worktree/result/transplant.ts';
+import type { HeldResult } from './held-result.ts';
+import type { ResultWork } from './result-work.ts';
+
+/** `check`: the task whose commands failed. */
+export interface FailedCheck {
+  readonly kind: 'failed';
+  readonly check: TaskSpec;
+  readonly reason: string;
+  readonly output: string;
+}
+
+/** `unchecked`: no task has a `verify`. `notices`: about failures that do not block. */
+interface PassedChecks {
+  readonly kind: 'passed' | 'unchecked';
+  readonly flaky: string | undefined;
+  readonly notices: readonly string[];
+}
+
+/**
+ * Stops at the first failure that blocks. A later task may have made the check of an earlier one obsolete, so one that also
+ * fails on the result before its update does not block. That of the last task always does, or a broken tool would excuse all.
+ *
+ * @throws as `HeldResult.verify`.
+ */
+export async function verifyAll(result: HeldResult, commit: string): Promise<FailedCheck | PassedChecks> {
+  const { checks } = await result.work();
+  const notices: string[] = [];
+  let flaky: string | undefined;
+  for (const check of checks) {
+    const verdict = await result.verify(commit, check);
+    if (verdict.kind !== 'failed') flaky ??= verdict.flaky;
+    else if (check === checks[0] || (await verdictBefore(result, check)) !== 'failed') return { ...verdict, check };
+    else {
+      const subject = `the verify of task ${bareId(check.id)} fails, as it did before the result was updated`;
+      notices.push(`${subject}: ${verdict.reason}`);
+    }
+  }
+  return { kind: checks.length === 0 ? 'unchecked' : 'passed', flaky, notices };
+}
+
+/** Whether a check passes only with the work of the run, like that of a new test file. No target can pass it alone. */
+export async function needsWork(result: HeldResult, check: TaskSpec): Promise<boolean> {
+  const start = await startOf(result);
+  if (start === undefined) return false;
+  result.say('verifying the commit at which the run started');
+  return (await result.verify(start, check)).kind === 'failed' && (await verdictBefore(result, check)) === 'passed';
+}
+
+async function verdictBefore(result: HeldResult, check: TaskSpec): Promise<'passed' | 'failed' | 'unknown'> {
+  const before = await resultBeforeUpdates(result);
+  if (before === undefined) return 'unknown';
+  result.say('verifying the result as it was before the update');
+  return (await result.verify(before, check)).kind;
+}
+
+/** Undefined if git no longer has it. */
+async function startOf(result: HeldResult): Promise<string | undefined> {
+  const { base } = (await result.work()).origin;
+  return base === null ? undefined : commitOf(result.place, base);
+}
+
+/** The tasks' work on the commit at which the run started. Undefined if it cannot be reconstructed. */
+async function resultBeforeUpdates(result: HeldResult): Promise<string | undefined> {
+  const { place } = result;
+  const work = await result.work();
+  const head = work.isReconciled ? await commitOf(place, unreconciledRef(work)) : (await result.read()).head;
+  const start = await startOf(result);
+  if (head === undefined || start === undefined) return undefined;
+  const division = await divideResult(place, { head, target: start }, work);
+  if (division.base.length === 0) return head;
+  const copy = await transplant(place, division, start);
+  return copy.kind === 'updated' ? copy.commit : undefined;
+}
+
+/** Keeps the head from before an agent adapts it, so that a check which that agent breaks is not taken for obsolete. */
+export async function pinUnreconciled(result: HeldResult): Promise<void> {
+  const work = await result.work();
+  if (work.isReconciled) return;
+  await updateRefs(result.place, [{ ref: unreconciledRef(work), to: (await result.read()).head }]);
+}
+
+function unreconciledRef({ origin }: ResultWork): string {
+  return `${privatePrefix(origin.id)}unreconciled`;
+}

@@ -1,0 +1,206 @@
+/** Brings the result of a run up to date with its target, and moves the target. The caller holds the merge queue. */
+import { advanceBranch, mergeCommand, tipOf } from '../../git/branches.ts';
+import { operationOn } from '../../git/operation.ts';
+import { isAncestor, resultBranch } from '../../git/place.ts';
+import { invariant } from '../../protocol/errors.ts';
+import { divideResult, lackedText } from '../../worktree/result/base-commits.ts';
+import type { HeldResult } from './held-result.ts';
+import { hasDiscarded, localBranch, type NamedCommit } from './landing-base.ts';
+import { type Blocker, isMismatch, type Refusal } from './landing-blocker.ts';
+import { type Built, buildCandidate, type Candidate, refuseBase } from './result-candidate.ts';
+import { type FailedCheck, needsWork, pinUnreconciled, verifyAll } from './result-checks.ts';
+
+/** `contained`: the target already has the work. `stale`: it has moved meanwhile, and nothing was decided. */
+type Update = Ready | { readonly kind: 'contained' } | { readonly kind: 'stale' } | Blocker;
+
+interface Ready extends Pick<Candidate, 'included'> {
+  readonly kind: 'ready';
+  readonly head: string;
+}
+
+interface Round {
+  /** What the result must contain. Undefined: it stays where it is. */
+  readonly onto: NamedCommit | undefined;
+  isStale(): Promise<boolean>;
+}
+
+/** Rounds of updating and verifying while the target keeps moving. */
+const MAX_ROUNDS = 5;
+
+/** Makes the head contain the target and pass `verify`. Returns why that is impossible. */
+export function bringUpToDate(result: HeldResult, into: string): Promise<Blocker | undefined> {
+  return untilStable(result, into, async () => undefined);
+}
+
+/** Updates the result, decides the landing and moves the target. Repeatable after a crash. Returns why it did not land. */
+export function landInto(result: HeldResult, into: string): Promise<Blocker | undefined> {
+  return untilStable(result, into, async ({ head, included }, target) => {
+    await result.decideLanding(into, head);
+    const outcome = await advanceBranch(result.place, into, { from: target, to: head });
+    if (outcome === 'stale') return outcome;
+    if (outcome !== 'moved') {
+      const advice = `commit or move these files, then run: ${result.retryCommand}`;
+      return (await whileBusy(result, into)) ?? { kind: 'obstacle', reason: outcome.reason, advice };
+    }
+    if (included !== undefined) result.notify(`included ${included.text}`);
+    return undefined;
+  });
+}
+
+/**
+ * Prepares the head for a pull request: includes the commits that the user has added to the result branch, and moves the
+ * work onto `base` if it builds on a commit that the user has discarded. Returns why that is impossible.
+ */
+export async function prepareProposal(
+  result: HeldResult,
+  { base, isFinal }: { readonly base: NamedCommit | undefined; readonly isFinal: boolean },
+): Promise<Blocker | undefined> {
+  const discarded = await discardedBase(result, base);
+  if (discarded === undefined && result.edit === undefined) return undefined;
+  // The unfinished tasks would bring the commit back.
+  if (discarded !== undefined && !isFinal) {
+    const reason = `the result builds on ${discarded}, and your branches no longer have all of them`;
+    return { kind: 'obstacle', reason, advice: 'they are left out when the run finishes' };
+  }
+  const onto = discarded === undefined ? undefined : base;
+  const update = await updateOnce(result, { onto, isStale: async () => false });
+  if (update.kind === 'contained') return landedElsewhere(onto);
+  return update.kind === 'ready' || update.kind === 'stale' ? undefined : update;
+}
+
+/** Names the commits that the result builds on and `branch` lacks, if one of them must not be delivered anywhere. */
+async function discardedBase(result: HeldResult, branch: NamedCommit | undefined): Promise<string | undefined> {
+  if (branch === undefined || result.worktrees.withBase === true) return undefined;
+  const { head } = await result.read();
+  const division = await divideResult(result.place, { head, target: branch.commit }, await result.work());
+  return (await hasDiscarded(result.place, division)) ? lackedText(division.base, branch.name) : undefined;
+}
+
+/** `target` is undefined if the branch does not exist. */
+type OnReady = (ready: Ready, target: string | undefined) => Promise<Blocker | 'stale' | undefined>;
+
+async function untilStable(result: HeldResult, into: string, onReady: OnReady): Promise<Blocker | undefined> {
+  for (let round = 0; round < MAX_ROUNDS; round += 1) {
+    const outcome = (await whileBusy(result, into)) ?? (await runRound(result, into, onReady));
+    if (outcome !== 'stale') return outcome;
+  }
+  const reason = `it moved ${MAX_ROUNDS} times while the result was being verified`;
+  return { kind: 'obstacle', reason, advice: `to try again: ${result.retryCommand}` };
+}
+
+async function runRound(result: HeldResult, into: string, onReady: OnReady): ReturnType<OnReady> {
+  const target = await localBranch(result.place, into);
+  const isStale = async (): Promise<boolean> => (await tipOf(result.place, into)) !== target?.commit;
+  const onto = target ?? (await startOfNewBranch(result));
+  const update = await updateOnce(result, { onto, isStale });
+  if (update.kind === 'stale') return 'stale';
+  if (update.kind === 'contained') return target === undefined ? landedElsewhere(onto) : undefined;
+  if (isMismatch(update)) await pinUnreconciled(result);
+  return update.kind === 'ready' ? onReady(update, target?.commit) : update;
+}
+
+async function whileBusy({ place, retryCommand }: HeldResult, into: string): Promise<Refusal | undefined> {
+  const reason = await operationOn(place, into);
+  if (reason === undefined) return undefined;
+  return { kind: 'obstacle', reason, advice: `finish or abort it, then run: ${retryCommand}` };
+}
+
+/** A new branch starts where the run did, unless the user has rewritten that history since. */
+async function startOfNewBranch(result: HeldResult): Promise<NamedCommit | undefined> {
+  const branch = await localBranch(result.place, result.worktrees.branch);
+  return (await discardedBase(result, branch)) === undefined ? undefined : branch;
+}
+
+function landedElsewhere(branch: NamedCommit | undefined): Refusal {
+  const reason = `${branch?.name} already has the work, and the result builds on commits that you have discarded`;
+  return { kind: 'obstacle', reason, advice: `use ${branch?.name} instead` };
+}
+
+async function updateOnce(result: HeldResult, round: Round): Promise<Update> {
+  const { onto } = round;
+  const { head } = await result.read();
+  const start = result.edit?.kind === 'added' ? result.edit.tip : head;
+  const built: Built =
+    onto === undefined ? { kind: 'updated', commit: start, rewritten: [] } : await buildCandidate(result, start, onto);
+  if (built.kind === 'contained') {
+    if (start !== head) await result.decide({ from: head, to: start, rewritten: [], verified: false });
+    return built;
+  }
+  if (result.edit?.kind === 'rewritten') return rewrittenByUser(result, head);
+  if (built.kind === 'obstacle') return built;
+  if (built.kind === 'conflict') {
+    invariant(onto !== undefined, 'only a target can conflict');
+    return { ...built, into: onto.name, target: onto.commit };
+  }
+  return (await whyBaseIsGone(result, built)) ?? accept(result, built, { ...round, start });
+}
+
+/** `--with-base` comes too late if an earlier landing has already moved the work off its base. */
+async function whyBaseIsGone(result: HeldResult, { commit, included }: Candidate): Promise<Refusal | undefined> {
+  const { base } = (await result.work()).origin;
+  if (result.worktrees.withBase !== true || included !== undefined || base === null) return undefined;
+  if (await isAncestor(result.place, base, commit)) return undefined;
+  const advice = `to land the base, merge it into the target first: git merge ${base.slice(0, 12)}`;
+  return { kind: 'obstacle', reason: 'an earlier landing has removed the base from the result', advice };
+}
+
+/** Verifies a candidate and makes it the head. `start`: the commit from which it was built. */
+async function accept(
+  result: HeldResult,
+  candidate: Candidate,
+  { isStale, onto, start }: Round & { readonly start: string },
+): Promise<Update> {
+  const { commit, omitted, rewritten } = candidate;
+  const ready: Ready = { ...candidate, kind: 'ready', head: commit };
+  const { head, verified } = await result.read();
+  const isPartlyChecked = commit === head && (await isMovedByQueue(result, head, onto));
+  if (commit === head && verified && !isPartlyChecked) return ready;
+  if (omitted !== undefined) result.say(`updating the result without ${omitted.text}`);
+  else if (commit !== start) result.say(`${onto?.name} has new commits; updating the result`);
+  const verdict = await verifyAll(result, commit);
+  if (await isStale()) return { kind: 'stale' };
+  const moved = commit !== start || isPartlyChecked ? onto : undefined;
+  if (verdict.kind === 'failed') {
+    if (omitted === undefined) return blame(result, verdict, moved);
+    return { ...(await refuseBase(result, omitted, `without them, ${verdict.reason}`)), kind: 'failing' };
+  }
+  const notices = [...(omitted === undefined ? [] : [`left out ${omitted.text}`]), ...verdict.notices];
+  const change = { from: head, to: commit, rewritten, verified: verdict.kind === 'passed', flaky: verdict.flaky };
+  if (commit !== head || change.verified) await result.decide(change, notices);
+  result.checkedCommits.add(commit);
+  return ready;
+}
+
+/** Whether the head may have taken in the user's commits with a task, and so has passed only the check of that task. */
+async function isMovedByQueue(result: HeldResult, head: string, onto: NamedCommit | undefined): Promise<boolean> {
+  const { checks, origin } = await result.work();
+  if (onto === undefined || checks.length < 2 || result.checkedCommits.has(head)) return false;
+  return origin.base === null || !(await isAncestor(result.place, onto.commit, origin.base));
+}
+
+/** `moved`: the target, if the failure may be due to its new commits. */
+async function blame(result: HeldResult, failure: FailedCheck, moved: NamedCommit | undefined): Promise<Blocker> {
+  const { place, retryCommand } = result;
+  if (moved === undefined) {
+    const advice = `fix the failure on ${resultBranch(place.run)}, then run: ${retryCommand}`;
+    return { kind: 'failing', reason: failure.reason, advice };
+  }
+  const { commit: target, name: into } = moved;
+  result.say(`verifying ${into} without the result`);
+  const alone = await result.verify(target, failure.check);
+  if (alone.kind !== 'failed' || (await needsWork(result, failure.check))) {
+    return { ...failure, kind: 'incompatible', into, target };
+  }
+  const advice = `fix ${into}, then run: ${retryCommand}\nto merge the result without verifying it: ${await mergeCommand(place, into, await result.name())}`;
+  return { kind: 'failing', reason: `it fails without the work of this run: ${alone.reason}`, advice };
+}
+
+/** Landing the head would undo the user's edit, and landing the branch could drop completed tasks. */
+function rewrittenByUser({ place }: HeldResult, head: string): Blocker {
+  const branch = resultBranch(place.run);
+  return {
+    kind: 'obstacle',
+    reason: `${branch} was rewritten after the run ended, and no longer contains its result`,
+    advice: `to take the branch as it is: git merge ${branch}\nto restore the result: git branch --force ${branch} ${head}`,
+  };
+}

@@ -1,0 +1,88 @@
+/** What a result consists of according to the log: the tasks of its run, and of the runs that it continues. */
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { checkKey } from '../../tasks/queue/merge-policy.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import type { Authorship } from '../../worktree/result/base-commits.ts';
+import type { ReadContext } from '../context.ts';
+import { settingsOf } from '../host/settings.ts';
+import { Catalog } from '../read/catalog.ts';
+import { isLandingTask } from './landing-task.ts';
+import type { RunStore } from './run-store.ts';
+
+export interface ResultWork extends Authorship {
+  /** The first of `runs` that is still in the history. */
+  readonly origin: Pick<RunJson, 'base' | 'id'>;
+  /** One task for each distinct `verify`, directory and environment. The task that was merged last comes first. */
+  readonly checks: readonly TaskSpec[];
+  /** An agent has adapted the result to new commits on its target. */
+  readonly isReconciled: boolean;
+}
+
+interface DoneTask {
+  readonly run: RunJson;
+  readonly task: TaskJson;
+  readonly spec: TaskSpec;
+}
+
+export async function readResultWork(context: ReadContext, store: RunStore): Promise<ResultWork> {
+  const run = await store.run();
+  const continued = await continuedRuns(context, run);
+  const done = [
+    ...(await doneTasks(run, await store.tasks(), store)),
+    ...(continued.length === 0 ? [] : await continuedTasks(context, continued)),
+  ];
+  const merged = done.filter(({ task }) => task.merged);
+  const runs = [...continued, run.id];
+  // A continuing run starts at a commit of the result, which is not the user's.
+  const onUserCommits = done.filter((one) => one.run.id === runs[0] || one.spec.worktree?.base !== one.run.base);
+  return {
+    runs,
+    origin: done.at(-1)?.run ?? run,
+    taskCommits: new Set(merged.flatMap(({ task }) => task.commit ?? [])),
+    bases: new Set(onUserCommits.flatMap(({ spec }) => spec.worktree?.base ?? [])),
+    checks: distinctChecks([...merged, ...done].map(({ spec }) => spec)),
+    isReconciled: done.some(({ task }) => isLandingTask(task)),
+  };
+}
+
+/** The ids of the runs on whose result `run` starts, oldest first. */
+export async function continuedRuns(context: ReadContext, run: RunJson): Promise<readonly string[]> {
+  const stored = settingsOf(context.project, run).worktrees?.continues;
+  if (stored !== undefined || run.file !== null) return stored ?? [];
+  // Releases before 0.4.0 did not store them.
+  const isContinued = ({ base, createdAt, queue, result }: RunJson): boolean =>
+    createdAt < run.createdAt && base !== run.base && queue?.head === run.base && result?.into == null;
+  const earlier = (await new Catalog(context).runs()).find((entry) => isContinued(entry.run));
+  return earlier === undefined ? [] : [...(await continuedRuns(context, earlier.run)), earlier.run.id];
+}
+
+/** The first task of those that are verified alike. */
+function distinctChecks(specs: readonly TaskSpec[]): readonly TaskSpec[] {
+  const checks = new Map<string, TaskSpec>();
+  for (const spec of specs) {
+    const { id, worktree } = spec;
+    if (worktree?.verify === undefined) continue;
+    const key = checkKey({ ...spec, taskId: bareId(id), worktree });
+    if (!checks.has(key)) checks.set(key, spec);
+  }
+  return [...checks.values()];
+}
+
+/** Latest first. */
+async function doneTasks(run: RunJson, tasks: readonly TaskJson[], log: Pick<RunStore, 'spec'>): Promise<DoneTask[]> {
+  const done: DoneTask[] = [];
+  for (const task of tasks.toSorted((a, b) => (b.finishedIndex ?? 0) - (a.finishedIndex ?? 0))) {
+    const spec = task.merged || task.state === 'completed' ? await log.spec(task.id) : null;
+    if (spec !== null) done.push({ run, task, spec });
+  }
+  return done;
+}
+
+/** Latest first. */
+async function continuedTasks(context: ReadContext, ids: readonly string[]): Promise<readonly DoneTask[]> {
+  const entries = (await new Catalog(context).runs()).filter(({ run }) => ids.includes(run.id));
+  const done = entries.map(async ({ log, run }) => doneTasks(run, await log.tasks(run.id), log));
+  return (await Promise.all(done)).flat();
+}

@@ -1,0 +1,60 @@
+/** Verifies one commit in a clean checkout, as the merge queue does. */
+
+import type { RunPlace } from '../../git/place.ts';
+import { GitWorkspace } from '../../merge-queue/git-workspace.ts';
+import type { CheckOutcome } from '../../merge-queue/port.ts';
+import { invariant, SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { sandboxSpecOf } from '../../tasks/task/sandbox.ts';
+
+/** `flaky`: how the first of two runs failed. */
+export type Verdict =
+  | { readonly kind: 'passed'; readonly flaky?: string }
+  | { readonly kind: 'failed'; readonly reason: string; readonly output: string };
+
+interface Check {
+  readonly place: RunPlace;
+  /** Its `setup`, `verify`, variables and sandbox are used. */
+  readonly task: TaskSpec;
+  readonly environment: NodeJS.ProcessEnv;
+  readonly stateDir: string;
+  readonly verifyJobs: number | undefined;
+  readonly signal: AbortSignal;
+  onOutput(text: string): void;
+}
+
+/** Runs the commands a second time after a failure. @throws SwarmError STOPPED after `signal`; the errors of git. */
+export async function verifyCommit(commit: string, check: Check): Promise<Verdict> {
+  try {
+    const first = await verifyOnce(commit, check);
+    if (first.kind === 'passed') return { kind: 'passed' };
+    check.onOutput(`${first.failure.reason}; running it again\n`);
+    const second = await verifyOnce(commit, check);
+    if (second.kind === 'passed') return { kind: 'passed', flaky: first.failure.reason };
+    return { kind: 'failed', reason: `in a clean checkout, ${second.failure.reason}`, output: second.failure.output };
+  } catch (error) {
+    throw check.signal.aborted ? new SwarmError('STOPPED', 'interrupted while verifying the result') : error;
+  }
+}
+
+async function verifyOnce(parent: string, check: Check): Promise<CheckOutcome> {
+  const { environment, onOutput, place, signal, stateDir, verifyJobs } = check;
+  const { env, envFrom, id: taskId, worktree } = check.task;
+  invariant(worktree !== undefined, 'a merged task has a worktree');
+  const variables = () => ({ AGENT_ID: 'landing', RAFT_MANAGER_RUN: place.run });
+  const workspace = new GitWorkspace({
+    place: async () => place,
+    environment,
+    swarmRoot: stateDir,
+    variables,
+    verifyJobs,
+  });
+  const task = { taskId, attempts: 1, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(check.task) };
+  const candidate = await workspace.stack({ parent, batch: { task, requests: [] }, signal });
+  try {
+    return await candidate.verify({ onOutput, signal });
+  } finally {
+    candidate.release();
+  }
+}

@@ -1,0 +1,75 @@
+import { MAX_QUEUE_NOTICES } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { type RunArchive, readArchive, saveArchive } from '../../swarm/data-dir/run-folder.ts';
+import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
+import { resultJson } from '../../tasks/run/run.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { NO_USAGE } from '../../tasks/task/usage.ts';
+import type { HeadChange, RunLog } from './run-log.ts';
+
+/** Undefined if the directory has no archive. A caller that writes holds the lock of the run, which stands in for the fence. */
+export function archiveLog(folder: SwarmFolder): RunLog | undefined {
+  const stored = readArchive(folder);
+  if (stored === undefined) return undefined;
+  let archive = stored;
+  const save = async (next: RunArchive): Promise<void> => {
+    saveArchive(folder, next);
+    archive = next;
+  };
+  const find = (name: string) => archive.tasks.find(({ spec }) => spec.id === name || bareId(spec.id) === name);
+  return {
+    runs: async () => [archive.run],
+    tasks: async () => archive.tasks.map(({ detail }) => detail),
+    task: async (name) => find(name)?.detail ?? null,
+    spec: async (id) => find(id)?.spec ?? null,
+    defaultRunUsage: async () => NO_USAGE,
+    queue: async () => archive.queue,
+    startQueue: (runId, head) =>
+      save(withRecord(archive, archive.queue ?? { name: runId, head, verified: false, notices: [] })),
+    hold: (_runId, use) =>
+      use({
+        fence: Number.MAX_SAFE_INTEGER,
+        signal: new AbortController().signal,
+        confirm: async () => undefined,
+        decide: (change) => save(decided(archive, change)),
+        record: ({ notice }) => save(recorded(archive, notice)),
+        decideLanding: async () => undefined,
+      }),
+    recordResult: (_runId, result) => save({ ...archive, run: { ...archive.run, result: resultJson(result) } }),
+  };
+}
+
+function decided(archive: RunArchive, { flaky, from, rewritten, to, verified }: HeadChange): RunArchive {
+  const ids = new Map(rewritten.map((rewrite) => [rewrite.from, rewrite.to]));
+  const moves = archive.tasks.flatMap(({ detail: { commit, id: taskId, merged } }) => {
+    const replacement = merged && commit !== null ? ids.get(commit) : undefined;
+    return commit === null || replacement === undefined ? [] : [{ taskId, from: commit, to: replacement }];
+  });
+  const commits = new Map(moves.map((move) => [move.taskId, move.to]));
+  const tasks = archive.tasks.map(({ detail, spec }) => ({
+    spec,
+    detail: { ...detail, commit: commits.get(detail.id) ?? detail.commit },
+  }));
+  const notices = withNotice(archive, flaky && `flaky: with the result, ${flaky}, then passed on the same files`);
+  const replaced = rewritten.length > 0 ? from : undefined;
+  const queue = { name: archive.run.id, head: to, verified, notices, decision: { from, to, tasks: moves } };
+  return withRecord({ ...archive, tasks }, { ...queue, ...present({ replaced }) });
+}
+
+function recorded(archive: RunArchive, notice: string | undefined): RunArchive {
+  if (archive.queue === undefined) return archive;
+  const { decision: _settled, ...queue } = archive.queue;
+  return withRecord(archive, { ...queue, notices: withNotice(archive, notice) });
+}
+
+function withNotice({ queue }: RunArchive, notice: string | undefined): readonly string[] {
+  const notices = queue?.notices ?? [];
+  return notice === undefined || notices.includes(notice) ? notices : [...notices, notice].slice(-MAX_QUEUE_NOTICES);
+}
+
+function withRecord(archive: RunArchive, queue: QueueRecord): RunArchive {
+  const { failure: baseFailure = null, head, name, notices, verified } = queue;
+  const idle = { holder: null, waiting: [], verifying: [], returned: [], standby: [], waitsFor: null };
+  return { ...archive, queue, run: { ...archive.run, queue: { name, head, verified, baseFailure, ...idle, notices } } };
+}

@@ -1,0 +1,92 @@
+/** Reads what the runs and swarms of a project have used, from their logs and from the cost files that outlive those. */
+import { existsSync } from 'node:fs';
+import { SwarmError } from '../../protocol/errors.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { swarmFolders } from '../../swarm/data-dir/discovery.ts';
+import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import { saveRunCosts, storedRunCosts } from '../../swarm/data-dir/run-costs.ts';
+import { keyOfRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { type Spending, spendingOfSwarm } from '../../tasks/run/spending.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import type { SwarmCosts } from '../../views/cost-rows.ts';
+import type { ReadContext } from '../context.ts';
+import type { NamedRun } from '../run.ts';
+import { archiveLog } from './archive-log.ts';
+import { SwarmLog } from './log-reader.ts';
+import type { LogReader } from './run-log.ts';
+
+export interface ProjectCosts {
+  readonly costs: readonly SwarmCosts[];
+  /** Logs that could not be read, and so are missing from `costs` unless a cost file covers them. */
+  readonly skipped: readonly { readonly directory: string; readonly error: SwarmError }[];
+}
+
+/**
+ * Reads the usage of all swarms and runs of a project: running, stopped or removed. Each run counts once, by its key. A log
+ * that has usage of the run takes precedence over its cost file, which is written only when the run stops.
+ *
+ * @throws SwarmError DATA_DAMAGED or DATA_FOREIGN for an unreadable cost file or roster.
+ */
+export async function readProjectCosts(context: ReadContext): Promise<ProjectCosts> {
+  const { project } = context;
+  const logged: SwarmCosts[] = [];
+  const skipped: ProjectCosts['skipped'][number][] = [];
+  for (const folder of distinctLogs(swarmFolders(project))) {
+    try {
+      logged.push(...(await (existsSync(folder.roster) ? readSwarm(context, folder) : readArchived(folder))));
+    } catch (error) {
+      if (!(error instanceof SwarmError)) throw error;
+      skipped.push({ directory: folder.root, error });
+    }
+  }
+  const used = logged.filter(({ spending }) => spending.length > 0);
+  const stored = project.named === undefined ? storedRunCosts(project, new Set(used.map(({ swarm }) => swarm))) : [];
+  return { costs: [...stored.map(({ run, spending }) => ({ swarm: run, spending })), ...used], skipped };
+}
+
+/** Writes the cost file of a run from its log. Its host does the same when it stops, unless it is killed. */
+export async function keepRunCosts(run: NamedRun): Promise<void> {
+  const { run: record, tasks } = await run.read();
+  saveRunCosts(runFolderOf(run.context.project, record.key), spendingOfRun(record, tasks));
+}
+
+/** An instance that joined a swarm of this project has the same log. */
+function distinctLogs(folders: readonly SwarmFolder[]): readonly SwarmFolder[] {
+  const ids = folders.map((folder) => (existsSync(folder.roster) ? loadRoster(folder).clusterId : folder.root));
+  return folders.filter((_, index) => ids.indexOf(ids[index] ?? '') === index);
+}
+
+async function readArchived(folder: SwarmFolder): Promise<readonly SwarmCosts[]> {
+  const archive = archiveLog(folder);
+  return archive === undefined ? [] : readLog(archive, keyOfRun(folder));
+}
+
+async function readSwarm(context: ReadContext, folder: SwarmFolder): Promise<readonly SwarmCosts[]> {
+  const { name } = loadRoster(folder);
+  return readLog(new SwarmLog(context, folder), name);
+}
+
+/** `name`: that of the swarm, for tasks without a run. Totals are read first, so that they never exceed their tasks. */
+async function readLog(log: LogReader, name: string): Promise<readonly SwarmCosts[]> {
+  const total = await log.defaultRunUsage();
+  const runs = await log.runs();
+  const byRun = new Map<string | null, TaskJson[]>();
+  for (const task of await log.tasks()) {
+    const tasks = byRun.get(task.runId ?? null) ?? [];
+    byRun.set(task.runId ?? null, tasks);
+    tasks.push(task);
+  }
+  return [
+    { swarm: name, spending: spendingOfSwarm(byRun.get(null) ?? [], total) },
+    ...runs.map((run) => ({ swarm: run.key, runId: run.id, spending: spendingOfRun(run, byRun.get(run.id) ?? []) })),
+  ];
+}
+
+function spendingOfRun({ usage }: RunJson, tasks: readonly TaskJson[]): readonly Spending[] {
+  return spendingOfSwarm(
+    tasks.map((task) => ({ ...task, id: bareId(task.id) })),
+    usage,
+  );
+}

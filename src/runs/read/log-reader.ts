@@ -1,0 +1,152 @@
+/** Reads runs and tasks from one log: through its swarm while that is up, and from disk otherwise. */
+import { dirname } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { ClusterClient, expectRunning } from '../../swarm/client/client.ts';
+import type { TaskClient } from '../../swarm/client/run-view.ts';
+import { isUp, runFolders } from '../../swarm/data-dir/discovery.ts';
+import { hasUnfinishedSwarm, hostOf, keyOfRun } from '../../swarm/data-dir/run-folder.ts';
+import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import type { TaskDetail, TaskJson } from '../../tasks/task/task.ts';
+import { NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
+import type { ReadContext } from '../context.ts';
+import { archiveLog } from './archive-log.ts';
+import { type LogReader, liveLog } from './run-log.ts';
+import { SharedResource } from './shared-resource.ts';
+
+/** In the directory of a run that uses the project's swarm, or that was deleted. */
+const NO_LOG: LogReader = {
+  runs: async () => [],
+  tasks: async () => [],
+  task: async () => null,
+  spec: async () => null,
+  defaultRunUsage: async () => NO_USAGE,
+};
+
+const POLL_MS: Millis = 100;
+
+/** The log of a swarm that may start, stop or be replaced by an archive at any time. */
+export class SwarmLog implements LogReader {
+  readonly folder: SwarmFolder;
+  /** It is reached only through its running swarm, whose processes and files the caller may be unable to see. */
+  readonly isLive: boolean;
+  readonly #context: ReadContext;
+  readonly #heldClient: TaskClient | undefined;
+  readonly #client = new SharedResource(
+    () => new ClusterClient({ ...this.#context.identity, folder: this.folder }),
+    (client) => client.close(),
+  );
+  readonly #stored = new SharedResource(() => this.#readStored());
+
+  /** `live` sets `isLive`. Its `client` is used instead of a new connection, and stays open. */
+  constructor(context: ReadContext, folder: SwarmFolder, live?: { readonly client: TaskClient | undefined }) {
+    this.#context = context;
+    this.folder = folder;
+    this.isLive = live !== undefined;
+    this.#heldClient = live?.client;
+  }
+
+  /** `private`: the swarm of one run. `archive`: what is left of such a swarm after its run has ended. */
+  get kind(): 'project' | 'private' | 'archive' {
+    if (dirname(this.folder.root) !== this.#context.project.runs) return 'project';
+    return hasUnfinishedSwarm(this.folder) ? 'private' : 'archive';
+  }
+
+  /** The log cannot know that a host has died, but the lock in the run's directory does. */
+  async runs(runId?: string): Promise<readonly RunJson[]> {
+    const read = () => this.#read((log) => log.runs(runId));
+    if (this.isLive || this.kind === 'archive') return read();
+    // Before and after the read, because a host may start or exit in between.
+    const before = hostsOf(this.#context.project);
+    const runs = await read();
+    const after = hostsOf(this.#context.project);
+    return runs.map((run) => {
+      if (run.state !== 'running' || before.get(run.key) === 'alive' || after.get(run.key) === 'alive') return run;
+      const isElsewhere = !after.has(run.key) && isUp(this.folder);
+      return isElsewhere ? run : { ...run, state: 'interrupted' };
+    });
+  }
+
+  tasks(runId?: string): Promise<readonly TaskJson[]> {
+    return this.#read((log) => log.tasks(runId));
+  }
+
+  task(name: string): Promise<TaskDetail | null> {
+    return this.#read((log) => log.task(name));
+  }
+
+  spec(id: string): Promise<TaskSpec | null> {
+    return this.#read((log) => log.spec(id));
+  }
+
+  defaultRunUsage(): Promise<Usage> {
+    return this.#read((log) => log.defaultRunUsage());
+  }
+
+  /** See `SharedResource.keepOpen`. */
+  keepOpen<T>(work: () => Promise<T>): Promise<T> {
+    return this.#client.keepOpen(work);
+  }
+
+  /** Calls `use` with a client that sees the whole swarm. @throws SwarmError NOT_RUNNING */
+  async withClient<T>(use: (client: TaskClient) => Promise<T>): Promise<T> {
+    if (this.#heldClient !== undefined) return use(this.#heldClient);
+    if (!this.isLive) await expectRunning({ ...this.#context.identity, folder: this.folder });
+    return this.#client.use(use);
+  }
+
+  /** Makes the next read connect, or read the files, again. */
+  async reset(): Promise<void> {
+    await Promise.all([this.#client.release(), this.#stored.release()]);
+  }
+
+  get #state(): 'archived' | 'up' | 'down' {
+    if (this.kind === 'archive') return 'archived';
+    return isUp(this.folder) ? 'up' : 'down';
+  }
+
+  async #read<T>(read: (log: LogReader) => Promise<T>): Promise<T> {
+    if (this.isLive) return this.withClient((client) => read(liveLog(client)));
+    for (;;) {
+      const state = this.#state;
+      try {
+        return await (state === 'up' ? this.#whileUp(read) : this.#stored.use((log) => log.then(read)));
+      } catch (error) {
+        // The swarm has started or stopped during the read.
+        if (this.#state === state && !hasCode(error, 'ALREADY_RUNNING', 'STOPPED')) throw error;
+        await this.reset();
+        await delay(POLL_MS);
+      }
+    }
+  }
+
+  /** A client would wait for its whole timeout for a swarm that has stopped. */
+  async #whileUp<T>(read: (log: LogReader) => Promise<T>): Promise<T> {
+    let poll: NodeJS.Timeout | undefined;
+    const stopped = new Promise<never>((_, reject) => {
+      poll = setInterval(() => {
+        if (!isUp(this.folder)) reject(new SwarmError('STOPPED', 'the swarm has stopped'));
+      }, POLL_MS);
+    });
+    return this.#client
+      .use((client) => Promise.race([read(liveLog(client)), stopped]))
+      .finally(() => clearInterval(poll));
+  }
+
+  async #readStored(): Promise<LogReader> {
+    if (this.kind === 'archive') return archiveLog(this.folder) ?? NO_LOG;
+    const { readStoppedLog } = await import('./stopped-log.ts');
+    return readStoppedLog(this.#context.project, this.folder);
+  }
+}
+
+/** By key, for the runs that have a directory on this machine. */
+function hostsOf(project: ProjectFolder): ReadonlyMap<string, 'alive' | 'gone'> {
+  return new Map(
+    runFolders(project).map((folder) => [keyOfRun(folder), hostOf(folder) === undefined ? 'gone' : 'alive']),
+  );
+}

@@ -1,0 +1,82 @@
+import { withQueue } from '../../merge-queue/hold.ts';
+import { remoteQueueLog } from '../../merge-queue/queue-log.ts';
+import { present } from '../../protocol/present.ts';
+import { queryRuns } from '../../swarm/client/run-scope.ts';
+import type { TaskClient } from '../../swarm/client/run-view.ts';
+import type { ExecuteOptions } from '../../swarm/port.ts';
+import type { RunResult, TaskCommand, TaskSpec } from '../../tasks/commands/command.ts';
+import type { QueueCommandFields, QueueFence } from '../../tasks/commands/queue-command.ts';
+import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import type { TaskDetail, TaskJson } from '../../tasks/task/task.ts';
+import type { Usage } from '../../tasks/task/usage.ts';
+
+type Fields<Kind extends keyof QueueCommandFields> = Omit<QueueCommandFields[Kind], keyof QueueFence>;
+
+/** A decision that moves the head without merging a task. */
+export type HeadChange = Omit<Fields<'decide-merge'>, 'tasks' | 'output'>;
+
+/** The commands of the holder of a run's queue. They throw STALE_FENCE once it has lost the queue. */
+export interface HeldQueue {
+  readonly fence: number;
+  /** Aborted when the lease is lost. */
+  readonly signal: AbortSignal;
+  confirm(): Promise<void>;
+  decide(change: HeadChange): Promise<void>;
+  record(fields: Fields<'record-merge'>): Promise<void>;
+  decideLanding(fields: Fields<'decide-landing'>): Promise<void>;
+}
+
+/** Task ids in results are full ids. */
+export interface RunLog {
+  /** Newest first. Default: all runs. */
+  runs(runId?: string): Promise<readonly RunJson[]>;
+  /** Default: all tasks. */
+  tasks(runId?: string): Promise<readonly TaskJson[]>;
+  /** @throws SwarmError UNKNOWN_TASK if a bare id is ambiguous. */
+  task(name: string): Promise<TaskDetail | null>;
+  spec(id: string): Promise<TaskSpec | null>;
+  /** The usage of tasks without a run, including those that the log no longer keeps. */
+  defaultRunUsage(): Promise<Usage>;
+  /** Undefined if no task has started in a worktree, or an earlier release has merged them all. */
+  queue(runId: string): Promise<QueueRecord | undefined>;
+  /** Does nothing if the queue exists. */
+  startQueue(runId: string, head: string): Promise<void>;
+  /** @throws SwarmError RESERVED while a worker holds the queue. */
+  hold<T>(runId: string, use: (queue: HeldQueue) => Promise<T>): Promise<T>;
+  recordResult(runId: string, result: RunResult): Promise<void>;
+}
+
+/** The part that also works while the swarm is stopped. */
+export type LogReader = Pick<RunLog, 'defaultRunUsage' | 'runs' | 'spec' | 'task' | 'tasks'>;
+
+/** The lock of a run admits one process, so a successor may take over under the same name without waiting for the lease. */
+const HOLDER = 'landing';
+
+export function liveLog(client: TaskClient, options?: ExecuteOptions): RunLog {
+  const execute = async (command: TaskCommand): Promise<void> => void (await client.execute(command, options));
+  return {
+    runs: (runId) => (runId === undefined ? queryRuns(client) : client.query({ kind: 'runs', runId }, options)),
+    tasks: (runId) => client.query({ kind: 'tasks', ...present({ runId }) }, options),
+    task: (id) => client.query({ kind: 'task', id }, options),
+    spec: (id) => client.query({ kind: 'spec', id }, options),
+    async defaultRunUsage() {
+      const { usage, defaultRunUsage = usage } = await client.query({ kind: 'overview' }, options);
+      return defaultRunUsage;
+    },
+    queue: async (name) => (await client.query({ kind: 'queue', name }, options)) ?? undefined,
+    startQueue: (runId, head) => execute({ kind: 'start-queue', queue: runId, head }),
+    hold: (runId, use) =>
+      withQueue(remoteQueueLog(client, runId), { holder: HOLDER, signal: new AbortController().signal }, (hold) =>
+        use({
+          fence: hold.fence.fence,
+          signal: hold.signal,
+          confirm: () => hold.report({}),
+          decide: (change) => execute({ kind: 'decide-merge', ...hold.fence, ...change, tasks: [] }),
+          record: (fields) => execute({ kind: 'record-merge', ...hold.fence, ...fields }),
+          decideLanding: (fields) => execute({ kind: 'decide-landing', ...hold.fence, ...fields }),
+        }),
+      ),
+    recordResult: (runId, result) => execute({ kind: 'land-run', runId, result }),
+  };
+}

@@ -1,0 +1,36 @@
+import { SwarmError } from '../../protocol/errors.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { readStoppedSwarm } from '../../swarm/data-dir/surviving-data.ts';
+import { findDetail, findTask } from '../../swarm/server/queries.ts';
+import { TaskMachine } from '../../tasks/machine/machine.ts';
+import { toJson } from '../../tasks/task/task.ts';
+import { archiveLog } from './archive-log.ts';
+import { adoptInMemory, adoptionOf } from './released-run.ts';
+import type { LogReader } from './run-log.ts';
+
+/** @throws SwarmError NOT_RUNNING if the log is in etcd, and has no archive; ALREADY_RUNNING. */
+export async function readStoppedLog(project: ProjectFolder, folder: SwarmFolder): Promise<LogReader> {
+  const { createdAt, engine } = loadRoster(folder);
+  const adoption = adoptionOf(project, folder);
+  if (engine !== undefined && adoption === undefined) {
+    const archive = archiveLog(folder);
+    if (archive !== undefined) return archive;
+    const message = `the log of the swarm in ${folder.root} is in etcd; start the swarm to read it`;
+    throw new SwarmError('NOT_RUNNING', message);
+  }
+  const machine = (engine === undefined ? await readStoppedSwarm(folder) : undefined) ?? new TaskMachine();
+  if (adoption !== undefined) adoptInMemory(machine, adoption, Date.parse(createdAt));
+  return machineLog(machine);
+}
+
+function machineLog(machine: TaskMachine): LogReader {
+  return {
+    runs: async (runId) => machine.describeRuns(runId).toReversed(),
+    tasks: async (runId) => (runId === undefined ? [...machine.tasks.values()] : machine.tasksOfRun(runId)).map(toJson),
+    task: async (name) => findDetail(machine, name),
+    spec: async (id) => findTask(machine, id)?.spec ?? null,
+    defaultRunUsage: async () => machine.defaultRunUsage,
+  };
+}

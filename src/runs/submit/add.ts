@@ -1,0 +1,126 @@
+/** Validates tasks against the run that receives them, places them and submits them: the body of `Run.add`. */
+
+import { randomUUID } from 'node:crypto';
+import { present } from '../../protocol/present.ts';
+import { isLarge, keyOf } from '../../swarm/client/large-submission.ts';
+import { recordOf } from '../../swarm/client/task-requests.ts';
+import { admitTasks, type Besides, type TaskFile, type TaskInput } from '../../task-file/admit.ts';
+import { withRunChecks, worktreeStepsOf } from '../../task-file/checks.ts';
+import { type KeyOptions, mergeOptionsOf, taskDefaults } from '../../task-file/fields.ts';
+import type { InlineTask } from '../../task-file/inline-tasks.ts';
+import { openTasks, type PlanSource } from '../../task-file/source.ts';
+import type { SubmitCommand, TaskSpec } from '../../tasks/commands/command.ts';
+import { parseCommand } from '../../tasks/commands/schema.ts';
+import { TOP_DIRECTORY, worktreeSpec } from '../../tasks/task/directory.ts';
+import { sandboxSpecOf } from '../../tasks/task/sandbox.ts';
+import type { TaskDetail } from '../../tasks/task/task.ts';
+import { qualifiedId } from '../../tasks/task/task-id.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
+import { secretWarning } from '../../views/secrets.ts';
+import { checkNoWorktrees, type WorktreeOptions } from '../host/worktree-plan.ts';
+import { checkLevelForChecks, checkNotLoosened, defaultsFor, withKnownHints } from './submit-checks.ts';
+import type { SubmitContext, Target } from './submit-target.ts';
+import { warningsAbout } from './submit-warnings.ts';
+import { checkPlacement, planBranches } from './submit-worktrees.ts';
+
+export interface AddRequest extends Omit<KeyOptions, 'into'>, Pick<WorktreeOptions, 'remote'> {
+  /** The `KeyOptions` of the request apply to tasks without their own. */
+  readonly tasks: readonly InlineTask[] | PlanSource;
+  /** `tasks`, if the caller has opened them: standard input can be read only once. */
+  readonly input?: TaskInput;
+  /** Idempotency key: repeating a submission with it adds nothing, and returns the original ids. */
+  readonly key?: string;
+  /** An inline task with a `worktree` joins that result as a new task would, so its base and `history` are chosen again. */
+  readonly renewsBase?: boolean;
+  /** An inline task with a `worktree` has copied it from unrelated work; see `withRunChecks`. */
+  readonly renewsChecks?: boolean;
+  /** Also return the `records` of the tasks, at the cost of a query each. */
+  readonly withRecords?: boolean;
+}
+
+export interface Submission {
+  /** As in the log, in the order of the request: `RUN/TASK` in a run. */
+  readonly taskIds: readonly string[];
+  /** Null: the default run. */
+  readonly runId: string | null;
+  /** The key had been used before, so nothing was added. */
+  readonly repeated: boolean;
+  /** What the user should know, such as why no worker can take a task. Surfaces must show them. */
+  readonly warnings: readonly string[];
+  /** Present with `withRecords`. */
+  readonly records?: readonly TaskDetail[];
+}
+
+export function isInline(source: AddRequest['tasks']): source is readonly InlineTask[] {
+  return Array.isArray(source);
+}
+
+function admitFor(request: AddRequest, input: TaskInput, besides: Besides): TaskFile {
+  const admitted = admitTasks(input, { ...besides, given: taskDefaults(request) });
+  if (admitted.origin.tasks.every(({ steps }) => steps === undefined)) checkNoWorktrees(request);
+  return admitted;
+}
+
+/** Validates tasks as far as is possible without a log. @throws SwarmError BAD_INPUT */
+export function checkWithoutLog(request: AddRequest, input: TaskInput): void {
+  commandOf(admitFor(request, input, { known: 'any' }).tasks);
+}
+
+export async function addTasks(target: Target, request: AddRequest, context: SubmitContext): Promise<Submission> {
+  const input = request.input ?? (await openTasks(request.tasks));
+  const existing = isInline(request.tasks) ? [] : await target.client.query({ kind: 'tasks' });
+  const known = existing.map(({ id }) => id);
+  const defaults = await defaultsFor(target, context);
+  const admitted = admitFor(request, input, { otherwise: defaults, known });
+  const { executor, into } = admitted;
+  const { tasks } = admitted.origin;
+  const file = isInline(request.tasks) ? undefined : input.name;
+  await checkLevelForChecks(
+    target,
+    tasks.map(({ spec, steps }) => ({ ...(steps ?? spec.worktree), ...sandboxSpecOf(spec) })),
+  );
+  const merging = { ...mergeOptionsOf(admitted), ...mergeOptionsOf(request) };
+  const joined = request.renewsBase ? tasks.find(({ spec }) => spec.worktree !== undefined)?.spec.worktree : undefined;
+  const branches =
+    joined !== undefined || tasks.some(({ steps }) => steps !== undefined)
+      ? await planBranches(target, { ...context, merging, tasks, ...present({ file, joined, remote: request.remote }) })
+      : undefined;
+  const specs = tasks.map(({ spec, steps }) => {
+    if (branches === undefined) return spec;
+    if (steps !== undefined) return { ...spec, worktree: worktreeSpec(branches.place, steps) };
+    if (!request.renewsBase || spec.worktree === undefined) return spec;
+    const renewed = worktreeSpec(branches.place, stepsOf(spec.worktree));
+    return { ...spec, worktree: request.renewsChecks ? withRunChecks(renewed, defaults) : renewed };
+  });
+  checkNotLoosened(specs, defaults, context);
+  const command = commandOf(await withKnownHints(target, specs), request.key);
+  const notes = await checkPlacement(target, context, command.tasks);
+  const { repeated, taskIds } = await target.client.execute(command);
+  const warnings = [
+    ...admitted.warnings,
+    ...(branches?.notes ?? []),
+    ...notes,
+    ...(into === undefined || into === target.run?.into
+      ? []
+      : [`results will not be merged into ${into}; only "run" does that`]),
+    ...(executor === undefined ? [] : ['`executor` is ignored: added tasks go to the existing workers']),
+    ...(repeated ? [secretWarning(specs) ?? []].flat() : await warningsAbout(command.tasks, target, context)),
+  ];
+  const runId = target.run?.id ?? null;
+  const inLog = (id: string): string => (runId === null ? id : qualifiedId(runId, id));
+  const recordInLog = async (id: string): Promise<TaskDetail> => {
+    const record = await recordOf(target.client, id);
+    return { ...record, id: inLog(id), dependsOn: record.dependsOn.map(inLog) };
+  };
+  const records = request.withRecords ? await Promise.all(taskIds.map(recordInLog)) : undefined;
+  return { taskIds: taskIds.map(inLog), runId, repeated, warnings, ...present({ records }) };
+}
+
+function stepsOf(worktree: WorktreeSpec): Partial<WorktreeSpec> {
+  return { directory: TOP_DIRECTORY, ...worktreeStepsOf(worktree), ...present({ reverts: worktree.reverts }) };
+}
+
+function commandOf(tasks: readonly TaskSpec[], key?: string): SubmitCommand {
+  const command = parseCommand({ kind: 'submit', key: key ?? randomUUID(), tasks }) as SubmitCommand;
+  return key === undefined && isLarge(command) ? { ...command, key: keyOf(command.tasks) } : command;
+}

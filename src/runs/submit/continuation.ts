@@ -1,0 +1,94 @@
+/** Plans a run with one task that continues the result of an ended run. Nothing is changed, and no process is started. */
+
+import { checkExecutor, createWorkforce } from '../../executors/registry.ts';
+import { commitOf, resultBranch, resultTip } from '../../git/place.ts';
+import { lackingVariable } from '../../hooks/environment.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { executorOf, newClusterId } from '../../swarm/data-dir/roster.ts';
+import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
+import type { SubmitCommand, TaskSpec } from '../../tasks/commands/command.ts';
+import { parseCommand } from '../../tasks/commands/schema.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { checkRepository } from '../../worktree/open/check.ts';
+import { usableRoot } from '../../worktree/open/worktree-root.ts';
+import { hasLandedIn } from '../../worktree/result/later-base.ts';
+import type { RunContext } from '../context.ts';
+import type { PlannedRun } from '../host/plan.ts';
+import { type RunSettings, settingsOf } from '../host/settings.ts';
+import { runName } from '../host/worktree-plan.ts';
+import { continuedRuns } from '../land/result-work.ts';
+import { checkStrict } from './strict-checks.ts';
+
+/**
+ * The new run has the settings of `run`, and keeps its target unless that would deliver other work than the user expects.
+ *
+ * @throws SwarmError BAD_INPUT if the executor or a variable is not available, or the task is invalid; WRONG_STATE if the
+ *   repository has no commit to start from; DISK_FULL; SANDBOX_UNAVAILABLE.
+ */
+export async function planContinuation(context: RunContext, spec: TaskSpec, run: RunJson): Promise<PlannedRun> {
+  const { environment, project } = context;
+  const { revertsIn: _revertsIn, roster: earlier, worktrees, ...rest } = settingsOf(project, run);
+  await checkExecutor(await createWorkforce(earlier.nodes.map((node) => executorOf(earlier, node))), environment);
+  const lacking = lackingVariable(environment, spec.envFrom ?? []);
+  if (lacking !== undefined) throw new SwarmError('BAD_INPUT', lacking);
+  await checkStrict([spec], { environment, repository: worktrees?.repository });
+  const [key, now] = [newRunKey(), new Date()];
+  const name = runName(`${spec.id}.yaml`, now);
+  const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: now.toISOString() };
+  const planned = { key, name, changed: [], settings: { ...rest, roster } };
+  if (spec.worktree === undefined) return { ...planned, tasks: validated(spec) };
+  const { pullRequest, withBase, ...place } = worktrees ?? (await newPlace(context));
+  const { base, isResult } = await baseAfter(run, { ...place, run: spec.worktree.run });
+  await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
+  const target = keepsTarget(run) ? { into: run.into ?? undefined, pullRequest } : {};
+  const inherited = isResult
+    ? { continues: [...(await continuedRuns(context, run)), run.id], withBase }
+    : { continues: [] };
+  return {
+    ...planned,
+    settings: {
+      ...planned.settings,
+      worktrees: { ...place, ...present({ ...inherited, pullRequest: target.pullRequest }) },
+    },
+    tasks: validated({ ...spec, worktree: { ...spec.worktree, run: name, base } }),
+    base,
+    ...present({ into: target.into }),
+  };
+}
+
+/** The new run must not deliver work that the user has cancelled, or has landed elsewhere. */
+export function keepsTarget({ into, result, state }: RunJson): boolean {
+  const landedOn = result?.into ?? null;
+  return landedOn === null ? state === 'finished' : landedOn === into;
+}
+
+/** For a task in a worktree that was added to a run without worktrees. */
+async function newPlace({ cwd }: RunContext): Promise<NonNullable<RunSettings['worktrees']>> {
+  const { repository, root } = await checkRepository(cwd);
+  return { repository, root };
+}
+
+/** The branch that has received the result, also by a manual merge, squash or rebase; otherwise the result itself. */
+async function baseAfter(
+  { id, into, result }: RunJson,
+  place: { readonly repository: string; readonly run: string },
+): Promise<{ readonly base: string; readonly isResult: boolean }> {
+  const target = result?.into ?? into;
+  const tip =
+    (target === null ? undefined : await commitOf(place, `refs/heads/${target}`)) ?? (await commitOf(place, 'HEAD'));
+  const unlanded = await resultTip(place);
+  if (tip !== undefined && (unlanded === undefined || (await hasLandedIn(place, unlanded, tip)))) {
+    return { base: tip, isResult: false };
+  }
+  if (unlanded !== undefined) return { base: unlanded, isResult: true };
+  throw new SwarmError(
+    'WRONG_STATE',
+    `cannot continue run ${id}: ${place.repository} has neither ${resultBranch(place.run)} nor a commit`,
+  );
+}
+
+/** An invalid task must be rejected before its run is recorded. */
+function validated(spec: TaskSpec): readonly TaskSpec[] {
+  return (parseCommand({ kind: 'submit', key: 'continuation', tasks: [spec] }) as SubmitCommand).tasks;
+}

@@ -1,0 +1,63 @@
+/** Tells the user, before tasks start, where their sandbox will differ from what was asked for. */
+import type { AgentDefinition } from '../../agents/definition.ts';
+import { loadAgentFile } from '../../agents/load.ts';
+import { DEFAULT_AGENT, WORKTREE_AGENT } from '../../agents/places.ts';
+import { confinesUnderAuto } from '../../executors/port.ts';
+import { decideUnasked, sandboxModeOf, taskHosts } from '../../executors/trust/sandbox-trust.ts';
+import type { Environment } from '../../hooks/environment.ts';
+import { ifSwarmError } from '../../protocol/errors.ts';
+import { isSandboxDisabled, sandboxProblem } from '../../sandbox/availability.ts';
+import { pathProblem } from '../../sandbox/confine.ts';
+import { unique } from '../../sandbox/paths.ts';
+import { executorOf, type Roster } from '../../swarm/data-dir/roster.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { isPrompt } from '../../tasks/task/task.ts';
+
+/** Each warning is returned once, however many tasks and instances it concerns. */
+export async function sandboxWarnings(
+  tasks: readonly TaskSpec[],
+  roster: Roster,
+  environment: Environment,
+): Promise<readonly string[]> {
+  if (isSandboxDisabled(environment)) return [];
+  const { workspace, worktrees = workspace } = roster;
+  const confined = await confinedKinds(tasks, roster);
+  if (confined.length === 0) return [];
+  const problem = (await sandboxProblem(environment)) ?? pathProblem([workspace, worktrees]);
+  if (problem !== undefined) return [`agents may run only the commands that their files allow, because ${problem}`];
+  return unique(
+    confined.flatMap(({ agent, task }) => [
+      ...[(agent && decideUnasked(agent, workspace).notice) ?? []].flat(),
+      ...taskHosts(task, workspace, environment).notices,
+    ]),
+  );
+}
+
+interface Confined {
+  readonly task: TaskSpec;
+  /** Undefined for a task that runs a command. */
+  readonly agent: AgentDefinition | undefined;
+}
+
+/** One task of each kind that uses a sandbox, with each agent that may get it. */
+async function confinedKinds(tasks: readonly TaskSpec[], roster: Roster): Promise<readonly Confined[]> {
+  const kindOf = (task: TaskSpec): string =>
+    JSON.stringify([isPrompt(task), task.sandbox, task.sandboxHosts, task.worktree && [task.worktree.directory]]);
+  const kinds = [...new Map(tasks.map((task) => [kindOf(task), task])).values()];
+  const confined = kinds.map(async (task): Promise<readonly Confined[]> => {
+    if (!isPrompt(task)) return task.sandbox === 'strict' ? [{ task, agent: undefined }] : [];
+    // An instance whose file cannot be read does not start.
+    const agents = await Promise.all(agentFiles(task, roster).map((file) => loadAgentFile(file).catch(ifSwarmError)));
+    return agents.filter((agent) => sandboxModeOf(task, agent) !== 'off').map((agent) => ({ task, agent }));
+  });
+  return (await Promise.all(confined)).flat();
+}
+
+function agentFiles({ sandbox, worktree }: TaskSpec, roster: Roster): readonly string[] {
+  const nodes = roster.nodes.filter((node) => sandbox === 'strict' || confinesUnderAuto(executorOf(roster, node)));
+  return unique(
+    nodes.map(({ agentFile, isAgentChosen }) =>
+      worktree !== undefined && agentFile === DEFAULT_AGENT && !isAgentChosen ? WORKTREE_AGENT : agentFile,
+    ),
+  );
+}

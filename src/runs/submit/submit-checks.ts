@@ -1,0 +1,102 @@
+/** Rejects submitted tasks whose checks the swarm cannot apply, or the caller may not choose. */
+import { sep } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { WORK_VARIABLE } from '../../executors/port.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { type CheckSpec, checkSpecOf, WAIVER_KEYS } from '../../task-file/checks.ts';
+import type { TaskDefaults } from '../../task-file/fields.ts';
+import { CHECK_KEYS } from '../../task-file/fields.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { RUN_LEVEL } from '../../tasks/run/run.ts';
+import { type SandboxSpec, sandboxSpecOf } from '../../tasks/task/sandbox.ts';
+import { isInsideTask } from '../act/own-work.ts';
+import type { SubmitContext, Target } from './submit-target.ts';
+import { defaultsOf } from './submit-worktrees.ts';
+
+/**
+ * The defaults of the target. A task passes its sandbox on to the tasks that it submits, and its reviewer unless the
+ * defaults name one.
+ */
+export async function defaultsFor(target: Target, context: SubmitContext): Promise<TaskDefaults> {
+  const defaults = defaultsOf(target, context);
+  const { RAFT_MANAGER_RUN: ownRun, TASK_ID: id } = context.environment;
+  if (!isFromTask(context) || id === undefined || ownRun !== target.run?.id) return defaults;
+  const own = await target.client.query({ kind: 'task', id });
+  const inherited = { ...defaults, ...sandboxSpecOf(own ?? {}) };
+  const review = defaults.review ? undefined : own?.worktree?.review;
+  return review === undefined ? inherited : { ...inherited, review, workspace: 'worktree' };
+}
+
+/** Whether the caller is a task of this project. A task may also work with another one, as a test suite does. */
+export function isFromTask({ environment, project }: SubmitContext): boolean {
+  return isInsideTask(environment) && `${environment.RAFT_MANAGER_DIR}${sep}`.startsWith(`${project.state}${sep}`);
+}
+
+/**
+ * Checks that a task submits or revises only tasks that are judged as strictly as the `defaults` say. It cannot add or
+ * replace a reviewer either, because the reviewer can accept what would otherwise wait for the user.
+ *
+ * @throws SwarmError OWN_WORK
+ */
+export function checkNotLoosened(tasks: readonly TaskSpec[], defaults: TaskDefaults, context: SubmitContext): void {
+  if (!isFromTask(context)) return;
+  const isAgent = context.environment[WORK_VARIABLE] !== undefined;
+  for (const task of tasks) {
+    const key =
+      loosenedSandbox(task, defaults) ??
+      loosenedCheck(task, defaults) ??
+      (isAgent ? loosenedStep(task, defaults) : undefined);
+    if (key === undefined) continue;
+    const remedy =
+      key === 'workspace' ? 'the reviewer requires `workspace: worktree`' : 'omit it, or leave that to the user';
+    throw new SwarmError('OWN_WORK', `a task cannot choose \`${key}\` for task ${task.id}; ${remedy}`);
+  }
+}
+
+function loosenedSandbox({ sandbox, sandboxHosts = [] }: TaskSpec, defaults: TaskDefaults): string | undefined {
+  if (sandbox !== defaults.sandbox && sandbox !== 'strict') return 'sandbox';
+  return sandboxHosts.every((host) => defaults.sandboxHosts?.includes(host)) ? undefined : 'sandboxHosts';
+}
+
+function loosenedCheck({ worktree }: TaskSpec, defaults: TaskDefaults): string | undefined {
+  const usual = checkSpecOf(defaults);
+  if (worktree === undefined) return usual.review === undefined ? undefined : 'workspace';
+  return CHECK_KEYS.find((key) => {
+    const isStricter = WAIVER_KEYS.includes(key) && worktree[key] === undefined;
+    return !isStricter && !isDeepStrictEqual(worktree[key], usual[key]);
+  });
+}
+
+/** The user's scripts may choose these for the tasks that they generate; coding agents may not. */
+function loosenedStep({ worktree }: TaskSpec, { maxFileBytes, verify }: TaskDefaults): string | undefined {
+  if (worktree === undefined) return undefined;
+  if (verify !== undefined && worktree.verify !== verify) return 'verify';
+  return worktree.maxFileBytes === maxFileBytes ? undefined : 'maxFileSize';
+}
+
+/** @throws SwarmError LEVEL_TOO_LOW if a task has a key that a member of the swarm would not apply. */
+export async function checkLevelForChecks(
+  target: Target,
+  specs: readonly ((CheckSpec & SandboxSpec) | undefined)[],
+): Promise<void> {
+  const keys = [...CHECK_KEYS, 'sandbox', 'sandboxHosts'] as const;
+  const key = keys.find((name) => specs.some((spec) => spec?.[name] !== undefined));
+  const level = key === undefined ? undefined : await olderLevelOf(target);
+  if (level === undefined) return;
+  const message = `\`${key}\` requires log level ${RUN_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;
+  throw new SwarmError('LEVEL_TOO_LOW', message);
+}
+
+/** Removes the hints `goal` and `files` if a member of the swarm would not know them. */
+export async function withKnownHints(target: Target, specs: readonly TaskSpec[]): Promise<readonly TaskSpec[]> {
+  const hasHints = specs.some(({ files, goal }) => (goal ?? files) !== undefined);
+  if (!hasHints || (await olderLevelOf(target)) === undefined) return specs;
+  return specs.map(({ files: _files, goal: _goal, ...spec }) => spec);
+}
+
+/** The swarm's log level, if it is below that of runs. */
+async function olderLevelOf({ client, run }: Target): Promise<number | undefined> {
+  if (run !== undefined) return undefined;
+  const { level } = await client.query({ kind: 'overview' });
+  return level < RUN_LEVEL ? level : undefined;
+}

@@ -1,0 +1,35 @@
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import type { TaskClient } from '../../swarm/client/run-view.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
+import type { RunContext } from '../context.ts';
+
+export type SubmitContext = Pick<RunContext, 'cwd' | 'environment' | 'identity' | 'project'>;
+
+export interface Target {
+  /** Sees only the tasks of the run, under their bare ids. */
+  readonly client: TaskClient;
+  readonly folder: SwarmFolder;
+  /** Undefined: the default run. */
+  readonly run: RunJson | undefined;
+}
+
+/** `client` is that of `Run.connect`. */
+export function targetOf(
+  { folder, record }: { readonly folder: SwarmFolder; readonly record: RunJson | undefined },
+  client: TaskClient,
+): Target {
+  return { client: record === undefined ? withoutRuns(client) : client, folder, run: record };
+}
+
+/** A client whose task list has only the default run. */
+export function withoutRuns(client: TaskClient): TaskClient {
+  return {
+    execute: (command, options) => client.execute(command, options),
+    async query(query, options) {
+      const answer = await client.query(query, options);
+      if (query.kind !== 'tasks' || query.runId !== undefined) return answer;
+      return (answer as readonly TaskJson[]).filter(({ runId = null }) => runId === null) as unknown as typeof answer;
+    },
+  };
+}

@@ -1,0 +1,190 @@
+/** Chooses the branches of submitted tasks that work in worktrees. */
+
+import { existsSync } from 'node:fs';
+import { currentBranch, moveTakenResult } from '../../git/branches.ts';
+import { commitOf } from '../../git/place.ts';
+import { ifBadInput, SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { workingTreesAround } from '../../shell/state-layout.ts';
+import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import type { MergeOptions, TaskDefaults } from '../../task-file/fields.ts';
+import type { UnplacedTask } from '../../task-file/read-task.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { QUEUE_LEVEL } from '../../tasks/queue/queue-record.ts';
+import type { SandboxMode } from '../../tasks/task/sandbox.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
+import { checkRepository, findRepository } from '../../worktree/open/check.ts';
+import { recordOrigin } from '../../worktree/result/later-base.ts';
+import { resultMergeCommand } from '../../worktree/result/local-result.ts';
+import { fetchRun, pushResult } from '../../worktree/result/remote.ts';
+import { settingsOf } from '../host/settings.ts';
+import { isSharedResult, runName, SINGLE_TASKS, STRICT_TASKS, unusedRunName } from '../host/worktree-plan.ts';
+import { checkResult } from '../land/manual-merge.ts';
+import { checkStrict } from './strict-checks.ts';
+import { type Branches, inherit, joinResult, joinRun } from './submit-base.ts';
+import type { SubmitContext, Target } from './submit-target.ts';
+import { checkTasksIn } from './task-checks.ts';
+import { directoryOf } from './task-directories.ts';
+
+interface BranchRequest extends Pick<SubmitContext, 'cwd' | 'project'> {
+  readonly tasks: readonly UnplacedTask[];
+  readonly merging: MergeOptions;
+  /** The name of the task file, if the tasks are from one. */
+  readonly file?: string;
+  /** That of an earlier task, whose result the tasks join. */
+  readonly joined?: WorktreeSpec;
+  readonly remote?: string;
+  /** For tasks that are not known yet. */
+  readonly sandbox?: SandboxMode;
+  /** Leaves the repository unchanged. Not for a `file`. */
+  readonly dryRun?: boolean;
+}
+
+/** The values of a run's plan for tasks that do not set their own; none for the default run. */
+export function defaultsOf({ run }: Target, { project }: Pick<SubmitContext, 'project'>): TaskDefaults {
+  if (run === undefined) return {};
+  const { besides, defaults } = settingsOf(project, run);
+  return defaults ?? { ...besides.otherwise, ...besides.given };
+}
+
+/**
+ * Tasks of a run use its branches. In the default run a file gets a result branch of its own, unless it continues the
+ * work of earlier tasks, and all other tasks share one. See `joinRun` and `joinResult` for the base.
+ *
+ * @throws SwarmError BAD_INPUT if worktrees cannot be created, or the result has another `history`; DISK_FULL;
+ *   LEVEL_TOO_LOW for `history` or `batch` in a swarm without merge queues.
+ */
+export async function planBranches(target: Target, request: BranchRequest): Promise<Branches> {
+  const directory = await defaultDirectory(target, request);
+  const { notes, place } = await chooseBranches(target, request);
+  return { notes, place: { ...place, ...present({ directory }) } };
+}
+
+/** Where the workers would execute a task that has no worktree: where the run, or else the swarm, was started. */
+async function defaultDirectory(
+  { client, folder, run }: Target,
+  { project }: Pick<SubmitContext, 'project'>,
+): Promise<string | undefined> {
+  if (run !== undefined) {
+    const { roster, worktrees } = settingsOf(project, run);
+    return worktrees === undefined ? directoryOf(roster.workspace) : worktrees.directory;
+  }
+  const directory = existsSync(folder.roster) ? directoryOf(loadRoster(folder).workspace) : undefined;
+  if (directory === undefined) return undefined;
+  return (await client.query({ kind: 'overview' })).level < QUEUE_LEVEL ? undefined : directory;
+}
+
+/**
+ * Checks that tasks can work in their worktrees and sandboxes, and returns warnings. A machine that only submits, and lacks the
+ * repository or the base, leaves that to the workers.
+ *
+ * @throws SwarmError BAD_INPUT with the cause; SANDBOX_UNAVAILABLE.
+ */
+export async function checkPlacement(
+  { run }: Target,
+  { cwd, environment, project }: SubmitContext,
+  tasks: readonly TaskSpec[],
+): Promise<readonly string[]> {
+  if (tasks.every(({ worktree }) => worktree === undefined))
+    return checkStrict(tasks, { environment, repository: undefined });
+  const named = (run && settingsOf(project, run).worktrees?.repository) ?? workingTreesAround(cwd)[0]?.top;
+  const repository = named !== undefined && existsSync(named) ? named : undefined;
+  const warnings = await checkStrict(tasks, { environment, repository });
+  if (repository === undefined) return warnings;
+  const base = tasks.find(({ worktree }) => worktree?.directory !== undefined)?.worktree?.base;
+  if (base !== undefined && (await commitOf({ repository }, base)) === undefined) return warnings;
+  return [...warnings, ...(await checkTasksIn(repository, tasks, environment))];
+}
+
+async function chooseBranches(target: Target, request: BranchRequest): Promise<Branches> {
+  const { run } = target;
+  const { dryRun, joined, merging, project, remote = joined?.remote } = request;
+  if (run !== undefined && run.base !== null && (joined?.run ?? run.id) === run.id) {
+    return joinRun({ ...run, base: run.base }, settingsOf(project, run), { dryRun, merging, remote });
+  }
+  const { notes, place } = await planOutsideRuns(target, request);
+  if (joined !== undefined || (run === undefined && place.remote === undefined)) return { notes, place };
+  const cause =
+    run === undefined
+      ? `the result is in remote ${place.remote}`
+      : `run ${run.id} was started without worktrees, so it will not land this work`;
+  const note = `${cause}; when the tasks have completed, run: ${resultMergeCommand(place)}`;
+  return { place, notes: [...notes, note] };
+}
+
+async function planOutsideRuns(target: Target, request: BranchRequest): Promise<Branches> {
+  const { cwd, dryRun, file, joined, merging, tasks } = request;
+  const { level } = await target.client.query({ kind: 'overview' });
+  if (level < QUEUE_LEVEL) checkNoMergeOptions(merging, level);
+  const earlier = joined ?? (file === undefined ? undefined : await worktreeOfDependency(target, tasks));
+  if (file !== undefined && earlier === undefined) return planFileBranches(file, request);
+  const { remote = earlier?.remote } = request;
+  if (earlier !== undefined && (level < QUEUE_LEVEL || !(await hasCommit(cwd, earlier.base)))) {
+    const kept = { run: earlier.run, base: earlier.base, ...present({ remote }) };
+    return {
+      place: { ...kept, ...inherit(earlier.run, earlier, request) },
+      notes: dryRun ? [] : await checkResult(cwd, kept),
+    };
+  }
+  if (level < QUEUE_LEVEL) return planWithoutQueue(request);
+  const { base, repository, root } = await checkRepository(cwd);
+  const latest = { commit: base, branch: await currentBranch({ repository }) };
+  const place = { repository, root, run: earlier?.run ?? (await sharedResultFor(target, request)) };
+  return joinResult(target, place, { dryRun, earlier, latest, merging, remote });
+}
+
+/** A task follows its dependency, so that the log rejects another sandbox and the task does not start without that work. */
+async function sharedResultFor(target: Target, { sandbox, tasks }: BranchRequest): Promise<string> {
+  const needed = (await worktreeOfDependency(target, tasks))?.run;
+  if (needed !== undefined && isSharedResult(needed)) return needed;
+  const mode = tasks.find(({ spec, steps }) => (steps ?? spec.worktree) !== undefined)?.spec.sandbox ?? sandbox;
+  return mode === 'strict' ? STRICT_TASKS : SINGLE_TASKS;
+}
+
+/** False outside the repository of the earlier tasks, such as on a machine that only submits. */
+async function hasCommit(cwd: string, commit: string): Promise<boolean> {
+  const repository = await findRepository(cwd).catch(ifBadInput);
+  return repository !== undefined && (await commitOf({ repository }, commit)) !== undefined;
+}
+
+function checkNoMergeOptions(merging: MergeOptions, level: number): void {
+  const [key] = Object.keys(merging);
+  if (key === undefined) return;
+  const message = `\`${key}\` requires log level ${QUEUE_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;
+  throw new SwarmError('LEVEL_TOO_LOW', message);
+}
+
+/** Below `QUEUE_LEVEL` a task cannot bring a newer base, so the shared result is reset to HEAD once HEAD contains it. */
+async function planWithoutQueue({ cwd, dryRun, remote }: BranchRequest): Promise<Branches> {
+  const { base, repository, root } = await checkRepository(cwd);
+  const place = { repository, root, run: SINGLE_TASKS };
+  if (!dryRun) {
+    if (remote !== undefined) await fetchRun(place, remote);
+    await moveTakenResult(place, base);
+    if (remote !== undefined) await pushResult(place, remote, { commit: base });
+  }
+  const result = { run: SINGLE_TASKS, base, ...present({ remote }) };
+  return { place: result, notes: dryRun ? [] : await checkResult(cwd, result) };
+}
+
+async function planFileBranches(file: string, { cwd, merging, remote }: BranchRequest): Promise<Branches> {
+  // The second worktree is for merging.
+  const { base, notes, repository, root } = await checkRepository(cwd, { count: 2, taskFile: file });
+  const place = { repository, root, run: await unusedRunName(repository, runName(file, new Date())) };
+  if (remote !== undefined) await pushResult(place, remote, { commit: base });
+  await recordOrigin(place, { commit: base, branch: await currentBranch(place) });
+  return { place: { run: place.run, base, ...present({ remote }), ...merging }, notes };
+}
+
+/** A task sees the changes of its dependencies only if both are merged into the same result branch. */
+async function worktreeOfDependency(
+  { client }: Target,
+  tasks: readonly UnplacedTask[],
+): Promise<WorktreeSpec | undefined> {
+  const own = new Set(tasks.map(({ spec }) => spec.id));
+  for (const id of new Set(tasks.flatMap(({ spec }) => spec.dependsOn))) {
+    const worktree = own.has(id) ? undefined : (await client.query({ kind: 'task', id }))?.worktree;
+    if (worktree !== undefined && worktree !== null) return worktree;
+  }
+  return undefined;
+}

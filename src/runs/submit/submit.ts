@@ -1,0 +1,58 @@
+import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { openTasks } from '../../task-file/source.ts';
+import { splitTaskId } from '../../tasks/task/task-id.ts';
+import type { Project } from '../project.ts';
+import type { Run } from '../run.ts';
+import { type AddRequest, checkWithoutLog, isInline, type Submission } from './add.ts';
+
+export interface SubmitRequest extends Omit<AddRequest, 'input'> {
+  /** The id, key or unique prefix of a run. Default: see `Project.current`. */
+  readonly run?: string;
+}
+
+/**
+ * Adds all tasks or none. They may depend on each other and on tasks in the log.
+ *
+ * @throws SwarmError BAD_INPUT for invalid tasks, or if several runs could be meant; NOT_RUNNING; UNKNOWN_RUN;
+ *   WRONG_STATE if the run has ended; DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED;
+ *   LEVEL_TOO_LOW; OWN_WORK if the caller is a task and loosens the checks.
+ */
+export async function submitTasks(project: Project, given: SubmitRequest): Promise<Submission> {
+  const request = withRunOfIds(given);
+  const input = await openTasks(request.tasks);
+  try {
+    const run = await receivingRun(project, request.run);
+    return (await run.add({ ...request, input }, { resume: 'never' })).result;
+  } catch (error) {
+    // Invalid tasks are reported first, because starting a swarm would not help.
+    if (hasCode(error, 'NOT_RUNNING')) checkWithoutLog(request, input);
+    throw error;
+  }
+}
+
+/** The named run, or else the current one. @throws SwarmError NOT_RUNNING; UNKNOWN_RUN; BAD_INPUT if several are active. */
+export async function receivingRun(project: Project, name: string | undefined): Promise<Run> {
+  if (name !== undefined) return project.run(name);
+  const { candidates, run } = await project.current();
+  if (candidates.length === 0) return run;
+  const message = `several runs are active: ${candidates.join(', ')}; specify the run that receives the tasks (--in RUN for "task add", --run RUN for imports)`;
+  throw new SwarmError('BAD_INPUT', message, { candidates });
+}
+
+/** An id of the form `RUN/TASK` names the run, as `run` does. */
+function withRunOfIds(request: SubmitRequest): SubmitRequest {
+  if (!isInline(request.tasks)) return request;
+  let { run } = request;
+  const tasks = request.tasks.map((task) => {
+    // Programs may pass anything; the reader reports it.
+    const named = typeof task?.id === 'string' ? splitTaskId(task.id) : undefined;
+    if (named?.run === undefined || named.run === '') return task;
+    if (run !== undefined && run !== named.run) {
+      throw new SwarmError('BAD_INPUT', `task ${task.id} is not in run ${run}; add the tasks of each run separately`);
+    }
+    run = named.run;
+    return { ...task, id: named.task };
+  });
+  return { ...request, tasks, ...present({ run }) };
+}

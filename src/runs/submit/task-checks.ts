@@ -1,0 +1,66 @@
+/** Checks before any agent starts that new tasks can work in their worktrees. */
+import { packageOfHooks } from '../../git/hook-programs.ts';
+import type { Environment } from '../../hooks/environment.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { isolationWarnings, whyNotIsolated } from '../../worktree/isolation/commands.ts';
+import { checkoutsOf } from '../../worktree/isolation/other-checkouts.ts';
+import { checkDirectories } from './task-directories.ts';
+
+/**
+ * Returns warnings. `environment`: what the workers inherit.
+ *
+ * @throws SwarmError BAD_INPUT if a task's directory is missing, the user's git hooks would reject all its commits, or
+ * its commands depend on another checkout.
+ */
+export async function checkTasksIn(
+  repository: string,
+  tasks: readonly TaskSpec[],
+  environment: Environment,
+): Promise<readonly string[]> {
+  await checkHooks(repository, tasks, environment);
+  return [...(await checkIsolation(repository, tasks, environment)), ...(await checkDirectories(repository, tasks))];
+}
+
+async function checkIsolation(
+  repository: string,
+  tasks: readonly TaskSpec[],
+  environment: Environment,
+): Promise<ReadonlySet<string>> {
+  const warnings = new Set<string>();
+  const checked = new Set<string>();
+  let checkouts: readonly string[] | undefined;
+  for (const { env, id, worktree } of tasks) {
+    const { setup, verify } = worktree ?? {};
+    const key = JSON.stringify([setup, verify, env.PATH]);
+    if ((setup ?? verify) === undefined || checked.has(key)) continue;
+    checked.add(key);
+    checkouts ??= checkoutsOf(repository);
+    const commands = { setup, verify, environment: { ...environment, ...env } };
+    const problem = await whyNotIsolated(commands, checkouts);
+    if (problem !== undefined) throw new SwarmError('BAD_INPUT', `task ${id} ${problem}`);
+    for (const warning of isolationWarnings(commands, checkouts)) warnings.add(warning);
+  }
+  return warnings;
+}
+
+async function checkHooks(repository: string, tasks: readonly TaskSpec[], environment: Environment): Promise<void> {
+  // A command may install the packages itself, and costs nothing if it does not.
+  const task = tasks.find(
+    ({ env, run, sandbox, worktree }) =>
+      worktree !== undefined &&
+      sandbox !== 'strict' &&
+      worktree.setup === undefined &&
+      run === undefined &&
+      !Object.keys(env).some((name) => name.startsWith('HUSKY')),
+  );
+  const needed = task && (await packageOfHooks(repository, environment));
+  if (task === undefined || needed === undefined) return;
+  const { hook, program } = needed;
+  const cause = `your ${hook} hook runs ${program} from node_modules, which the worktree of task ${task.id} will not have`;
+  const skip = program === 'husky-run' ? 'HUSKY_SKIP_HOOKS=1' : 'HUSKY=0';
+  throw new SwarmError(
+    'BAD_INPUT',
+    `${cause}. Add "setup: npm ci" or its equivalent, or set ${skip} to skip the hooks`,
+  );
+}

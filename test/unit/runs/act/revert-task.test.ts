@@ -1,0 +1,59 @@
+import { expect, test } from 'vitest';
+import { checkRevertible, dependentsOf, revertSpec } from '../../../../src/runs/act/revert-task.ts';
+import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
+import type { TaskJson } from '../../../../src/tasks/task/task.ts';
+
+const COMMIT = 'c'.repeat(40);
+const worktree = { run: 'r', base: 'b'.repeat(40), verify: 'npm test' };
+
+function merged(id: string, fields: Partial<TaskJson> = {}): TaskJson {
+  return {
+    id,
+    state: 'completed',
+    merged: true,
+    source: null,
+    dependsOn: [],
+    submittedIndex: 1,
+    ...fields,
+  } as TaskJson;
+}
+
+function revertOf(task: TaskJson, fields: Partial<TaskSpec> = {}, taken: readonly string[] = []): TaskSpec {
+  const spec = { id: task.id, title: '', run: 'make', requires: [], priority: 'low', dependsOn: [], env: {} } as const;
+  const reverted = { task, spec: { ...spec, ...fields, worktree }, commit: COMMIT, subject: 'Revert "x"' };
+  return revertSpec(reverted, { hasAgent: true, taken: new Set(taken) });
+}
+
+test('a revert keeps the checks and variables, and gets an unused id', () => {
+  expect(revertOf(merged('r/a'), { env: { PORT: '1' } }, ['revert-a'])).toMatchObject({
+    ...{ id: 'revert-a-2', env: { PORT: '1' }, prompt: expect.stringContaining(COMMIT) },
+    worktree: { ...worktree, reverts: COMMIT },
+  });
+});
+
+test('the variables of a command do not configure an agent', () => {
+  const revert = revertOf(merged('a'), { env: { ANTHROPIC_BASE_URL: 'http://127.0.0.1:1' } });
+  expect([revert.prompt, revert.run]).toEqual([undefined, `git revert --no-commit -m 1 ${COMMIT}`]);
+});
+
+test('a task can be reverted again once its revert has failed or is reverted', () => {
+  const task = merged('a');
+  const revert = merged('revert-a', { source: revertOf(task).source ?? null });
+  const restore = merged('revert-revert-a', { source: revertOf(revert).source ?? null });
+  expect(() => checkRevertible(task, [task, revert])).toThrow('already reverted by revert-a');
+  expect(() => checkRevertible(task, [task, revert, restore])).not.toThrow();
+  const failed = { ...revert, state: 'failed', merged: false, runId: 'r' } as const;
+  expect(() => checkRevertible(task, [task, failed])).not.toThrow();
+  expect(() => checkRevertible(task, [task, failed], 'r')).toThrow('revert-a, which is failed');
+  expect(() => checkRevertible({ ...task, submittedIndex: 9 }, [revert])).not.toThrow();
+});
+
+test('dependents are found through other tasks, once each', () => {
+  const tasks = [
+    merged('d', { dependsOn: ['b', 'c'], state: 'queued' }),
+    merged('b', { dependsOn: ['a'] }),
+    merged('c', { dependsOn: ['a'], state: 'cancelled' }),
+    merged('e'),
+  ];
+  expect(dependentsOf('a', tasks).map(({ id }) => id)).toEqual(['d', 'b']);
+});

@@ -1,0 +1,25 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { Project } from '../../../../src/runs/project.ts';
+import { taskAfter } from '../../../../src/runs/read/progress.ts';
+import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
+import { idle, stand } from '../../../support/swarm/instances.ts';
+import { testContext } from '../../board/context.ts';
+
+test('a watch of the default run keeps the changes that happen while its caller is busy, and ends on abort', async () => {
+  const { folder } = await stand({ instances: 1, executor: idle });
+  const run = await new Project(testContext(folder.root)).defaultRun();
+  const spec: Partial<TaskSpec> = { id: 'a', run: 'true', requires: ['gpu'] };
+  await run.execute({ kind: 'submit', key: 'a', tasks: [spec as TaskSpec] });
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const seen: string[] = [];
+  for await (const change of run.watch(stop.signal)) {
+    const task = await taskAfter(run, 'a', change);
+    if (task === undefined) continue;
+    seen.push(`${change.type}: ${task.state}`);
+    if (task.state === 'queued') await run.execute({ kind: 'cancel', taskId: 'a', reason: '' });
+    else stop.abort();
+  }
+  expect(seen).toEqual(['resync: queued', 'applied: cancelled']);
+  for await (const change of run.watch(stop.signal)) expect.unreachable(change.type);
+});

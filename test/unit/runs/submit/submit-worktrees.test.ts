@@ -1,0 +1,76 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import type { RunSettings } from '../../../../src/runs/host/settings.ts';
+import { joinRun } from '../../../../src/runs/submit/submit-base.ts';
+import type { Target } from '../../../../src/runs/submit/submit-target.ts';
+import { planBranches } from '../../../../src/runs/submit/submit-worktrees.ts';
+import { swarmFolder } from '../../../../src/shell/state-layout.ts';
+import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import type { RunJson } from '../../../../src/tasks/run/run.ts';
+import { TestRepository } from '../../../support/worktree/repository.ts';
+
+const RESULT = 'raft/tasks/result';
+
+/** `answers`: by kind of query. Any other query fails the test, as it would fail on an older release. */
+function openResult(answers: Readonly<Record<string, unknown>>) {
+  const repository = new TestRepository();
+  const first = repository.commit({ 'base.txt': 'base\n' });
+  repository.git('branch', RESULT);
+  const query = async ({ kind }: { kind: string }) => (kind in answers ? answers[kind] : expect.fail(kind));
+  const target = {
+    client: { query },
+    folder: swarmFolder(join(repository.folder, 'swarm')),
+    run: undefined,
+  } as unknown as Target;
+  const request = { cwd: repository.top, project: openProject({ dir: join(repository.folder, 'state') }), tasks: [] };
+  const plan = (more: object = {}) => planBranches(target, { ...request, merging: {}, ...more });
+  return { first, plan, repository };
+}
+
+test('below log level 6, the result follows HEAD as before, and history and batch are rejected', async () => {
+  const { plan, repository } = openResult({ overview: { level: 5 } });
+  const base = repository.commit({ 'new.txt': 'new\n' });
+  await expect(plan({ merging: { batch: 1 } })).rejects.toThrow('`batch` requires log level 6');
+  expect((await plan()).place).toEqual({ run: 'tasks', base });
+  expect(repository.git('rev-parse', RESULT)).toBe(base);
+});
+
+test.each([
+  { why: 'stays while it has a merge queue', queue: { requests: [] }, moves: false },
+  { why: 'starts again without one', queue: null, moves: true },
+])('a result that HEAD contains $why, also in the remote', async ({ moves, queue }) => {
+  const { first, plan, repository } = openResult({ overview: { level: 6 }, queue, tasks: [] });
+  const remote = join(repository.folder, 'remote.git');
+  repository.git('clone', '--quiet', '--bare', '.', remote);
+  repository.git('remote', 'add', 'origin', remote);
+  const base = repository.commit({ 'new.txt': 'new\n' });
+  expect((await plan({ remote: 'origin' })).place.base).toBe(base);
+  const expected = moves ? base : first;
+  expect([repository.git('rev-parse', RESULT), repository.in(remote, 'rev-parse', RESULT)]).toEqual([
+    expected,
+    expected,
+  ]);
+  expect(repository.in(remote, 'branch', '--contains', base)).toContain('raft/tasks/');
+});
+
+test.each([
+  { why: 'newer commits of its branch', steps: [], isNewer: true, warning: undefined },
+  { why: 'no other branch', steps: ['checkout', '-qb', 'feature'], isNewer: false, warning: 'builds on branch main' },
+  { why: "no task's branch", steps: ['checkout', '-qb', 'raft/r1/task/a'], isNewer: false, warning: undefined },
+  {
+    why: 'no rewritten history',
+    steps: ['commit', '-q', '--amend', '-mx'],
+    isNewer: false,
+    warning: 'does not contain',
+  },
+])('a task of a run without into takes $why', async ({ isNewer, steps, warning }) => {
+  const repository = new TestRepository();
+  const base = repository.commit({ 'base.txt': 'base\n' });
+  if (steps.length > 0) repository.git(...steps);
+  const newer = repository.commit({ 'new.txt': 'new\n' });
+  const run = { id: 'r1', base, into: null } as RunJson & { base: string };
+  const settings = { worktrees: { ...repository.place, branch: 'main' } } as unknown as RunSettings;
+  const { notes, place } = await joinRun(run, settings, { merging: {}, remote: undefined });
+  expect(place.base).toBe(isNewer ? newer : base);
+  expect(notes).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)]);
+});
