@@ -74,7 +74,7 @@ const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
 const NEEDS_ISOLATION = /\bvi\.(mock|spyOn|useFakeTimers)\(|\bfreezeClock\(|message-codec/;
 
 /** The directories whose tests start git thousands of times. */
-const STARTS_GIT = /^test\/unit\/(workspace|runs|integrations|api|swarm\/(worker|merge-queue|reviewer))\//;
+const STARTS_GIT = /^test\/unit\/(git|worktree|checks|merge-queue|attempt|runs|integrations|api)\//;
 
 /** `path` is relative to the repository; `text` is the content of that file. */
 export function projectOf(path: string, text: string): ProjectName {

@@ -86,14 +86,15 @@ describe('one way to a run', () => {
 
 describe('layers', () => {
   test.each([
-    { why: 'a lower layer', from: 'src/swarm/a.ts', target: 'src/agents/b.ts' },
+    { why: 'a lower layer', from: 'src/swarm/server/a.ts', target: 'src/agents/b.ts' },
     { why: 'the same folder', from: 'src/cli/view/a.ts', target: 'src/cli/b.ts' },
+    { why: 'a lower part of the swarm', from: 'src/swarm/hosting/a.ts', target: 'src/swarm/client/b.ts' },
     { why: 'the same sibling', from: 'src/siblings/x/types/a.ts', target: 'src/siblings/x/b.ts' },
     { why: 'the port of a lower layer', from: 'src/node/a.ts', target: 'src/storage/port.ts' },
     { why: 'the runtime uses the core', from: 'src/node/a.ts', target: 'src/raft/raft.ts' },
     { why: 'the wiring uses adapters', from: 'src/compose.ts', target: 'src/storage/wal.ts' },
     { why: 'a surface uses the wiring', from: 'src/cli/a.ts', target: 'src/compose.ts' },
-    { why: 'a client connects to a swarm', from: 'src/swarm/a.ts', target: 'src/transport/client-link.ts' },
+    { why: 'a client connects to a swarm', from: 'src/swarm/server/a.ts', target: 'src/transport/client-link.ts' },
     { why: 'the command line starts another surface', from: 'src/cli/a.ts', target: 'src/mcp/main.ts' },
     { why: 'the public API exports anything', from: 'src/index.ts', target: 'src/raft/raft.ts' },
   ])('allow an import: $why', ({ from, target }) => {
@@ -117,13 +118,31 @@ describe('layers', () => {
       why: 'another surface, but not its entry point',
       from: 'src/cli/a.ts',
       target: 'src/mcp/b.ts',
-      told: 'cli and mcp are both in layer 10',
+      told: 'cli and mcp are both in layer 15',
     },
     {
       why: 'the Raft core from a surface',
       from: 'src/siblings/a.ts',
       target: 'src/raft/b.ts',
       told: 'surfaces and siblings see the log through swarm/',
+    },
+    {
+      why: 'a higher part of the swarm',
+      from: 'src/swarm/client/a.ts',
+      target: 'src/swarm/server/b.ts',
+      told: 'swarm/server is not below swarm/client',
+    },
+    {
+      why: 'another part of the swarm in the same layer',
+      from: 'src/swarm/health/a.ts',
+      target: 'src/swarm/members/b.ts',
+      told: 'swarm/members is not below swarm/health',
+    },
+    {
+      why: 'the attempt from the merge queue',
+      from: 'src/merge-queue/a.ts',
+      target: 'src/attempt/b.ts',
+      told: 'merge-queue (layer 10) may not import attempt (layer 11)',
     },
     {
       why: 'another sibling',
@@ -139,7 +158,7 @@ describe('layers', () => {
     },
     {
       why: 'the wiring from below the surfaces',
-      from: 'src/swarm/a.ts',
+      from: 'src/swarm/server/a.ts',
       target: 'src/compose.ts',
       told: 'only a surface may ask for a wired swarm',
     },
@@ -160,14 +179,14 @@ describe('layers', () => {
   });
 
   test.each([
-    { why: 'a type', text: "import type { x } from '../swarm/b.ts';" },
-    { why: 'a re-export', text: "export * from '../swarm/b.ts';" },
-    { why: 'a dynamic import', text: "const b = import('../swarm/b.ts');" },
-    { why: 'inside a type', text: "type B = import('../swarm/b.ts').x;" },
+    { why: 'a type', text: "import type { x } from '../swarm/server/b.ts';" },
+    { why: 'a re-export', text: "export * from '../swarm/server/b.ts';" },
+    { why: 'a dynamic import', text: "const b = import('../swarm/server/b.ts');" },
+    { why: 'inside a type', text: "type B = import('../swarm/server/b.ts').x;" },
   ])('see an import in every form: $why', ({ text }) => {
-    const files = new Map([...alone('src/node/a.ts', text), ...alone('src/swarm/b.ts', '')]);
+    const files = new Map([...alone('src/node/a.ts', text), ...alone('src/swarm/server/b.ts', '')]);
     expect(violations(files)).toEqual([
-      'src/node/a.ts:1: imports src/swarm/b.ts: node (layer 3) may not import swarm (layer 7)',
+      'src/node/a.ts:1: imports src/swarm/server/b.ts: node (layer 3) may not import swarm (layer 12)',
     ]);
   });
 
@@ -181,11 +200,20 @@ describe('layers', () => {
     expect(violations(alone('src/engine/a.ts', ''))).toEqual([
       'src/engine/a.ts: in no layer; move it into a directory of LAYERS',
     ]);
+    expect(violations(alone('src/swarm/engine/a.ts', ''))).toEqual([
+      'src/swarm/engine/a.ts: in no layer; move it into a directory of SWARM_LAYERS',
+    ]);
+  });
+
+  test('refuse a directory with more than 50 files', () => {
+    const directory = (length: number) => new Map(Array.from({ length }, (_, at) => [`src/git/a${at}.ts`, '']));
+    expect(violations(directory(50))).toEqual([]);
+    expect(violations(directory(51))).toEqual(['src/git: 51 files; group them, 50 is the ceiling']);
   });
 });
 
 describe('surfaces', () => {
-  test.each(['shell/git', 'shell/program', 'workspace/branches', 'workspace/merge'])('may not import %s', (name) => {
+  test.each(['shell/git', 'shell/program', 'git/branches', 'worktree/a', 'checks/a'])('may not import %s', (name) => {
     expect(violations(importing('src/cli/a.ts', `src/${name}.ts`))).toEqual([
       `src/cli/a.ts:1: ../${name}.ts: domain logic in a surface; move it to a service`,
     ]);
@@ -198,9 +226,12 @@ describe('surfaces', () => {
     ]);
   });
 
-  test.each(['runs/lifecycle', 'integrations/import/a', 'workspace/clean-up'])('may call the service %s', (name) => {
-    expect(violations(importing('src/board/a.ts', `src/${name}.ts`))).toEqual([]);
-  });
+  test.each(['runs/lifecycle', 'integrations/import/a', 'worktree/cleanup/clean-up'])(
+    'may call the service %s',
+    (name) => {
+      expect(violations(importing('src/board/a.ts', `src/${name}.ts`))).toEqual([]);
+    },
+  );
 });
 
 describe('services', () => {
@@ -209,7 +240,7 @@ describe('services', () => {
     { path: 'src/runs/a.ts', text: 'process.cwd();', name: 'process.cwd' },
     { path: 'src/integrations/a.ts', text: "process.on('SIGINT', f);", name: 'process.on' },
     { path: 'src/integrations/a.ts', text: "await import('@clack/prompts');", name: '@clack/prompts' },
-    { path: 'src/swarm/a.ts', text: "process.stderr.write('');", name: 'process.stderr' },
+    { path: 'src/swarm/server/a.ts', text: "process.stderr.write('');", name: 'process.stderr' },
     { path: 'src/siblings/a.ts', text: 'console.log(1);', name: 'console.log' },
   ])('may not use $name in $path', ({ name, path, text }) => {
     expect(violations(alone(path, text))).toEqual([

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { wordingViolations } from './error-wording.ts';
 import { runAccessViolations, secondPathViolations } from './run-access.ts';
 import { type FileMap, readSource, resolveImport, type Source } from './source.ts';
@@ -10,11 +11,27 @@ const LAYERS: readonly (readonly string[])[] = [
   ['node'],
   ['agents', 'hooks', 'etcd'],
   ['sandbox'],
-  ['executors', 'workspace'],
+  ['task-file', 'views'],
+  ['git'],
+  ['worktree'],
+  ['executors', 'checks'],
+  ['merge-queue'],
+  ['attempt'],
   ['swarm'],
   ['integrations', 'siblings'],
   ['runs'],
   ['api', 'cli', 'mcp', 'board', 'claude-code'],
+];
+
+/** The layers inside `src/swarm/`, with the same rule. */
+const SWARM_LAYERS: readonly (readonly string[])[] = [
+  ['brief.ts'],
+  ['port.ts', 'data-dir'],
+  ['client'],
+  ['server'],
+  ['telemetry', 'members', 'health'],
+  ['hosting'],
+  ['recovery'],
 ];
 
 /** The two files outside the folders: the wiring, and the public API. */
@@ -33,7 +50,8 @@ const FRONT_DOOR = /^src\/(mcp|board|claude-code)\/main\.ts$/;
 
 /** What domain logic is made of. A surface that needs it calls a service instead. */
 const RUNS_PROGRAMS = /^src\/shell\/(bash|git|parent-shell|program)\.ts$/;
-const WORKSPACE_SERVICES = /^src\/workspace\/(check|clean-up|task-diff|task-work)\.ts$/;
+const WORKS_ON_REPOSITORY = ['git', 'worktree', 'checks', 'merge-queue'];
+const WORKTREE_SERVICES = /^src\/worktree\/(open\/check|cleanup\/clean-up|diff\/task-(diff|work))\.ts$/;
 
 /** Packages that parse a request or render a response. Only surfaces import them. */
 const SURFACE_PACKAGES =
@@ -62,6 +80,7 @@ const COMPLETION = 'src/cli/completion.ts';
 const SIBLING = /^src\/siblings\/([^/]+)\//;
 
 const MAX_LINES = 500;
+const MAX_FILES_IN_DIRECTORY = 50;
 
 /** Folders whose code must be deterministic, so that replicas agree and a seed can be replayed. */
 const PURE_FOLDERS = ['protocol', 'raft', 'tasks'];
@@ -137,6 +156,7 @@ export function violations(files: FileMap): readonly string[] {
       ...processStartViolations(source),
       ...wordingViolations(source.syntax),
     ]),
+    ...crowdedDirectories([...paths]),
     ...cycles(sources),
   ].sort();
 }
@@ -168,7 +188,16 @@ function placeViolations({ path, lines }: Source): readonly string[] {
   if (layerOf(path) === undefined && path !== COMPOSE && path !== INDEX) {
     found.push(`${path}: in no layer; move it into a directory of LAYERS`);
   }
+  if (swarmPartOf(path)?.layer === -1) found.push(`${path}: in no layer; move it into a directory of SWARM_LAYERS`);
   return found;
+}
+
+function crowdedDirectories(paths: readonly string[]): readonly string[] {
+  const counts = new Map<string, number>();
+  for (const directory of paths.map(dirname)) counts.set(directory, (counts.get(directory) ?? 0) + 1);
+  return [...counts]
+    .filter(([, count]) => count > MAX_FILES_IN_DIRECTORY)
+    .map(([directory, count]) => `${directory}: ${count} files; group them, ${MAX_FILES_IN_DIRECTORY} is the ceiling`);
 }
 
 function importViolations(source: Source, paths: ReadonlySet<string>): readonly string[] {
@@ -190,7 +219,23 @@ function forbidden(from: string, target: string): string | undefined {
   if (target === COMPOSE) {
     return layerOf(from) === SURFACE_LAYER ? undefined : 'only a surface may ask for a wired swarm';
   }
-  return forbiddenBetweenSiblings(from, target) ?? forbiddenBetweenFolders(from, target);
+  return (
+    forbiddenBetweenSiblings(from, target) ??
+    forbiddenInsideSwarm(from, target) ??
+    forbiddenBetweenFolders(from, target)
+  );
+}
+
+function forbiddenInsideSwarm(from: string, target: string): string | undefined {
+  const [here, there] = [from, target].map(swarmPartOf);
+  if (here === undefined || there === undefined || here.name === there.name) return undefined;
+  return there.layer < here.layer ? undefined : `swarm/${there.name} is not below swarm/${here.name}`;
+}
+
+/** Undefined outside `src/swarm/`. The layer is -1 for a name that `SWARM_LAYERS` lacks. */
+function swarmPartOf(path: string): { readonly name: string; readonly layer: number } | undefined {
+  const name = /^src\/swarm\/([^/]+)/.exec(path)?.[1];
+  return name === undefined ? undefined : { name, layer: SWARM_LAYERS.findIndex((names) => names.includes(name)) };
 }
 
 function forbiddenBetweenSiblings(from: string, target: string): string | undefined {
@@ -233,7 +278,8 @@ function surfaceViolations({ path, imports }: Source): readonly string[] {
     const target = resolveImport(path, name);
     if (target === undefined)
       return ![SURFACE_PACKAGES, SHARED_PACKAGES, STARTS_PROCESSES].some((rule) => rule.test(name));
-    return RUNS_PROGRAMS.test(target) || (folderOf(target) === 'workspace' && !WORKSPACE_SERVICES.test(target));
+    if (WORKTREE_SERVICES.test(target)) return false;
+    return RUNS_PROGRAMS.test(target) || WORKS_ON_REPOSITORY.includes(folderOf(target) ?? '');
   };
   return imports
     .filter(({ name }) => isDomain(name))
