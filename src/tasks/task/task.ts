@@ -293,7 +293,7 @@ export function withoutPendingReview({ pendingReview: _dropped, ...record }: Tas
 }
 
 /** Undefined once a user has written a comment that the agent must receive first. */
-export function pendingReviewOf({ notes, pendingReview: pending }: TaskRecord): PendingReview | undefined {
+function pendingReviewOf({ notes, pendingReview: pending }: TaskRecord): PendingReview | undefined {
   return pending && !hasMessageAfter(notes, pending.commentsUpTo) ? pending : undefined;
 }
 
