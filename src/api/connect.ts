@@ -1,5 +1,6 @@
 import { removeLog } from '../compose.ts';
 import { SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
 import { Project } from '../runs/project.ts';
 import { type RunChange, subscribe } from '../runs/read/watch.ts';
 import type { NamedRun, Run } from '../runs/run.ts';
@@ -46,7 +47,7 @@ export interface Connection {
   /** See `Project.current`. They are fixed when the connection opens. */
   readonly run: Run;
   readonly candidates: readonly string[];
-  /** The project as the swarm sees it: in the swarm's repository, and with `run` as its current run. */
+  /** The project in the swarm's repository. A named `run` stays its current run; otherwise it chooses again. */
   projectOfSwarm(): Project;
   /** Opens another connection with the same view, even if other runs have started since. */
   reopen(listener: (change: RunChange) => void): Promise<Pick<Swarm, 'close'>>;
@@ -81,7 +82,8 @@ export async function openConnection(
       candidates,
       projectOfSwarm() {
         const location = { cwd: loadRoster(folder).workspace, project: openProject({ dir: folder.root }) };
-        return new Project({ ...context, ...location }, { ...link, scope: { runId: run.record?.id, candidates } });
+        const scope = run.record && { runId: run.record.id, candidates };
+        return new Project({ ...context, ...location }, { ...link, ...present({ scope }) });
       },
       async reopen(listener) {
         const other = subscribe({ ...target, runId: run.record?.id }, listener);

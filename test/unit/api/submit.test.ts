@@ -1,4 +1,9 @@
-import { expect, test } from 'vitest';
+import { writeFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { connectSwarm } from '../../../src/api/connect.ts';
+import { findSwarm } from '../../../src/swarm/data-dir/discovery.ts';
+import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 import { openSwarm } from './swarms.ts';
 
@@ -24,4 +29,18 @@ test('verify without a worktree is refused, and onWarning says why a task will s
   const ids = await client.submit([{ id: 'ask', prompt: 'why' }], { onWarning: (text) => warnings.push(text) });
   expect(ids).toEqual(['ask']);
   expect(warnings).toEqual([expect.stringContaining('ask will stay queued: no worker executes prompts')]);
+});
+
+test('a client without a run submits to the run that has taken over its swarm since it connected', async () => {
+  const { client, dir } = await openSwarm();
+  const folder = findSwarm(openProject({ dir }));
+  const settings = { format: 1, storedIn: dir, besides: { given: {}, otherwise: {} }, roster: loadRoster(folder) };
+  const host = await connectSwarm({ dir });
+  onTestFinished(() => host.close());
+  const plan = { settings: JSON.stringify(settings) };
+  await host.execute({ kind: 'start-run', key: 'later', name: 'later', taken: [], plan });
+  writeFileSync(folder.hostRun, 'later');
+
+  await client.submit([{ id: 'a', run: 'true', timeout: '5m' }], { onWarning: () => undefined });
+  expect(await host.query({ kind: 'tasks' })).toMatchObject([{ id: 'later/a' }]);
 });
