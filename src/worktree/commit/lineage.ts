@@ -131,7 +131,12 @@ async function sortBases(
     role === 'result' ? brought.has(id) || id === now.first : role === 'other' && brought.has(id);
   const merged = [...(incoming === undefined ? [] : [incoming]), ...found.filter(isMerged).map(({ id }) => id)];
   const strays = found.filter((one) => !isMerged(one));
-  const inherited = strays.filter(({ id, role }) => (brought.has(id) ? role !== 'earlier' : hasMoved));
+  const mayHaveSuppliedFiles = ({ id, role }: (typeof found)[number]): boolean => {
+    const isNewToCheckpoint = role !== 'earlier';
+    // A merge supplies only what is new. Without one, files come from a commit only if HEAD has moved.
+    return brought.has(id) ? isNewToCheckpoint : hasMoved;
+  };
+  const inherited = strays.filter(mayHaveSuppliedFiles);
   const visited = await Promise.all(
     inherited.map(async ({ id }) => ({ state: id, fork: await forkOf(worktree, id, checkpoint) })),
   );
