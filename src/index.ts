@@ -50,7 +50,7 @@ export type { PlanTask, TaskPlan } from './api/task-plan.ts';
 export type { Assignment, Work, WorkResult } from './api/work.ts';
 export { type HookOccasion, runHooks } from './executors/trust/hook-policy.ts';
 export type { HookReport } from './hooks/runner.ts';
-export { type ErrorCode, SwarmError } from './protocol/errors.ts';
+export { type ErrorCode, type ErrorKind, SwarmError } from './protocol/errors.ts';
 export type { AssignedWorktree } from './runs/act/claim.ts';
 export type { Told } from './runs/act/tell.ts';
 export type { GoalPlan } from './runs/planning/goal-plan.ts';
