@@ -165,7 +165,7 @@ export class TestCheck {
   async #verifyAgain({ commit, runs }: Reference): Promise<Reference> {
     const { batch, onOutput, signal, workspace } = this.#options;
     const { task } = batch;
-    onOutput(`verifying ${commit.slice(0, 12)}, to compare its tests\n`);
+    onOutput(`verifying ${commit.slice(0, 12)}, to compare its tests (its output is not shown)\n`);
     const candidate = await workspace.stack({ parent: commit, batch: { task, requests: [] }, signal });
     const options = { onOutput: () => undefined, signal, taskIds: this.#taskIds };
     const run = this.#runOf(await candidate.verify(options).finally(() => candidate.release()));
