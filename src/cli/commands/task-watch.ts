@@ -3,6 +3,7 @@ import { checkResultOf } from '../../runs/land/manual-merge.ts';
 import { taskAfter } from '../../runs/read/progress.ts';
 import type { RunChange } from '../../runs/read/watch.ts';
 import type { Run } from '../../runs/run.ts';
+import { plain } from '../../shell/plain-text.ts';
 import { allCompleted } from '../../tasks/run/completion.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import { EXIT, warn } from '../exit.ts';
@@ -58,8 +59,9 @@ async function watchRun(name: string, options: RunChoice): Promise<void> {
   // The task that stops the run may have been parked before the watch started.
   const isUnreported = (task: TaskJson): boolean => ['parked', 'failed'].includes(task.state) && !reported.has(task.id);
   for (const task of isLive ? tasks.filter(isUnreported) : tasks) printEnd(task, options);
-  const { state } = stopped.record;
+  const { result, state } = stopped.record;
   if (!options.json) printLine(`run ${run.id}: ${state}`);
+  if (result?.error != null) warn(plain(result.error));
   if (state === 'needs-review' && !options.json) warn(`to continue, run "${ownCommand()} review --run ${run.id}"`);
   if (state !== 'finished' || !allCompleted(tasks)) process.exitCode = EXIT.failed;
 }

@@ -34,6 +34,7 @@ test('commits that the user adds to the result land once they pass', async () =>
   const failure = { exitCode: 1, stderr: expect.stringContaining('in a clean checkout') };
   expect(await story.command('runs', 'land', run)).toMatchObject(failure);
   expect(story.files()).toEqual(['base.txt']);
+  expect((await story.command('task', 'watch', '--run', run)).stderr).toContain('main was not updated');
   commitOnResult(story, run, { 'extra.txt': 'good' });
   story.repository.commit({ 'user.txt': '' });
   const success = { exitCode: 0, stdout: expect.stringContaining('included the commits') };
