@@ -2,6 +2,7 @@
 import { durationText } from './duration.ts';
 import type { ErrorKind } from './errors.ts';
 import type { Millis } from './ids.ts';
+import { counted } from './text.ts';
 
 export interface RetryPolicy {
   /** The first delay. No delay is shorter, whatever the service requests. */
@@ -61,7 +62,7 @@ export function nextRetry(
   }
   const backoffMs = retryDelayMs(policy, failures, random);
   if (failures >= policy.maxAttempts || backoffMs > remainingMs) {
-    const attempts = `${failures} ${failures === 1 ? 'attempt' : 'attempts'}`;
+    const attempts = counted(failures, 'attempt');
     return { kind: 'give-up', reason: `gave up after ${attempts} in ${durationText(elapsedMs)}` };
   }
   const jitteredMs = Math.min(remainingMs, requestedMs + policy.floorMs * JITTER * random);

@@ -1,6 +1,6 @@
 /** The retention and description of the archive of an agent's ignored files. */
 import { ARCHIVE_DAYS, LARGE_ARCHIVE_BYTES, LARGE_ARCHIVE_DAYS } from '../protocol/limits.ts';
-import { asPath } from '../protocol/text.ts';
+import { asPath, counted } from '../protocol/text.ts';
 import type { ArchivedFiles } from '../tasks/task/worktree.ts';
 
 const MAX_NAMED = 5;
@@ -15,6 +15,6 @@ export function archiveText({ bytes, files, location, paths }: ArchivedFiles, mo
   const named = paths.slice(0, most).map(asPath);
   const more = files > named.length ? ` and ${files - named.length} more` : '';
   const size = bytes < 1e6 ? '' : `${Math.round(bytes / 1e6)} MB, `;
-  const count = `${files} ignored ${files === 1 ? 'file' : 'files'}`;
+  const count = counted(files, 'ignored file');
   return `${count} in ${asPath(location)} (${size}kept for ${retentionDays(bytes)} days): ${named.join(', ')}${more}`;
 }

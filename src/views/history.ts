@@ -1,5 +1,5 @@
 /** What each task of a run did. It is read from the log alone, so it does not depend on branches or commits. */
-import { oneLine, shortened } from '../protocol/text.ts';
+import { counted, oneLine, shortened } from '../protocol/text.ts';
 import { plainLines } from '../shell/plain-text.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
@@ -55,7 +55,7 @@ export function describeTask(task: TaskJson): TaskHistoryJson {
 
 /** `3 files +40 -2` */
 export function diffstatText({ files, insertions, deletions }: Diffstat): string {
-  return `${files} ${files === 1 ? 'file' : 'files'} +${insertions} -${deletions}`;
+  return `${counted(files, 'file')} +${insertions} -${deletions}`;
 }
 
 function summaryOf({ isPrompt, output, reason, result, state }: TaskJson): string {

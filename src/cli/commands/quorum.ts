@@ -143,9 +143,7 @@ async function applyPlan(file: string | undefined, options: WishOptions): Promis
   const applied = await ask(options, async (manager) => manager.apply(given ?? (await manager.plan(wish))));
   const { learners, steps, voters } = applied;
   printResult(options, applied, () => [
-    steps === 0
-      ? 'nothing to do: the configuration already matches'
-      : `${steps} ${steps === 1 ? 'step' : 'steps'} applied`,
+    steps === 0 ? 'nothing to do: the configuration already matches' : `${counted(steps, 'step')} applied`,
     `voters ${voters.join(', ')}; learners ${learners.join(', ') || 'none'}`,
   ]);
 }

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { durationText } from '../../protocol/duration.ts';
+import { counted } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { performanceBenchmarker } from '../../siblings/performance-benchmarker/client.ts';
 import type { SlowPart } from '../../siblings/performance-benchmarker/slow-parts.ts';
@@ -50,7 +51,7 @@ function othersOf({ kind, others }: SlowPart): string {
 function diagnosisLines({ slow, waiting, working }: WhySlow): readonly string[] {
   const waits = waiting.reduce((sum, { tasks }) => sum + tasks, 0);
   return [
-    `${working} ${working === 1 ? 'task' : 'tasks'} running, ${waits} waiting`,
+    `${counted(working, 'task')} running, ${waits} waiting`,
     ...section(waiting, WAITS),
     ...section(slow, PARTS),
     ...(slow.length === 0 ? ['no agent, node, disk or hook is slower than the others'] : []),

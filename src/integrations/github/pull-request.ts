@@ -1,5 +1,6 @@
 import { commitOf, gitAt, headRef, isMergedInto, type RunPlace, resultBranch } from '../../git/place.ts';
 import { reworded, SwarmError } from '../../protocol/errors.ts';
+import { counted } from '../../protocol/text.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
@@ -131,7 +132,7 @@ const MAX_TITLE_CHARS = 72;
 
 export function titleOf(tasks: readonly TaskJson[]): string {
   const [first, ...others] = tasks.filter(({ merged }) => merged);
-  const rest = others.length === 0 ? '' : `, and ${others.length} more ${others.length === 1 ? 'task' : 'tasks'}`;
+  const rest = others.length === 0 ? '' : `, and ${counted(others.length, 'more task')}`;
   const textOf = (text = ''): string => titleText(text, MAX_TITLE_CHARS - rest.length);
   // GitHub rejects a blank title.
   return `${textOf(first?.title) || textOf(first?.id) || 'Work'}${rest}`;

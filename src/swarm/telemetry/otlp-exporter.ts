@@ -8,7 +8,7 @@ import { externalError, messageOf, reworded, SwarmError } from '../../protocol/e
 import type { Millis } from '../../protocol/ids.ts';
 import { isConnectionError, kindOfStatus, RETRY_POLICY, type RetryPolicy } from '../../protocol/retry.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
-import { clip } from '../../protocol/text.ts';
+import { clip, counted } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { type Attempted, requestFailureOf, retryAfterMs, retrying, sleep } from '../../shell/retry.ts';
 import { encodeSpans, type OtlpSettings, type Span } from './otlp.ts';
@@ -162,7 +162,7 @@ export class OtlpExporter {
   #reportLosses(): void {
     const losses = [this.#lost, { count: this.#overflowed, cause: 'the queue was full (OTEL_BSP_MAX_QUEUE_SIZE)' }];
     for (const { cause, count } of losses.filter((loss) => loss.count > 0)) {
-      this.#warn(`dropped ${count} ${count === 1 ? 'span' : 'spans'}: ${cause}`);
+      this.#warn(`dropped ${counted(count, 'span')}: ${cause}`);
       this.#nextReportAt = performance.now() + REPORT_INTERVAL_MS;
     }
     this.#lost = { count: 0, cause: '' };
