@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { isSettled, TASK_STATES } from '../../../src/tasks/task/task.ts';
 import { eventually, openProject, type Project } from '../process/harness.ts';
 import { TestRepository } from '../worktree/repository.ts';
 
@@ -181,7 +182,7 @@ async function defaultRunStory(openDriver: OpenDriver): Promise<void> {
   const settled = (id: string) =>
     eventually(`${id} to settle`, async () => {
       const state = await defaultRun.stateOf(id);
-      return state !== 'queued' && state !== 'running' && state;
+      return TASK_STATES.find((known) => known === state && isSettled(known));
     });
   await defaultRun.add(task('ask'));
   expect(await settled('ask')).toBe('parked');
