@@ -12,8 +12,8 @@ export interface Listed {
   readonly path: string;
   /** As git prints and reads it. Unlike `path`, it is exact for a name that is not UTF-8. */
   readonly quoted: string;
-  /** `hidden`: tracked, with the assume-unchanged bit. */
-  readonly state: 'untracked' | 'tracked' | 'hidden';
+  /** `hidden`: tracked, with the assume-unchanged bit. `skipped`: tracked, with the skip-worktree bit. */
+  readonly state: 'untracked' | 'tracked' | 'hidden' | 'skipped';
 }
 
 interface ListOptions {
@@ -26,6 +26,9 @@ interface ListOptions {
 const MAX_HASHED_BYTES = 1024 * 1024;
 /** Git looks at as many bytes to tell text from binary. */
 const SNIFFED_BYTES = 8000;
+
+/** By the tag of `git ls-files -v`. */
+const STATES: Readonly<Record<string, Listed['state']>> = { '?': 'untracked', h: 'hidden', S: 'skipped', s: 'skipped' };
 
 const ESCAPES: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
@@ -45,7 +48,7 @@ export async function listFiles(
   const lines = (await runGit(args, run)).stdout.split('\n').slice(0, -1);
   return lines.map((line) => {
     const quoted = line.slice(2);
-    const state = line.startsWith('?') ? 'untracked' : line.startsWith('h') ? 'hidden' : 'tracked';
+    const state = STATES[line.charAt(0)] ?? 'tracked';
     return { path: unquote(quoted), quoted, state };
   });
 }
@@ -61,15 +64,19 @@ export function unquote(name: string): string {
   return Buffer.from(bytes, 'latin1').toString();
 }
 
-/** `untracked` includes ignored files, and has nothing from dependency and cache directories. */
+/**
+ * `untracked` includes ignored files, and has nothing from dependency and cache directories. `skipped`: the tracked files
+ * with the skip-worktree bit.
+ */
 export async function scanFiles(
   worktree: Pick<Worktree, 'path'>,
-): Promise<Record<'tracked' | 'untracked', readonly string[]>> {
+): Promise<Record<'skipped' | 'tracked' | 'untracked', readonly string[]>> {
   const all = await listFiles(worktree, { excludes: DEPENDENCY_PATTERNS.map((one) => `--exclude=${one}`) });
   const tracked = all.filter(({ state }) => state !== 'untracked').map(({ path }) => path);
   const untracked = all.filter(({ state }) => state === 'untracked').map(({ path }) => path);
+  const skipped = all.filter(({ state }) => state === 'skipped').map(({ path }) => path);
   const marked = markedFolders(untracked, tracked);
-  return { tracked, untracked: untracked.filter((path) => !isInOneOf(marked, path)) };
+  return { skipped, tracked, untracked: untracked.filter((path) => !isInOneOf(marked, path)) };
 }
 
 /** The state of one file. Its content is read only on demand. */

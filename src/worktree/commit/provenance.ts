@@ -140,20 +140,28 @@ function attribute(entry: Entry | undefined, file: FileState): Attribution {
 /**
  * The untracked files and links that the agent wrote or changed, whether git ignores them or not. Has no other
  * repositories, and nothing from dependency and cache directories. Changes nothing.
+ *
+ * Files with the skip-worktree bit count too: git hides their changes, and clearing the bit could commit local credentials.
  */
 export async function uncommittedWork(worktree: Folder): Promise<readonly string[]> {
-  const found = await select(worktree, ({ isEdited, writer }) => isEdited || writer === 'agent');
-  return found.filter((path) => !path.endsWith('/'));
+  const { skipped, untracked } = await scanFiles(worktree);
+  const found = await select(worktree, untracked, ({ isEdited, writer }) => isEdited || writer === 'agent');
+  const existing = await entriesOf(skipped, (path) => new FileState(worktree, path).exists || undefined);
+  return [...found.filter((path) => !path.endsWith('/')), ...existing.keys()];
 }
 
 /** The files of one writer. The path of another repository ends with `/`. Changes nothing. */
 export async function writtenBy(worktree: Folder, writer: Writer): Promise<readonly string[]> {
-  if (writer === 'checkout') return (await scanFiles(worktree)).tracked;
-  return select(worktree, (found) => found.writer === writer);
+  const { tracked, untracked } = await scanFiles(worktree);
+  return writer === 'checkout' ? tracked : select(worktree, untracked, (found) => found.writer === writer);
 }
 
-async function select(worktree: Folder, matches: (found: Attribution) => boolean): Promise<readonly string[]> {
-  const [{ untracked }, attributionOf] = await Promise.all([scanFiles(worktree), readAttribution(worktree)]);
+async function select(
+  worktree: Folder,
+  untracked: readonly string[],
+  matches: (found: Attribution) => boolean,
+): Promise<readonly string[]> {
+  const attributionOf = await readAttribution(worktree);
   return [...(await entriesOf(untracked, (path) => matches(attributionOf(path)) || undefined)).keys()];
 }
 

@@ -36,6 +36,17 @@ test("archives the agent's files and links privately, without dependencies and u
   expect([existsSync(archive), read(top, '.env')]).toEqual([false, 'user']);
 });
 
+test.each(['--skip-worktree', '--skip-worktree --assume-unchanged'])(
+  'archives an edit that the index hides: %s',
+  async (bits) => {
+    const repository = await opened({ '.worktreeinclude': 'edited' });
+    const { archive, worktree } = repository;
+    for (const bit of bits.split(' ')) repository.in(worktree.path, 'update-index', bit, '.worktreeinclude');
+    expect(await closeWorktree(worktree)).toBeUndefined();
+    expect(read(archive, '.worktreeinclude')).toBe('edited');
+  },
+);
+
 test('a later worktree of the same task does not replace the earlier files', async () => {
   const { archive, place, worktree } = await opened({ 'tmp/a': 'first' });
   await closeWorktree(worktree);

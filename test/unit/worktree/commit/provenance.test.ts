@@ -145,6 +145,17 @@ test.each([
     agent: 'git update-index --assume-unchanged a.txt; echo changed >a.txt',
     changes: ['M a.txt'],
   },
+  {
+    why: 'an edit under skip-worktree is work, but is not committed',
+    agent: 'git update-index --skip-worktree a.txt; echo changed >a.txt; touch new',
+    changes: ['A new'],
+    left: ['a.txt'],
+  },
+  {
+    why: 'a missing file under skip-worktree is not work',
+    agent: 'git update-index --skip-worktree a.txt; rm a.txt; touch new',
+    changes: ['A new'],
+  },
 ])('$why', async ({ agent, changes, left = [], setup = 'true' }) => {
   const task = actorsOf(await taskWithIncludedFile());
   await task.setup(setup);
