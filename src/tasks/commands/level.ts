@@ -6,6 +6,7 @@ import { QUEUE_LEVEL } from '../queue/queue-record.ts';
 import { RUN_LEVEL } from '../run/run.ts';
 import { RETRY_PAUSED_LEVEL } from '../task/lifecycle.ts';
 import { STEERING_LEVEL } from '../task/messages.ts';
+import { UNATTENDED_LEVEL } from '../task/unattended-level.ts';
 import type { Usage } from '../task/usage.ts';
 import type { AttemptResult, CommandOf, Envelope, TaskCommand, TaskResult, TaskSpec } from './command.ts';
 
@@ -73,11 +74,11 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Level 6 is released, and therefore closed. The first command that
- * needs it opens level 7: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on
- * `state.level`, as `session.ts` does.
+ * The highest level that this release understands. Levels up to 6 are released, and therefore closed. Add new commands
+ * to `LEVELS` and new fields to `usesUnattendedFields`, and make changed outcomes depend on `state.level`, as
+ * `session.ts` does.
  */
-export const LATEST_LEVEL = RUN_LEVEL;
+export const LATEST_LEVEL = UNATTENDED_LEVEL;
 
 /**
  * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach
@@ -89,9 +90,25 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (LEVELS[command.kind] === UNATTENDED_LEVEL || usesUnattendedFields(command)) return UNATTENDED_LEVEL;
   if (LEVELS[command.kind] === QUEUE_LEVEL) return QUEUE_LEVEL;
   if ('interrupt' in command || 'steering' in command || 'commentsUpTo' in command) return STEERING_LEVEL;
   return usesRunFields(command) || usesHistoryFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
+}
+
+function usesUnattendedFields(command: TaskCommand): boolean {
+  switch (command.kind) {
+    case 'submit':
+      return command.tasks.some(hasUnattendedFields);
+    case 'revise':
+      return hasUnattendedFields(command.task);
+    default:
+      return false;
+  }
+}
+
+function hasUnattendedFields(spec: TaskSpec): boolean {
+  return 'stallMs' in spec;
 }
 
 function usesRunFields(command: TaskCommand): boolean {
