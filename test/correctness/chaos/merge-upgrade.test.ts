@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { LATEST_LEVEL } from '../../../src/tasks/commands/level.ts';
 import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { describeTasks, expectOnlyVerifiedTrees } from '../../support/merge-queue/invariants.ts';
 import { executorOf, installScripts, journal, planWith, writeAgentFile } from '../../support/merge-queue/steps.ts';
@@ -81,7 +82,7 @@ test('two releases merge into one result, and the queue continues it after the u
   await ok(older, ['members', 'remove', merged.find((task) => task.agent?.startsWith('newer'))?.agent ?? '']);
   await ok(older, ['down']);
   await ok(project, ['up']);
-  await eventually('log level 6', async () => (await ask(folder, { kind: 'overview' })).level === 6);
+  await eventually('the latest level', async () => (await ask(folder, { kind: 'overview' })).level === LATEST_LEVEL);
   project.write('finish', '');
   const [last] = await untilCompleted(project, ['last']);
   expect(git('log', '--format=%H %P', '-1', result)).toBe(`${last?.commit} ${before}`);
