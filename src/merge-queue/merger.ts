@@ -1,8 +1,9 @@
 /** An attempt's side of the merge queue: it learns the head, submits its commit and waits for the verdict. */
 import type { RunPlace } from '../git/place.ts';
-import { pause, systemClock } from '../node/clock.ts';
+import { waitOutOutage } from '../node/outage-wait.ts';
 import { retry } from '../node/retry.ts';
-import { ifCode, ifSwarmError, isTransient, SwarmError } from '../protocol/errors.ts';
+import { ifCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
+import type { Outage } from '../protocol/outage.ts';
 import { present } from '../protocol/present.ts';
 import type { CommandFields, TaskFence } from '../tasks/commands/command.ts';
 import type { Rejection } from '../tasks/commands/queue-command.ts';
@@ -11,7 +12,6 @@ import type { QueueView, RequestView } from '../tasks/queue/queue-view.ts';
 import { bareId } from '../tasks/task/task-id.ts';
 import type { WorktreeResult, WorktreeSpec } from '../tasks/task/worktree.ts';
 import { fetchCommits, followTasks, readResultTip } from '../worktree/result/result-branch.ts';
-import { backOffMs, delayOf } from './back-off.ts';
 import { driveQueue } from './driver.ts';
 import { withQueue } from './hold.ts';
 import type { Measure } from './measure.ts';
@@ -93,24 +93,14 @@ export class Merger {
     await log.execute({ kind: 'report-phase', ...claim, phase, ...present({ waitsFor }) }).catch(ifSwarmError);
   }
 
-  /** Repeats `work` with a back-off and a visible reason while a remote is unreachable, a lock is held or a disk is full. */
-  async patiently<T>(work: () => Promise<T>): Promise<T> {
+  /** As `waitOutOutage`, with the reason on the task. */
+  patiently<T>(work: () => Promise<T>, outageOf?: (result: T) => Outage | undefined): Promise<T> {
     const { own, signal } = this.#options;
-    let shown: string | undefined;
-    for (let errors = 1; ; errors += 1) {
-      try {
-        const result = await work();
-        if (shown !== undefined) await this.report(this.#phase);
-        return result;
-      } catch (error) {
-        if (signal.aborted || !isTransient(error)) throw error;
-        const reason = delayOf(error);
-        if (reason !== shown) own?.onOutput(`${reason}\n`);
-        if (reason !== shown) await this.report(this.#phase, reason);
-        shown = reason;
-        await pause(systemClock, backOffMs(errors), signal);
-      }
-    }
+    const show = (reason: string | undefined): Promise<void> => {
+      if (reason !== undefined) own?.onOutput(`${reason}\n`);
+      return this.report(this.#phase, reason);
+    };
+    return waitOutOutage(work, { outageOf, show, signal });
   }
 
   /** What became of work that an earlier attempt or process of this task submitted; undefined if nothing has yet. */

@@ -69,6 +69,8 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
         return show([{ type: 'stopping' }]);
       case 'warning':
         return showWarning(event.text);
+      case 'outage':
+        return showWarning(event.reason);
       case 'supervisor':
         return showWarning(supervisorWarning(event.event));
       case 'verify-output':

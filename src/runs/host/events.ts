@@ -7,6 +7,8 @@ import type { TaskJson } from '../../tasks/task/task.ts';
 export type RunEvent =
   /** The run continues despite this. */
   | { readonly type: 'warning'; readonly text: string }
+  /** The host itself waits out an outage, for this reason; undefined: that is over. */
+  | { readonly type: 'outage'; readonly reason: string | undefined }
   /** The instances are running. */
   | { readonly type: 'launched' }
   /** The run and its tasks are in the log of the swarm in `folder`. */

@@ -132,7 +132,7 @@ export class RunFollower {
 
   #onEvent(event: TaskEvent): void {
     if (event.type === 'budget') this.#isExhausted = event.exhausted !== undefined;
-    if (event.type === 'run' && event.change !== 'running' && event.change !== 'landed') this.#settle();
+    if (event.type === 'run' && !['running', 'landed', 'reported'].includes(event.change)) this.#settle();
     if (event.type === 'queue' && event.notice !== undefined) this.#queueNotices.add(event.notice);
     if (event.type === 'queue' && event.baseFailure !== undefined)
       this.#options.notifier?.onBaseFailure(event.baseFailure);

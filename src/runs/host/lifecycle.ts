@@ -4,7 +4,9 @@ import { basename } from 'node:path';
 import type { RunEnd } from '../../integrations/notifications/message.ts';
 import { type Notifier, openNotifier } from '../../integrations/notifications/notify.ts';
 import { hasCode, hasUsageCode, ifCode, ifSwarmError, messageOf, reworded } from '../../protocol/errors.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { clip } from '../../protocol/text.ts';
 import { rmSync } from '../../shell/files.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
@@ -19,6 +21,7 @@ import type { RunFence } from '../../tasks/commands/command.ts';
 import { hasEnded } from '../../tasks/run/run.ts';
 import { spendingOf } from '../../tasks/run/spending.ts';
 import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
 import type { UsageLimits } from '../../tasks/task/usage.ts';
 import { readResultTip } from '../../worktree/result/result-branch.ts';
 import { repairSharedState } from '../../worktree/shared-state/guard.ts';
@@ -139,10 +142,12 @@ class HostedRun {
   #lander: Lander | undefined;
   /** The latest update of the result before the run closes. */
   #preparing: Promise<void> | undefined;
+  readonly #stopping = new AbortController();
+  #stopReason: string | undefined;
 
   constructor(run: PlannedRun, execution: Execution) {
     this.#run = run;
-    this.#execution = execution;
+    this.#execution = { ...execution, signal: AbortSignal.any([execution.signal, this.#stopping.signal]) };
     this.#mayBeInLog = run.resumedIn !== undefined;
   }
 
@@ -161,6 +166,22 @@ class HostedRun {
       if (!this.#mayBeInLog) removeRun(this.#folder);
       onEvent({ type: 'stopped' });
     }
+  }
+
+  /** Interrupts the run as a user would, so that it can be resumed. Its report, views and notification show `reason`. */
+  stop(reason: string): void {
+    if (this.#execution.signal.aborted) return;
+    this.#stopReason = clip(reason, MAX_LINE_CHARS);
+    this.#stopping.abort();
+  }
+
+  /** Only for display, so a failure is ignored. */
+  async #recordReason(reason: string | undefined): Promise<void> {
+    const { client, held } = this.#parts;
+    if (client === undefined || held === undefined || reason === undefined) return;
+    const overview = await client.query({ kind: 'overview' }).catch(ifSwarmError);
+    if (overview === undefined || overview.level < UNATTENDED_LEVEL) return;
+    await client.execute({ kind: 'report-run', ...held, reason }).catch(ifSwarmError);
   }
 
   get #folder(): SwarmFolder {
@@ -276,6 +297,7 @@ class HostedRun {
     const { context, onEvent, signal, withPatches } = this.#execution;
     const store = logStore(client, held.runId);
     await this.#preparing;
+    await this.#recordReason(this.#stopReason);
     const isLanding = await closeOrStop(client, held);
     const { coordinator = null, elections, term } = follower.leadership;
     const durationMs = Date.now() - this.#startedAt;
@@ -294,8 +316,11 @@ class HostedRun {
     // Cleaning up may delete the branches.
     const changes = worktrees && withPatches ? await readPatches(worktrees, tasks) : undefined;
     const landing = landed && (await lander?.cleanUp(landed, delivery));
+    if (isLanding) await this.#recordReason(this.#stopReason);
     if (isLanding) await client.execute({ kind: lander?.isInterrupted ? 'stop-run' : 'finish-run', ...held }, PATIENT);
-    const run = await store.run();
+    const stored = await store.run();
+    // Below level 7 the log has no reasons.
+    const run = hasEnded(stored.state) ? stored : { ...stored, ...present({ reason: this.#stopReason }) };
     await archiveRun(client, this.#folder, run);
     const outcome = {
       run,

@@ -91,6 +91,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'start-run': 'operate',
   'close-run': 'operate',
   'stop-run': 'operate',
+  'report-run': 'operate',
   'finish-run': 'operate',
   'cancel-run': 'operate',
   'land-run': 'operate',

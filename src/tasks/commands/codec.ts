@@ -212,6 +212,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   ],
   'close-run': [runFence],
   'stop-run': [runFence],
+  'report-run': [{ ...runFence, reason: text }],
   'finish-run': [runFence],
   'cancel-run': [{ runId: text, reason: text }],
   'land-run': [{ runId: text, result: runResult }],

@@ -329,6 +329,8 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
   readonly 'close-run': RunFence;
   /** The run was interrupted. Also proposed by the coordinator for a run that has lost all its workers. */
   readonly 'stop-run': RunFence;
+  /** Why the host waits, or is about to stop the run; empty if it does neither. */
+  readonly 'report-run': RunFence & { readonly reason: string };
   readonly 'finish-run': RunFence;
   readonly 'cancel-run': { readonly runId: string; readonly reason: string };
   /** Records an attempt to land. */
@@ -434,6 +436,7 @@ export interface ResultValues extends QueueResultValues, ReviewResultValues {
   readonly 'start-run': RunFence;
   readonly 'close-run': { readonly runId: string; readonly phase: 'landing' | 'stopped' };
   readonly 'stop-run': { readonly runId: string };
+  readonly 'report-run': { readonly runId: string };
   readonly 'finish-run': { readonly runId: string };
   readonly 'cancel-run': { readonly runId: string };
   readonly 'land-run': { readonly runId: string };

@@ -39,6 +39,7 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'start-run': RUN_LEVEL,
   'close-run': RUN_LEVEL,
   'stop-run': RUN_LEVEL,
+  'report-run': UNATTENDED_LEVEL,
   'finish-run': RUN_LEVEL,
   'cancel-run': RUN_LEVEL,
   'land-run': RUN_LEVEL,

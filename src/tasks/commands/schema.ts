@@ -441,6 +441,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   }),
   z.strictObject({ kind: z.literal('close-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('stop-run'), ...fencedRun }),
+  z.strictObject({ kind: z.literal('report-run'), ...fencedRun, reason: line }),
   z.strictObject({ kind: z.literal('finish-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
   z.strictObject({ kind: z.literal('land-run'), runId: id, result: runResult }),

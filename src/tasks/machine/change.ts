@@ -65,7 +65,7 @@ export type TaskEvent =
       readonly runKey?: string;
     }
   /** `change`: the new phase, or what else has changed. */
-  | { readonly type: 'run'; readonly runId: string; readonly change: RunPhase | 'landed' | 'deleted' }
+  | { readonly type: 'run'; readonly runId: string; readonly change: RunPhase | 'landed' | 'reported' | 'deleted' }
   /** An account cannot work for now; undefined: it may again, earlier than expected. */
   | { readonly type: 'account'; readonly account: string; readonly hold: AccountHold | undefined }
   | { readonly type: 'paused'; readonly reason: string; readonly runId?: string }
@@ -209,7 +209,11 @@ export function forgetTask({ state, hash, events }: Change, id: string): boolean
 }
 
 /** Stores a run, and notifies watchers if `changed` is given. */
-export function putRun({ state, hash, events }: Change, run: RunRecord, changed?: RunPhase | 'landed'): void {
+export function putRun(
+  { state, hash, events }: Change,
+  run: RunRecord,
+  changed?: RunPhase | 'landed' | 'reported',
+): void {
   const { granted, plan, ...rest } = run;
   if (state.runs.get(run.id)?.granted !== granted) hash.value({ granted });
   if (state.runs.get(run.id)?.plan !== plan) hash.value(plan);

@@ -9,7 +9,16 @@ import { endIdleDelays, expireQueue, releaseQueue, reportQueue, startQueue, take
 import type { QueueRecord } from '../queue/queue-record.ts';
 import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from '../queue/queue-view.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from '../run/run.ts';
-import { cancelRun, closeRun, deleteRun, finishRun, landRun, startRun, stopRun } from '../run/run-lifecycle.ts';
+import {
+  cancelRun,
+  closeRun,
+  deleteRun,
+  finishRun,
+  landRun,
+  reportRun,
+  startRun,
+  stopRun,
+} from '../run/run-lifecycle.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { grant } from '../task/grant.ts';
 import { expire, renew } from '../task/lease.ts';
@@ -398,6 +407,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'start-run': startRun,
   'close-run': closeRun,
   'stop-run': stopRun,
+  'report-run': reportRun,
   'finish-run': finishRun,
   'cancel-run': cancelRun,
   'land-run': landRun,

@@ -6,6 +6,7 @@ import {
   MAX_ENDED_RUNS,
   MAX_UNFINISHED_RUNS,
 } from '../../protocol/limits.ts';
+import { isOutageReason } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
 import type { CommandOf, Refusal, RunFence, TaskResult } from '../commands/command.ts';
 import { accept, type Change, dropQueue, forgetTask, putRun, putTask, refuse, unknownRun } from '../machine/change.ts';
@@ -109,6 +110,14 @@ export function stopRun(change: Change, command: CommandOf<'stop-run'>): TaskRes
   return accept({ runId: run.id });
 }
 
+export function reportRun(change: Change, command: CommandOf<'report-run'>): TaskResult<'report-run'> {
+  const hosted = findHosted(change.state, command);
+  if ('ok' in hosted) return hosted;
+  const { reason: _replaced, ...run } = hosted;
+  putRun(change, { ...run, ...present({ reason: command.reason || undefined }) }, 'reported');
+  return accept({ runId: run.id });
+}
+
 export function finishRun(change: Change, command: CommandOf<'finish-run'>): TaskResult<'finish-run'> {
   const run = findHosted(change.state, command);
   if ('ok' in run) return run;
@@ -190,8 +199,10 @@ function findHosted(state: MachineState, { fence, runId }: RunFence): RunRecord 
   return refuse('STALE_FENCE', `fence ${fence} is not valid: run ${runId} is ${run.phase} under fence ${run.fence}`);
 }
 
-function enter(change: Change, run: RunRecord, phase: RunPhase): void {
-  putRun(change, { ...run, phase, changedIndex: change.index, changedAt: change.at }, phase);
+/** Only the reason for a stop outlasts the phase in which it was reported. */
+function enter(change: Change, { reason, ...run }: RunRecord, phase: RunPhase): void {
+  const kept = phase === 'stopped' && !isOutageReason(reason) ? present({ reason }) : {};
+  putRun(change, { ...run, ...kept, phase, changedIndex: change.index, changedAt: change.at }, phase);
 }
 
 /** Enforces the limits of the history by dropping whole runs, those that ended first. `latest` is always kept. */

@@ -28,6 +28,8 @@ export interface RunRecord {
   readonly usage: Usage;
   /** The reason for the pause. */
   readonly paused?: string;
+  /** Why its host waits, or has stopped it. */
+  readonly reason?: string;
   readonly result?: RunResult;
   /** The commands that a user has granted for all of its tasks. */
   readonly granted?: readonly string[];

@@ -26,6 +26,8 @@ export interface RunJson {
   /** The task file; null if the tasks were given inline. */
   readonly file: string | null;
   readonly state: RunState;
+  /** The outage that its host waits out, or why its host has stopped it. Absent otherwise. */
+  readonly reason?: string;
   readonly counts: StateCounts;
   readonly usage: Usage;
   readonly budget: {
@@ -120,6 +122,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     key: run.key,
     file: plan.file ?? null,
     state: runState,
+    ...present({ reason: run.reason }),
     counts: { ...state.index.ofRun(run.id).counts },
     usage: run.usage,
     budget: {
