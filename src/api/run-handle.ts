@@ -1,4 +1,5 @@
 import { SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
 import { cancelRun } from '../runs/act/cancel.ts';
 import { decideTask } from '../runs/act/decide.ts';
 import { deleteRun } from '../runs/act/delete.ts';
@@ -36,7 +37,23 @@ type GrantOptions = NonNullable<Parameters<Run['grant']>[2]>;
 export function summaryOf(run: RunJson): RunSummary {
   const { base, branch, budget, counts, createdAt, endedAt, file, id, into, paused, result, state, usage } = run;
   const { queue = null } = run;
-  return { id, state, file, counts, usage, budget, paused, base, branch, queue, into, result, createdAt, endedAt };
+  return {
+    id,
+    state,
+    ...present({ reason: run.reason }),
+    file,
+    counts,
+    usage,
+    budget,
+    paused,
+    base,
+    branch,
+    queue,
+    into,
+    result,
+    createdAt,
+    endedAt,
+  };
 }
 
 /** See `Run`. */

@@ -77,6 +77,7 @@ export type RunSummary = Pick<
   | 'file'
   | 'id'
   | 'into'
+  | 'reason'
   | 'paused'
   | 'queue'
   | 'result'

@@ -76,6 +76,8 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly history?: 'linear' | 'merge';
   /** Maximum number of tasks that are verified together, 1 to 100. With 1, every commit of the result is verified. */
   readonly batch?: number;
+  /** The run stops, resumably, after an outage of this length: seconds, or a duration such as `30m`. Default: `8h`. */
+  readonly outageLimit?: number | string;
 }
 
 /** The keys that only one of two types has, or whose values differ. */

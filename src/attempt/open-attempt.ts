@@ -1,5 +1,6 @@
 /** Assembles an attempt in a worktree from its lease and its host. */
 import { randomUUID } from 'node:crypto';
+import { outlastingOutages } from '../executors/model-outage.ts';
 import type { RunPlace } from '../git/place.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
@@ -24,6 +25,7 @@ import type { AttemptHost, TaskLease } from './port.ts';
 import { chooseReviewer } from './reviewer/choice.ts';
 import type { Reviewer } from './reviewer/port.ts';
 import { TaskReviewer } from './reviewer/task-reviewer.ts';
+import { showDelay } from './show-delay.ts';
 
 /** A task in a worktree, as the log had it when the attempt began. */
 export type WorktreeTask = TaskDetail & Pick<TaskSpec, 'env' | 'envFrom'> & { readonly worktree: WorktreeSpec };
@@ -150,15 +152,20 @@ function mergerOf(lease: TaskLease, host: AttemptHost, task: WorktreeTask): Merg
 
 function reviewerOf(attempt: Omit<Attempt, 'reviewer'>, task: WorktreeTask): Reviewer {
   const { environment, host, lease, spec, worktree } = attempt;
+  const log = lease.queueLog(spec.run);
+  const show = (reason: string | undefined) => showDelay(lease, log, { phase: 'review', reason });
   return new TaskReviewer({
     ...attempt,
     claim: lease.claim,
     place: worktree.place,
-    log: lease.queueLog(spec.run),
+    log,
     history: host.transcript,
     swarmBudget: host.swarmBudget(),
     onHold: host.claimant === undefined ? 'release' : 'escalate',
-    agent: () => chooseReviewer(spec, { ...host, repository: worktree.place.repository }),
+    async agent() {
+      const { executor, ...agent } = await chooseReviewer(spec, { ...host, repository: worktree.place.repository });
+      return { ...agent, executor: { name: executor.name, ...outlastingOutages(executor, { show }) } };
+    },
     task: () => lease.task(),
     commentsUpTo: () => lease.commentsUpTo,
     environmentIn: (checkout) => ({ ...environment, ...taskEnvironment(task, host.environment, checkout) }),

@@ -1,6 +1,8 @@
 /** Builds the list of runs, and chooses the run that the board shows by default. */
+import { present } from '../protocol/present.ts';
 import { oneLine, shortened } from '../protocol/text.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
+import { hasOpenTasks } from '../tasks/task/task.ts';
 import { costOf } from './cards.ts';
 import type { Card, RunAction, RunEntry } from './wire.ts';
 
@@ -38,6 +40,8 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
   const { branch, counts, createdAt, endedAt, id, into, result, state, usage } = run;
   return {
     ...{ id, state, into, branch, result, createdAt, endedAt, ...costOf(usage) },
+    // The cards show the outages of tasks, whose start and end do not refresh this list.
+    ...present({ reason: state === 'running' && hasOpenTasks(counts) ? undefined : run.reason }),
     goal: excerptOf(goal),
     title: excerptOf(title ?? goal),
     needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,

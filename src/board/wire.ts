@@ -100,6 +100,8 @@ export interface RunEntry extends Cost {
   readonly id: string | null;
   /** running, needs-review, interrupted, finished or cancelled. The default run is running or stopped, like its swarm. */
   readonly state: string;
+  /** Why its host has stopped it, or waits to land it. */
+  readonly reason?: string;
   /** The number of its tasks that need review. */
   readonly needsReview: number;
   /** The branch that it lands on by default; null for the current branch. */

@@ -166,7 +166,7 @@ const STOP_REASONS: ReadonlyMap<Failure | undefined, string> = new Map<Failure, 
 
 /** The failure that the finish reason of a response implies; undefined if the model ended the response itself. */
 export function classifyFinish(finish: string | undefined): (Failure & { readonly reason: string }) | undefined {
-  if (finish === 'error') return { ...FAILED.BROKEN_ANSWER, reason: 'the response ended with an error' };
+  if (finish === 'error') return { ...FAILED.INTERRUPTED, reason: 'the response ended with an error' };
   const failure = classify({ types: [finish] });
   const reason = STOP_REASONS.get(failure);
   return failure === undefined || reason === undefined ? undefined : { ...failure, reason };

@@ -1,6 +1,6 @@
 import type { ExecutionResult } from './port.ts';
 
-export type Failure = Required<Pick<ExecutionResult, 'code' | 'next'>>;
+export type Failure = Required<Pick<ExecutionResult, 'code' | 'next'>> & Pick<ExecutionResult, 'isInterrupted'>;
 
 /** Error codes of model attempts, and what happens to the task after each. */
 export const FAILED = {
@@ -14,7 +14,8 @@ export const FAILED = {
   OVERLOADED: { code: 'OVERLOADED', next: 'retry' },
   MODEL_TIMEOUT: { code: 'MODEL_TIMEOUT', next: 'retry' },
   UNREACHABLE: { code: 'UNREACHABLE', next: 'retry' },
-  /** The response was interrupted or invalid. */
+  INTERRUPTED: { code: 'BROKEN_ANSWER', next: 'retry', isInterrupted: true },
+  /** The response was invalid. */
   BROKEN_ANSWER: { code: 'BROKEN_ANSWER', next: 'retry' },
   /** The response was cut off at the output token limit. */
   MAX_TOKENS: { code: 'MAX_TOKENS', next: 'retry' },

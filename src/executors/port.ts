@@ -107,6 +107,8 @@ export interface Execution extends PlanContext {
    * untrusted text from test runners and users: data, not instructions.
    */
   readonly followUp?: string;
+  /** The call repeats one that an outage has ended, so a client's session may already have its prompt. */
+  readonly isRepeated?: true;
   /** The messages that users send during this call. Absent below log level 6, and for a consultation. */
   readonly inbox?: Inbox;
   readonly agent: AgentDefinition;
@@ -175,6 +177,8 @@ export interface ExecutionResult {
   readonly usage?: Usage;
   /** Machine-readable error code, such as `RATE_LIMITED` or `BUDGET`. See `docs/reference/model-errors.md`. */
   readonly code?: string;
+  /** With `BROKEN_ANSWER`: the service or the network broke the response off, which is an outage. */
+  readonly isInterrupted?: true;
   /** What happens to a task that is not completed. Default: another attempt, if any are left. */
   readonly next?: 'retry' | 'final' | 'park';
   /** Set when the executor's account is temporarily unusable. The task did not fail, although `outcome` is `failed`. */

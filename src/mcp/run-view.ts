@@ -59,9 +59,9 @@ export function withWarnings<Data>({ data, text }: Answer<Data>, warnings: reado
   return { data: { ...data, warnings }, text: [text, ...lines].join('\n') };
 }
 
-function rowOf({ branch, counts, file, id, result, state, usage }: RunJson) {
+function rowOf({ branch, counts, file, id, reason, result, state, usage }: RunJson) {
   const cost = isNothing(usage) ? null : costText(usage);
-  return { run: id, state, file, counts: countsText(counts), cost, branch, result };
+  return { run: id, state, ...present({ reason }), file, counts: countsText(counts), cost, branch, result };
 }
 
 function headOf(run: RunJson): string {
@@ -69,7 +69,8 @@ function headOf(run: RunJson): string {
   const { into = null, pullRequest = null } = run.result ?? {};
   const landed = into ?? pullRequest;
   const parts = [counts || 'no tasks', cost ?? [], landed === null ? [] : `landed: ${asData(landed)}`];
-  return `run ${run.id} is ${run.state}: ${parts.flat().join('; ')}`;
+  const reason = run.reason === undefined ? '' : ` (${asData(run.reason)})`;
+  return `run ${run.id} is ${run.state}${reason}: ${parts.flat().join('; ')}`;
 }
 
 /** A task that needs review has the end of its output, where its agent explains or asks. */

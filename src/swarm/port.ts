@@ -50,6 +50,8 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage
   readonly holds?: readonly (AccountHold & { readonly account: string })[];
   /** The merge queues that have a holder, a request or a failing base. Absent before level 6. */
   readonly queues?: readonly QueueJson[];
+  /** The reason of an attempt that waits out an outage, if there is one. */
+  readonly outage?: string;
   /** The command level that every member understands. */
   readonly level: number;
   /**

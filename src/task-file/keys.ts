@@ -3,6 +3,7 @@
  * surfaces and the stored defaults of a run are derived from these rows.
  */
 import * as limits from '../protocol/limits.ts';
+import { DEFAULT_OUTAGE_LIMIT_MS } from '../protocol/outage.ts';
 import { PRIORITIES, type TaskSpec } from '../tasks/commands/command.ts';
 import { SANDBOX_MODES } from '../tasks/task/sandbox.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';
@@ -25,7 +26,7 @@ export interface Key {
   /** A page of the manual with details, relative to `docs/`. */
   readonly page?: string;
   /** The name of the value once it is read, if that has another unit. */
-  readonly field?: keyof TaskSpec | keyof WorktreeSpec;
+  readonly field?: keyof TaskSpec | keyof WorktreeSpec | 'outageLimitMs';
   /**
    * The key requires `workspace: worktree`, and a task stores it in its `WorktreeSpec`. A `check` chooses how work is
    * judged: the log omits `false` and `hold`, and a task cannot loosen it for the tasks that it submits.
@@ -111,6 +112,19 @@ export const FILE_ONLY = {
     page: 'internals/merge-queue.md',
     worktree: 'setting',
     flag: ['--batch <n>', 'maximum number of tasks to verify together; 1 verifies every commit'],
+    surfaces: ['api', 'mcpRun'],
+  },
+  outageLimit: {
+    type: types.DURATION,
+    default: `\`${DEFAULT_OUTAGE_LIMIT_MS / 3_600_000}h\``,
+    description:
+      'How long the run waits for a model API, registry, remote or full disk. It then stops, and can be resumed.',
+    page: 'reference/outages.md',
+    field: 'outageLimitMs',
+    flag: [
+      '--outage-limit <time>',
+      `stop the run, resumably, after an outage of this length (default: ${DEFAULT_OUTAGE_LIMIT_MS / 3_600_000}h)`,
+    ],
     surfaces: ['api', 'mcpRun'],
   },
   $schema: {

@@ -1,3 +1,4 @@
+import { outlastingOutages } from '../../executors/model-outage.ts';
 import type { Execution, Executor } from '../../executors/port.ts';
 import { withGitWrapper } from '../../git/wrapper-path.ts';
 import { type HookContext, hookEnvironment, inheritedEnvironment, lackingVariable } from '../../hooks/environment.ts';
@@ -27,6 +28,7 @@ import { attemptEnvironment, beginAttempt, type OpenedAttempt, openAttempt } fro
 import type { AttemptOutcome, Failed } from '../outcome.ts';
 import type { AttemptHost } from '../port.ts';
 import { ReviewerOnHold } from '../reviewer/task-reviewer.ts';
+import { showDelay } from '../show-delay.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
@@ -217,7 +219,11 @@ class WorkerAttempt {
   }
 
   get #executor(): Pick<Executor, 'execute'> {
-    const { executor } = this.#options;
+    const { clock, session } = this.#options;
+    const executor = outlastingOutages(this.#options.executor, {
+      clock,
+      show: (reason) => showDelay(this.#lease, session, { phase: 'working', reason }),
+    });
     const { confinement, transcript } = this.#host;
     return {
       execute: async (round) => {

@@ -1,5 +1,6 @@
 /** Formats times, amounts and untrusted text for display. This module does not depend on the DOM. */
 import { durationText } from '../../protocol/duration.ts';
+import { isOutageReason } from '../../protocol/outage.ts';
 import { counted, listText } from '../../protocol/text.ts';
 import type { Card, Foot, MergeQueue } from '../wire.ts';
 
@@ -26,6 +27,7 @@ export function statusText(card: Card, now: number): string {
   const { column, phase, reason, state, waitsFor, waitsUntil } = card;
   const activity = card.activity === null ? null : (card.activityText ?? card.activity);
   if (phase !== null && phase !== 'working') return reason || (activity ?? '');
+  if (isOutageReason(reason)) return reason;
   if (activity !== null) return activity;
   if (column === 'needs-you' && reason === '')
     return state === 'failed' ? 'The task failed.' : 'The task needs review.';

@@ -183,7 +183,7 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
 /** What holds up the displayed run. */
 export function RunBanners(): JSX.Element {
   const { paused = null, queues = [] } = foot.value ?? {};
-  const { result, state = '' } = currentRun.value ?? {};
+  const { reason, result, state = '' } = currentRun.value ?? {};
   const problems = queues.flatMap(({ name, problems: own }) =>
     own.map((text) => `Merge queue${queues.length > 1 ? ` ${name}` : ''}: ${text}`),
   );
@@ -191,6 +191,7 @@ export function RunBanners(): JSX.Element {
   const banners = [
     ['waiting', NEXT_STEPS[state]],
     ['waiting', paused === null || isOver ? undefined : `Scheduling is paused: ${paused}`],
+    ['waiting', reason && `Reason: ${reason}`],
     ['failed', result?.error == null ? undefined : `Landing failed: ${result.error}`],
     ...problems.map((text) => ['failed', text]),
   ];

@@ -10,6 +10,7 @@ import { publicRun, RUN_STATES, type RunJson, type RunState } from '../../tasks/
 import { describeRun } from '../../views/history.ts';
 import { compactOption } from '../compact-etcd.ts';
 import { Interrupts, warn } from '../exit.ts';
+import { withKeyFlags } from '../key-flags.ts';
 import { budgetOptions, collectChoice, parseInteger, type ReachOptions, withExamples, withReach } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
 import { printResult, tableOptions } from '../reach.ts';
@@ -74,6 +75,7 @@ function resumeCommand(): Command {
     .option('--pr', 'push the result and open or update a pull request with gh')
     .addOption(prePushOption())
     .action(resumeRun);
+  withKeyFlags(command, ['outageLimit']);
   for (const option of [...budgetOptions(), compactOption()]) command.addOption(option);
   return withReach(command, 'raft-manager runs resume plan-1226-0605 --detach --budget-usd 20');
 }

@@ -176,6 +176,7 @@ function showOnce(look: Look, options: ShowOptions): void {
     budget = null,
     counts: tasks = noTasks(),
     holds = [],
+    outage,
     paused = null,
     stateHash = null,
     upgrade,
@@ -187,7 +188,7 @@ function showOnce(look: Look, options: ShowOptions): void {
   const swarm = runs?.find(({ id }) => id === runId)?.key ?? clusterStatus.swarm;
   printResult(
     options,
-    { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look), upgrade },
+    { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look), outage, upgrade },
     () => screenLines(look, options),
   );
 }

@@ -54,6 +54,7 @@ export function reportLines(report: RunReport, options: ReportOptions): string[]
   return [
     ...(listed.length === 0 && isInterrupted ? [] : [...table(listed, COLUMNS, options), '']),
     `${paint(isDone ? 'green' : 'red', summaryOf(report))} (${coordinatorText})`,
+    ...(run.reason === undefined ? [] : [`stopped: ${plain(run.reason)}`]),
     ...usageLines(report, options),
     ...evidenceSummaryLines(tasks),
     ...(run.grantedCommands ?? []).map((command) => `granted for the run: ${visibleCommand(command)}`),
@@ -150,7 +151,7 @@ function nextLines(
   }
   if (parked.length > 0) hints.push('to review and resume: raft-manager review');
   if (failed.length > 0) hints.push(`fix the cause, then resume: ${resume}`, dropHint(run.id, failed));
-  else if (hasUnfinished && parked.length === 0) hints.push(`to resume: ${resume}`);
+  else if (run.reason !== undefined || (hasUnfinished && parked.length === 0)) hints.push(`to resume: ${resume}`);
   return hints.length === 0 ? [] : ['', ...waiting, ...hints.map((hint) => `${arrow} ${hint}`)];
 }
 

@@ -40,7 +40,7 @@ export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<Run
     { title: 'DONE', value: ({ counts }) => `${counts.completed}/${totalOf(counts)}`, align: 'right' },
     { title: 'COST', value: (run) => (isUsed(run) ? costText(run.usage) : '-'), align: 'right' },
     { title: 'AGE', value: ({ createdAt }) => durationText(Math.max(1_000, now - createdAt)), align: 'right' },
-    { title: 'RESULT', value: resultText, least: 12 },
+    { title: 'RESULT', value: (run) => run.reason ?? resultText(run), least: 12 },
   ];
   return table(runs, columns, options);
 }
@@ -81,6 +81,7 @@ function factsOf(run: RunJson, now: number): readonly (readonly [string, string 
   return [
     ['run', id],
     ['state', state === 'running' && paused !== null ? `paused: ${paused}` : state],
+    ['reason', run.reason ?? null],
     ['file', file],
     ['started', `${new Date(createdAt).toISOString()}${runningTime(run, now)}`],
     ['tasks', countsText(state === 'running' ? counts : stoppedCounts(counts)) || 'none'],

@@ -68,6 +68,7 @@ export function statusLines(
     ...(overview?.upgrade === undefined ? [] : [`upgrade ${upgradeText(overview.upgrade)}`]),
     ...nodes.flatMap(quarantineLine),
     ...holdLines(overview?.holds, now),
+    ...(overview?.outage === undefined ? [] : [plain(overview.outage)]),
     ...budgetLines(overview),
     `tasks ${taskText(overview)}${runId === undefined ? '' : ` in run ${runId}`}`,
     ...(nodes.every(({ role }) => role === 'down') ? ['no nodes are running; start them with "raft-manager up"'] : []),
@@ -140,7 +141,7 @@ function upgradeText({ isDraining, level, waitsFor }: NonNullable<Overview['upgr
 export interface Look {
   readonly clusterStatus: ClusterStatus;
   readonly overview:
-    | Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds' | 'queues' | 'upgrade'>
+    | Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds' | 'outage' | 'queues' | 'upgrade'>
     | undefined;
   readonly runs?: readonly Pick<RunJson, 'id' | 'queue' | 'state'>[] | undefined;
 }
@@ -176,6 +177,7 @@ function factsOf({ clusterStatus, overview, runs = [] }: Look): Facts {
     ...(overview?.upgrade === undefined ? [] : [['upgrade', upgradeText(overview.upgrade)] as const]),
     ['budget', overview?.budget.exhausted ?? 'open'],
     ...holdLines(overview?.holds, Date.now()).map((line) => ['account', line] as const),
+    ...(overview?.outage === undefined ? [] : [['delay', plain(overview.outage)] as const]),
     ['tasks', taskText(overview)],
     ...runs.map(({ id, state }) => [`run ${id}`, state] as const),
     ...queuesOf({ overview, runs }).map((queue) => [`merge queue ${queue.name}`, queueText(queue)] as const),

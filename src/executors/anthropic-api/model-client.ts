@@ -87,7 +87,7 @@ export class ModelClient {
       return { kind: 'received', message, usage: turnUsageOf(message) };
     } catch (error) {
       signal.throwIfAborted();
-      const failure = idle.signal.aborted ? idleTimeoutFailure(idleTimeoutMs) : failureOf(error);
+      const failure = idle.signal.aborted ? idleTimeoutFailure(idleTimeoutMs) : failureOf(error, stage);
       const usage = partial && turnUsageOf(partial);
       return { kind: 'failed', failure, usage, stage, ...this.#retryAdvice(error, failure) };
     } finally {

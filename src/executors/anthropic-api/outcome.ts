@@ -14,9 +14,10 @@ export interface Failure extends Cause {
 }
 
 /** Converts the error of a failed request to a task failure. */
-export function failureOf(error: unknown): Failure {
+export function failureOf(error: unknown, stage: 'request' | 'streaming'): Failure {
   const message = clip(messageOf(error), MAX_REASON_CHARS);
-  return { ...(classify(reportOf(error)) ?? FAILED.BROKEN_ANSWER), reason: `Messages API request failed: ${message}` };
+  const unclassified = stage === 'streaming' ? FAILED.INTERRUPTED : FAILED.BROKEN_ANSWER;
+  return { ...(classify(reportOf(error)) ?? unclassified), reason: `Messages API request failed: ${message}` };
 }
 
 /** An error in the middle of a stream has a type and no status. */
@@ -34,7 +35,7 @@ export function idleTimeoutFailure(idleMs: number): Failure {
 
 /** The failure that a complete response reports; undefined for a tool call or a normal end of turn. */
 export function failureIn({ stop_reason, stop_details }: Message): Failure | undefined {
-  if (stop_reason === null) return { ...FAILED.BROKEN_ANSWER, reason: 'the response is incomplete' };
+  if (stop_reason === null) return { ...FAILED.INTERRUPTED, reason: 'the response is incomplete' };
   const failure = classifyFinish(stop_reason);
   const why = stop_details?.explanation ?? stop_details?.category;
   return failure === undefined || why == null ? failure : { ...failure, reason: `${failure.reason}: ${why}` };

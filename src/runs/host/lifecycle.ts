@@ -3,6 +3,7 @@
 import { basename } from 'node:path';
 import type { RunEnd } from '../../integrations/notifications/message.ts';
 import { type Notifier, openNotifier } from '../../integrations/notifications/notify.ts';
+import { systemClock } from '../../node/clock.ts';
 import { hasCode, hasUsageCode, ifCode, ifSwarmError, messageOf, reworded } from '../../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
@@ -34,10 +35,11 @@ import { archiveRun, releaseRun } from './clean-up.ts';
 import type { RunListener } from './events.ts';
 import { RunFollower } from './follow.ts';
 import { takeRunLock } from './lock.ts';
+import { OutageWatch } from './outage-watch.ts';
 import { placeRun } from './placement.ts';
 import type { PlannedRun } from './plan.ts';
 import { type RunReport, readPatches, saveFailureOutput, summaryOf } from './report.ts';
-import { worktreesOf } from './settings.ts';
+import { outageLimitOf, worktreesOf } from './settings.ts';
 import { PATIENT, queueTasks, type Review, recordStart, takenNames, tasksInRun } from './start.ts';
 
 export interface RunOptions {
@@ -117,7 +119,8 @@ function endOf(report: RunReport): RunEnd {
   const { landing, run } = report;
   const missedTarget = run.into !== null && landing?.into === null && landing.pullRequest === undefined;
   const suffix = missedTarget || landing?.record?.error !== undefined ? ', not landed' : '';
-  return { state: run.state, summary: `${summaryOf(report)}${suffix}` };
+  const stop = run.reason === undefined ? '' : `; resume with "raft-manager runs resume ${run.id}"; ${run.reason}`;
+  return { state: run.state, summary: `${summaryOf(report)}${suffix}${stop}` };
 }
 
 /** For the last command of a run that has failed, possibly because its swarm is gone. */
@@ -143,11 +146,27 @@ class HostedRun {
   /** The latest update of the result before the run closes. */
   #preparing: Promise<void> | undefined;
   readonly #stopping = new AbortController();
+  readonly #outages: OutageWatch;
   #stopReason: string | undefined;
 
   constructor(run: PlannedRun, execution: Execution) {
     this.#run = run;
-    this.#execution = { ...execution, signal: AbortSignal.any([execution.signal, this.#stopping.signal]) };
+    this.#outages = new OutageWatch({
+      clock: systemClock,
+      limitMs: outageLimitOf(run.settings),
+      readReturned: async () => {
+        const { client, held } = this.#parts;
+        const stored = client && held && (await logStore(client, held.runId).run().catch(ifSwarmError));
+        return stored?.queue?.returned ?? [];
+      },
+      onLimit: (reason) => this.stop(reason),
+    });
+    const onEvent: RunListener = (event) => {
+      this.#outages.onEvent(event);
+      if (event.type === 'outage' && this.#stopReason === undefined) void this.#recordReason(event.reason ?? '');
+      execution.onEvent(event);
+    };
+    this.#execution = { ...execution, onEvent, signal: AbortSignal.any([execution.signal, this.#stopping.signal]) };
     this.#mayBeInLog = run.resumedIn !== undefined;
   }
 
@@ -160,6 +179,7 @@ class HostedRun {
     } catch (error) {
       throw await this.#abandon(error);
     } finally {
+      this.#outages.close();
       onEvent({ type: 'stopping' });
       await this.#parts.client?.close();
       await this.#parts.host?.stop();
@@ -172,6 +192,8 @@ class HostedRun {
   stop(reason: string): void {
     if (this.#execution.signal.aborted) return;
     this.#stopReason = clip(reason, MAX_LINE_CHARS);
+    // Now, because there is no report if the log cannot be written.
+    this.#execution.context.warn(`stopping the run: ${this.#stopReason}`);
     this.#stopping.abort();
   }
 

@@ -91,7 +91,14 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   const roster: Roster = { ...planned, ...present({ worktrees: worktrees?.root, verifyJobs: options.verifyJobs }) };
   checkCapabilities(taskFile, await capabilitiesOf(roster));
   const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);
-  const settings = { roster, besides, defaults: parsed.defaults, ...present({ isEmbedded, merging, worktrees }) };
+  const outageLimitMs = { given: given.outageLimitMs, inFile: parsed.outageLimitMs };
+  const settings = {
+    roster,
+    besides,
+    defaults: parsed.defaults,
+    outageLimitMs,
+    ...present({ isEmbedded, merging, worktrees }),
+  };
   await checkReviews(taskFile.tasks, settings, environment);
   if (!isEmbedded) for (const text of await sandboxWarnings(taskFile.tasks, roster, environment)) warn(text);
   return { key, name, settings, tasks: taskFile.tasks, changed: [], ...present({ base, file, into, retentionMs }) };

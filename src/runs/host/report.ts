@@ -77,6 +77,7 @@ export function reportJson(report: RunReport): unknown {
   return {
     run: run.id,
     state: run.state,
+    ...present({ reason: run.reason }),
     ...rest,
     ...result,
     ...present({ landingError: record?.error }),

@@ -34,7 +34,10 @@ export interface ResumeChoice {
 }
 
 /** The options of a run that can change when it is resumed. */
-export type ResumeOptions = Pick<PlanOptions, 'compactEtcd' | 'pr' | 'prePush' | 'review' | 'sandbox' | 'sandboxHosts'>;
+export type ResumeOptions = Pick<
+  PlanOptions,
+  'compactEtcd' | 'outageLimitMs' | 'pr' | 'prePush' | 'review' | 'sandbox' | 'sandboxHosts'
+>;
 
 /**
  * Plans the continuation of a stopped run, with the edits made to its task file since then.
@@ -49,7 +52,7 @@ export async function planResume(
 ): Promise<PlannedRun> {
   const { environment, project } = context;
   const { log, run } = await findStopped(new Catalog(context), which, context);
-  const stored = withPrePush(settingsOf(project, run), options);
+  const stored = withOutageLimit(withPrePush(settingsOf(project, run), options), options);
   const settings = options.pr ? await withPullRequest(stored, run) : stored;
   const { roster } = settings;
   const retentionMs = chooseRetention(options, { ...roster, isNew: false }, environment);
@@ -186,7 +189,8 @@ async function withEdits(
   const { added, changed, tasks } = compareTasks(run.tasks, taskFile.tasks);
   if (repository !== undefined) for (const warning of await checkDirectories(repository, changed)) warn(warning);
   if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);
-  return { ...run, settings: { ...settings, defaults: read.defaults, merging }, changed, tasks };
+  const outageLimitMs = { ...settings.outageLimitMs, inFile: read.outageLimitMs };
+  return { ...run, settings: { ...settings, defaults: read.defaults, outageLimitMs, merging }, changed, tasks };
 }
 
 /** An edit of `batch` applies, but a result keeps the `history` that it started with. */
@@ -202,6 +206,10 @@ function mergingAfter(
     warn(`ignoring the change of \`history\`: the run keeps \`history: ${history ?? 'linear'}\``);
   }
   return { given, effective: present({ history, batch: wanted.batch }) };
+}
+
+function withOutageLimit(settings: RunSettings, { outageLimitMs: given }: ResumeOptions): RunSettings {
+  return given === undefined ? settings : { ...settings, outageLimitMs: { ...settings.outageLimitMs, given } };
 }
 
 function withPrePush(settings: RunSettings, { prePush }: ResumeOptions): RunSettings {

@@ -2,6 +2,8 @@
 import { dirname, join, relative } from 'node:path';
 import * as z from 'zod/mini';
 import { SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { DEFAULT_OUTAGE_LIMIT_MS } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { isWithin } from '../../shell/files.ts';
@@ -48,6 +50,8 @@ const schema = z.object({
   defaults: z.exactOptional(defaults),
   /** `history` and `batch` as options have `given` them, and as they apply to the run's tasks. Absent if none is set. */
   merging: z.exactOptional(z.object({ given: merging, effective: merging })),
+  /** `outageLimit` as an option has `given` it, and as the task file has it. */
+  outageLimitMs: z.exactOptional(z.object({ given: z.optional(z.number()), inFile: z.optional(z.number()) })),
   /** A function executes its tasks, so only a program can resume it. */
   isEmbedded: z.exactOptional(z.literal(true)),
   /** For a run that was started to revert a task of an ended run: the key of the first run with that result. */
@@ -114,6 +118,10 @@ export function settingsOf(project: Project, { id, key, settings }: RunJson): Ru
   const repository = join(now, relative(before, stored.repository));
   const root = possibleRoots(stored.repository).includes(stored.root) ? defaultRoot(repository) : stored.root;
   return { ...rest, roster: { ...roster, worktrees: root }, worktrees: { ...stored, repository, root } };
+}
+
+export function outageLimitOf({ outageLimitMs }: RunSettings): Millis {
+  return outageLimitMs?.given ?? outageLimitMs?.inFile ?? DEFAULT_OUTAGE_LIMIT_MS;
 }
 
 /** Undefined for a run without worktrees. */

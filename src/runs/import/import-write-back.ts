@@ -78,7 +78,7 @@ async function stateAfter(run: Run, change: RunChange): Promise<{ hasStopped: bo
   if (change.type !== 'applied') return { hasStopped: false, tasks: [] };
   return {
     hasStopped: change.events.some(
-      (event) => event.type === 'run' && event.runId === run.id && event.change !== 'running',
+      (event) => event.type === 'run' && event.runId === run.id && !['running', 'reported'].includes(event.change),
     ),
     tasks: change.tasks.filter(({ runId = null }) => runId === run.id),
   };

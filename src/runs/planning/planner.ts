@@ -1,5 +1,6 @@
 /** The conversation with a planner, until it gives a valid plan. */
 import { type ConsultedAgent, consultationOf } from '../../attempt/reviewer/consultation.ts';
+import { outlastingOutages } from '../../executors/model-outage.ts';
 import type { Execution, ExecutionResult, SavedTurn } from '../../executors/port.ts';
 import type { Worktree } from '../../git/place.ts';
 import type { Environment } from '../../hooks/environment.ts';
@@ -50,11 +51,16 @@ export async function askPlanner<Plan>(
   conversation: Conversation<Plan>,
 ): Promise<{ readonly plan: Plan; readonly usage: Usage | undefined }> {
   const { accept, agent, checkout, confinement, onEvent, signal, timeoutMs } = conversation;
+  // There is no run yet that could be resumed, and a user waits for the plan.
+  const executor = outlastingOutages(agent.executor, {
+    limitMs: timeoutMs,
+    show: (reason) => reason !== undefined && onEvent({ type: 'output', text: `${reason}\n` }),
+  });
   let state: CallState = { attempt: 1, errors: [], saved: {}, timeoutMs, usage: undefined };
   let said = '';
   for (;;) {
     const execution = executionOf(conversation, state);
-    const call = () => guardSubmodules(checkout, confinement, () => agent.executor.execute(execution));
+    const call = () => guardSubmodules(checkout, confinement, () => executor.execute(execution));
     const result = await guardSharedState(checkout, 'client', call);
     signal.throwIfAborted();
     const usage = totalOf(state.usage, result.usage);

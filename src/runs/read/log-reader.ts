@@ -67,7 +67,8 @@ export class SwarmLog implements LogReader {
     return runs.map((run) => {
       if (run.state !== 'running' || before.get(run.key) === 'alive' || after.get(run.key) === 'alive') return run;
       const isElsewhere = !after.has(run.key) && isUp(this.folder);
-      return isElsewhere ? run : { ...run, state: 'interrupted' };
+      const { reason: _outdated, ...abandoned } = run;
+      return isElsewhere ? run : { ...abandoned, state: 'interrupted' };
     });
   }
 

@@ -17,6 +17,7 @@ import type { TaskCommand } from '../../tasks/commands/command.ts';
 import { type ApplyResult, TaskMachine } from '../../tasks/machine/machine.ts';
 import { planContextOf } from '../../tasks/machine/plan-context.ts';
 import { announcedUpgrade, operationsInFlight } from '../../tasks/machine/upgrade.ts';
+import { outageAmong } from '../../tasks/run/run.ts';
 import { type TaskRecord, toDetail, toJson } from '../../tasks/task/task.ts';
 import { ambiguousTask } from '../../tasks/task/task-lookup.ts';
 import { isBound, usdOf } from '../../tasks/task/usage.ts';
@@ -145,6 +146,7 @@ export function overviewOf(machine: TaskMachine, now: number): Overview {
     },
     holds: machine.holds.filter(({ until }) => until > now),
     queues: machine.describeQueues(),
+    ...present({ outage: outageAmong(machine.leased()) }),
     level: machine.level,
     ...(upgrade && { upgrade: { ...upgrade, waitsFor: operationsInFlight(machine).map(({ name }) => name) } }),
     appliedIndex: machine.appliedIndex,

@@ -217,7 +217,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'cancel-run': [{ runId: text, reason: text }],
   'land-run': [{ runId: text, result: runResult }],
   'delete-run': [{ runId: text }],
-  'report-phase': [{ ...fenced, phase: oneOf('setup', 'working') }, { waitsFor: text }],
+  'report-phase': [{ ...fenced, phase: oneOf('setup', 'working', 'review') }, { waitsFor: text }],
   enqueue: [{ ...fenced, ...attempt, work, requested, commentsUpTo: natural }, reported],
   'start-review': [
     { ...fenced, commit: text, output: text, commentsUpTo: natural },

@@ -184,8 +184,8 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
   };
   /** Output of the executor for watchers; not stored. Also renews the lease. */
   readonly progress: TaskFence & { readonly text: string };
-  /** What an attempt in a worktree is doing. `waitsFor`: why it cannot progress. Also renews the lease. */
-  readonly 'report-phase': TaskFence & { readonly phase: 'setup' | 'working'; readonly waitsFor?: string };
+  /** What an attempt is doing. `waitsFor`: why it cannot progress. Also renews the lease. */
+  readonly 'report-phase': TaskFence & { readonly phase: 'setup' | 'working' | 'review'; readonly waitsFor?: string };
   /** Puts the work of an attempt into its merge queue. `commentsUpTo`: the log index of the last comment it has received. */
   readonly enqueue: TaskFence &
     AttemptResult & { readonly work: WorktreeResult; readonly requested: RequestedWork; readonly commentsUpTo: number };

@@ -103,6 +103,8 @@ function usesUnattendedFields(command: TaskCommand): boolean {
       return command.tasks.some(hasUnattendedFields);
     case 'revise':
       return hasUnattendedFields(command.task);
+    case 'report-phase':
+      return command.phase === 'review';
     default:
       return false;
   }

@@ -207,7 +207,7 @@ const queueCommands = [
   z.strictObject({
     kind: z.literal('report-phase'),
     ...fenced,
-    phase: z.enum(['setup', 'working']),
+    phase: z.enum(['setup', 'working', 'review']),
     waitsFor: line.exactOptional(),
   }),
   z.strictObject({

@@ -1,5 +1,6 @@
 /** A run: a set of tasks with its own workers, branches and budget. */
 
+import { isOutageReason } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
 import type { RunResult } from '../commands/command.ts';
 import type { MachineState } from '../machine/state.ts';
@@ -26,7 +27,7 @@ export interface RunJson {
   /** The task file; null if the tasks were given inline. */
   readonly file: string | null;
   readonly state: RunState;
-  /** The outage that its host waits out, or why its host has stopped it. Absent otherwise. */
+  /** An outage that it waits out, or why its host has stopped it. Absent otherwise. */
   readonly reason?: string;
   readonly counts: StateCounts;
   readonly usage: Usage;
@@ -117,12 +118,13 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
   const { budget, plan, result } = run;
   const runState = stateOf(state, run);
   const queue = state.queues.get(run.id);
+  const tasks = hasEnded(run.phase) ? [] : tasksOfRun(state, run.id);
   return {
     id: run.id,
     key: run.key,
     file: plan.file ?? null,
     state: runState,
-    ...present({ reason: run.reason }),
+    ...present({ reason: run.reason ?? (run.phase === 'running' ? outageAmong(tasks) : undefined) }),
     counts: { ...state.index.ofRun(run.id).counts },
     usage: run.usage,
     budget: {
@@ -140,9 +142,14 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     createdAt: run.createdAt,
     endedAt: runState === 'running' ? null : run.changedAt,
     fence: run.fence,
-    settledIndex: hasEnded(run.phase) ? run.changedIndex : settledIndexOf(tasksOfRun(state, run.id)),
+    settledIndex: hasEnded(run.phase) ? run.changedIndex : settledIndexOf(tasks),
     settings: plan.settings,
   };
+}
+
+/** The reason of the first task that waits out an outage. */
+export function outageAmong(tasks: readonly TaskRecord[]): string | undefined {
+  return tasks.find(({ phase, reason }) => !isSettled(phase.state) && isOutageReason(reason))?.reason;
 }
 
 export function resultJson({ error, into, pullRequest }: RunResult): RunJson['result'] {

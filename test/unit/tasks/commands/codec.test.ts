@@ -83,6 +83,7 @@ const COMMANDS = [
   },
   { kind: 'close-run', runId: 'r', fence: 2 },
   { kind: 'stop-run', runId: 'r', fence: 2 },
+  { kind: 'report-run', runId: 'r', fence: 2, reason: 'outage' },
   { kind: 'finish-run', runId: 'r', fence: 2 },
   { kind: 'cancel-run', runId: 'r', reason: 'wrong plan' },
   { kind: 'land-run', runId: 'r', result: { into: 'main', pullRequest: 'https://example.com/1', error: 'none' } },

@@ -412,3 +412,18 @@ test.each<{ why: string; one: Command; other: Command }>([
   expect(left.apply(one).result).toEqual(right.apply(other).result);
   expect(left.machine.stateHash).not.toBe(right.machine.stateHash);
 });
+
+test.each([
+  { why: 'the cause of a stop stays until the run is resumed', reason: 'limit reached', kept: 'limit reached' },
+  { why: 'a wait ends with its host', reason: 'waiting out an outage (disk): full', kept: undefined },
+])('report-run: $why', ({ kept, reason }) => {
+  const log = new RunLog();
+  log.ok({ kind: 'raise-level', level: 7 });
+  const held = log.enter('r', 'running');
+  log.ok({ kind: 'report-run', ...held, reason });
+  expect(log.run('r').reason).toBe(reason);
+  log.ok({ kind: 'stop-run', ...held });
+  expect(log.run('r').reason).toBe(kept);
+  log.start('r');
+  expect(log.run('r').reason).toBeUndefined();
+});

@@ -1,0 +1,73 @@
+/** Waits out outages of a model API, for every executor and for agents, reviewers and planners alike. */
+import { OutageWait, type OutageWaitOptions } from '../node/outage-wait.ts';
+import type { Outage } from '../protocol/outage.ts';
+import { present } from '../protocol/present.ts';
+import { addUsage, NO_USAGE, type Usage } from '../tasks/task/usage.ts';
+import { FAILED } from './failures.ts';
+import type { TaskHistory } from './history.ts';
+import type { Execution, ExecutionResult, Executor } from './port.ts';
+
+const OUTAGE_CODES: readonly unknown[] = [FAILED.OVERLOADED.code, FAILED.MODEL_TIMEOUT.code, FAILED.UNREACHABLE.code];
+
+function outageOf({ code, isInterrupted, outcome, reason = outcome }: ExecutionResult): Outage | undefined {
+  const isOutage = outcome === 'failed' && (isInterrupted === true || OUTAGE_CODES.includes(code));
+  return isOutage ? { cause: 'model API', detail: reason } : undefined;
+}
+
+/**
+ * An executor that repeats a call until it ends in something else than an outage, or until its signal or the limit. Each
+ * try continues from the checkpoint with the same follow-up and the whole timeout. The result has the usage of all tries.
+ */
+export function outlastingOutages(
+  executor: Pick<Executor, 'execute'>,
+  options: Omit<OutageWaitOptions, 'signal'>,
+): Pick<Executor, 'execute'> {
+  return {
+    async execute(execution) {
+      const wait = new OutageWait({ ...options, signal: execution.signal });
+      let ending: Promise<unknown> = Promise.resolve();
+      // Clients report errors as text and as turns, but only a model that responds can call a tool.
+      const history = watchToolCalls(execution.history, () => {
+        ending = Promise.all([ending, wait.end()]);
+      });
+      let result = await executor.execute(execution);
+      for (let outage = outageOf(result); outage !== undefined; outage = outageOf(result)) {
+        if (!(await wait.pause(outage))) return result;
+        const { denied, ungrantable, usage: before } = result;
+        const next = await executor.execute({ ...afterSpending(execution, before), history, isRepeated: true });
+        await ending;
+        const usage = before === undefined ? next.usage : addUsage(before, next.usage ?? NO_USAGE);
+        result = { ...present({ denied, ungrantable }), ...next, ...present({ usage }) };
+      }
+      await wait.end();
+      return result;
+    },
+  };
+}
+
+function watchToolCalls(history: TaskHistory | undefined, onToolCall: () => void): TaskHistory {
+  return {
+    record(entry) {
+      history?.record(entry);
+      if (entry.type === 'tool-call') onToolCall();
+    },
+    keep: (state) => history?.keep(state),
+    earlier: () => history?.earlier(),
+  };
+}
+
+/** The execution for a further call, whose budget and checkpoint include the usage of the calls `before` it. */
+function afterSpending(execution: Execution, before: Usage = NO_USAGE): Execution {
+  const { budget, checkpoint } = execution;
+  return {
+    ...execution,
+    budget: { ...budget, spent: addUsage(budget.spent, before) },
+    checkpoint: {
+      load: async () => {
+        const saved = await checkpoint.load();
+        return saved && { ...saved, usage: addUsage(saved.usage, before) };
+      },
+      save: (saved) => checkpoint.save({ ...saved, usage: addUsage(saved.usage, before) }),
+    },
+  };
+}

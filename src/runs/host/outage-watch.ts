@@ -1,0 +1,88 @@
+/** Decides when an outage has lasted too long for a run to keep waiting. */
+import type { Clock } from '../../node/port.ts';
+import { durationText } from '../../protocol/duration.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { isOutageReason } from '../../protocol/outage.ts';
+import { isActive } from '../../tasks/run/completion.ts';
+import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
+import type { RunEvent } from './events.ts';
+
+interface OutageWatchOptions {
+  readonly limitMs: Millis;
+  /** Must stand still while the machine sleeps. */
+  readonly clock: Pick<Clock, 'now' | 'setTimer'>;
+  /** The tasks whose rejected work waits for an agent, which the outage may occupy. They look as if they were at work. */
+  readReturned(): Promise<readonly string[]>;
+  /** Called at most once, with the reason for stopping the run. */
+  onLimit(reason: string): void;
+}
+
+/** Stands for the host among the ids of tasks, none of which is empty. */
+const HOST = '';
+/** A worker that has just finished a task is assigned the next one within this time. */
+const CHECK_INTERVAL_MS: Millis = 1_000;
+
+/** The limit is reached when one wait has lasted that long, and no task is at work besides those that wait. */
+export class OutageWatch {
+  readonly #options: OutageWatchOptions;
+  /** By task, the oldest first. */
+  readonly #waits = new Map<string, { readonly reason: string; readonly since: Millis }>();
+  readonly #working = new Set<string>();
+  #hasWorkedSinceCheck = false;
+  #cancelCheck: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(options: OutageWatchOptions) {
+    this.#options = options;
+  }
+
+  onEvent(event: RunEvent): void {
+    if (event.type === 'outage') this.#setWait(HOST, event.reason);
+    if (event.type === 'tasks') this.#onTasks(event.tasks);
+    if (event.type === 'notice' && event.notice.type === 'applied') this.#onTasks(event.notice.tasks);
+    this.#schedule();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelCheck?.();
+  }
+
+  #onTasks(tasks: readonly TaskJson[]): void {
+    for (const { id, phase, reason, state } of tasks) {
+      const isWaiting = !isSettled(state) && isOutageReason(reason);
+      this.#setWait(id, isWaiting ? reason : undefined);
+      if (!isWaiting && (isActive(state) || phase != null)) this.#working.add(id);
+      else if (this.#working.delete(id)) this.#hasWorkedSinceCheck = true;
+    }
+  }
+
+  #setWait(id: string, reason: string | undefined): void {
+    if (reason === undefined) this.#waits.delete(id);
+    else this.#waits.set(id, { reason, since: this.#waits.get(id)?.since ?? this.#options.clock.now() });
+  }
+
+  #schedule(): void {
+    const { clock } = this.#options;
+    if (this.#isClosed || this.#waits.size === 0) return;
+    this.#cancelCheck ??= clock.setTimer(clock.now() + CHECK_INTERVAL_MS, () => void this.#check());
+  }
+
+  async #check(): Promise<void> {
+    const { limitMs, onLimit, readReturned } = this.#options;
+    const returned = this.#overdueReason() !== undefined && this.#working.size > 0 ? await readReturned() : [];
+    const isIdle = !this.#hasWorkedSinceCheck && [...this.#working].every((id) => returned.includes(id));
+    const reason = this.#overdueReason();
+    this.#hasWorkedSinceCheck = false;
+    this.#cancelCheck = undefined;
+    if (reason === undefined || !isIdle || this.#isClosed) return this.#schedule();
+    this.close();
+    onLimit(`reached the outage limit of ${durationText(limitMs)} while ${reason}`);
+  }
+
+  #overdueReason(): string | undefined {
+    const { clock, limitMs } = this.#options;
+    const [oldest] = this.#waits.values();
+    return oldest !== undefined && clock.now() - oldest.since >= limitMs ? oldest.reason : undefined;
+  }
+}

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { outageReason } from '../../../../src/protocol/outage.ts';
+import { OutageWatch } from '../../../../src/runs/host/outage-watch.ts';
+import type { TaskJson } from '../../../../src/tasks/task/task.ts';
+import { ManualClock } from '../../../support/swarm/manual-clock.ts';
+
+const REASON = outageReason({ cause: 'network', detail: 'no route' });
+const STOP = `reached the outage limit of 10 s while ${REASON}`;
+
+function openWatch(returned: readonly string[] = []) {
+  const clock = new ManualClock();
+  const stops: string[] = [];
+  const onLimit = (reason: string) => stops.push(reason);
+  const watch = new OutageWatch({ clock, limitMs: 10_000, onLimit, readReturned: async () => returned });
+  const set = (id: string, reason: string, state = 'running') =>
+    watch.onEvent({ type: 'tasks', holds: [], tasks: [{ id, reason, state } as TaskJson] });
+  return { set, watch, stopsAfter: (ms: number) => clock.pass(ms).then(() => stops) };
+}
+
+test('the time starts again when an outage is over, but not when its details change', async () => {
+  const { set, stopsAfter } = openWatch();
+  set('a', REASON);
+  await stopsAfter(9_000);
+  set('a', '');
+  set('a', `${REASON} yet`);
+  expect(await stopsAfter(9_000)).toEqual([]);
+  set('a', REASON);
+  expect(await stopsAfter(5_000)).toEqual([STOP]);
+});
+
+test('other work ends first, unless it waits for an agent', async () => {
+  const { set, stopsAfter } = openWatch(['c']);
+  set('a', REASON);
+  set('b', '');
+  set('c', 'merge conflict');
+  expect(await stopsAfter(20_000)).toEqual([]);
+  set('b', '', 'completed');
+  expect(await stopsAfter(2_000)).toEqual([STOP]);
+});
+
+test('a wait of the host counts', async () => {
+  const { stopsAfter, watch } = openWatch();
+  watch.onEvent({ type: 'outage', reason: REASON });
+  expect(await stopsAfter(10_000)).toEqual([STOP]);
+});
