@@ -12,6 +12,7 @@ import { guardSubmodules } from '../worktree/steps/confinement.ts';
 import { hasMergeOf } from '../worktree/task-start.ts';
 import { Delivery } from './delivery/delivery.ts';
 import { missingApproval } from './delivery/hold-back.ts';
+import { despiteFullDisk, despiteOutages } from './delivery/outages.ts';
 import { isUnfinished, resultIn } from './delivery/worktree-ending.ts';
 import type { Attempt } from './open-attempt.ts';
 import { type AttemptOutcome, outcomeOfRound, parked, reportOfRound } from './outcome.ts';
@@ -142,7 +143,12 @@ export class AttemptDriver {
     if ('result' in round) return round.result;
     const changes = await watchCheckout(worktree.place.repository);
     const work = () => guardSubmodules(worktree, confinement, () => this.#agent.run(round.message));
-    const result = await guardSharedState(worktree, 'client', work);
+    const result = await guardSharedState(
+      worktree,
+      'client',
+      () => despiteFullDisk(this.#attempt, work),
+      (repair) => despiteOutages(this.#attempt, repair),
+    );
     await this.#delivery.noteSharedState();
     const found = await changes();
     if (found.length === 0) return result;

@@ -6,8 +6,10 @@ import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
 import { type Measure, unmeasured } from '../merge-queue/measure.ts';
 import { Merger } from '../merge-queue/merger.ts';
+import { setupKeyOf } from '../merge-queue/setup-outage.ts';
 import { present } from '../protocol/present.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
+import type { CheckedTask } from '../tasks/queue/queue-view.ts';
 import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import { bareId } from '../tasks/task/task-id.ts';
@@ -17,6 +19,7 @@ import { checkWorktrees, findRepository } from '../worktree/open/check.ts';
 import { catchUp, fetchRun } from '../worktree/result/remote.ts';
 import { fetchCommits } from '../worktree/result/result-branch.ts';
 import { endDaemons } from '../worktree/steps/daemons.ts';
+import { requireSpace } from '../worktree/steps/outages.ts';
 import { detachSubmodules } from '../worktree/steps/planted-submodules.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
 import { openWorktree, type TaskWorktree } from '../worktree/worktree.ts';
@@ -52,6 +55,8 @@ export interface Attempt
     readonly source: string | undefined;
   };
   readonly spec: WorktreeSpec;
+  /** See `setupKeyOf`. */
+  readonly setupKey: string;
   /** Present if `spec.review` is. */
   readonly reviewer: Reviewer | undefined;
   /** Environment of `setup` and of git hooks. */
@@ -92,6 +97,7 @@ export function beginAttempt(opened: OpenedAttempt): Attempt {
     confinement,
     signal: lease.signal,
     spec: task.worktree,
+    setupKey: setupKeyOf(checkedTaskOf(task)),
     task: {
       ...task,
       prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,
@@ -123,10 +129,14 @@ export function attemptEnvironment(
   };
 }
 
+function checkedTaskOf(task: WorktreeTask): CheckedTask {
+  const { attempts, env, envFrom, id: taskId, worktree } = task;
+  return { taskId, attempts, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(task) };
+}
+
 function mergerOf(lease: TaskLease, host: AttemptHost, task: WorktreeTask): Merger {
   const { claim, holder, mergeLock, signal } = lease;
-  const { attempts, env, envFrom, id: taskId, worktree: spec } = task;
-  const checked = { taskId, attempts, env, worktree: spec, ...present({ envFrom }), ...sandboxSpecOf(task) };
+  const spec = task.worktree;
   const openWorkspace = (place: RunPlace) => new GitWorkspace({ ...host, place: async () => place });
   return new Merger({
     claim,
@@ -142,7 +152,7 @@ function mergerOf(lease: TaskLease, host: AttemptHost, task: WorktreeTask): Merg
         submission,
         hasComments: () => lease.hasComments(),
         onOutput: (text) => lease.showProgress(text),
-        task: { ...checked, lease: { holder, fence: claim.fence } },
+        task: { ...checkedTaskOf(task), lease: { holder, fence: claim.fence } },
         workspace: openWorkspace(place),
       }),
     // One claimant may complete several tasks concurrently.
@@ -193,6 +203,7 @@ async function openTaskWorktree(
   const onLocked = claimant && (() => lease.task());
   const worktree = await openWorktree(await merger.open({ repository, root }), bareId(task.id), { onLocked, signal });
   try {
+    if (!worktree.isNew) requireSpace(worktree);
     // An earlier attempt may have been killed while its agent worked.
     if (confinement !== undefined && !worktree.isNew) await detachSubmodules(worktree);
     if (remote !== undefined && !worktree.isNew) {

@@ -53,6 +53,10 @@ const IN_SANDBOX = 'the swarm cannot be reached from inside a sandbox; run this 
 function wordsFor(error: unknown): string {
   // The state directory is hidden there, so the usual advice to start a swarm would be wrong.
   if (hasCode(error, 'NOT_RUNNING') && process.env[SANDBOX_VARIABLE]) return `${IN_SANDBOX} [${error.code}]`;
+  // The released code is misleading without the kind.
+  if (hasCode(error, 'BAD_INPUT') && error.kind === 'unavailable') {
+    return `${error.message} (an outage, not a mistake in the command; try again later) [${error.code}]`;
+  }
   if (error instanceof SwarmError) return `${error.message} [${error.code}]`;
   // The message of a file system error has path and reason; a stack would add nothing.
   return isSystemError(error) ? error.message : (error instanceof Error && error.stack) || messageOf(error);

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { externalError, SwarmError } from '../protocol/errors.ts';
-import { gitReason } from '../shell/git-errors.ts';
+import { gitReason, isAccessRefused } from '../shell/git-errors.ts';
 import { readBlobHeads } from './blobs.ts';
 import { gitAt, gitFolder, type RunPlace, settingsAt } from './place.ts';
 import type { Git } from './temporary-index.ts';
@@ -54,6 +54,7 @@ export async function uploadLfsObjects(
   if (isMissing && !(await usesLfs(place, commits))) return;
   const message = `cannot upload Git LFS objects to remote ${remote}: ${isMissing ? 'git-lfs is not installed' : gitReason(output)}`;
   if (isMissing) throw new SwarmError('BAD_INPUT', message);
+  if (isAccessRefused(output)) throw externalError('service', message);
   const isRefusal = /\(missing\)|\(corrupt\)|locked files|Invalid remote name/i.test(output);
   throw externalError(isRefusal ? 'git' : 'unavailable', message);
 }

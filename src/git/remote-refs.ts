@@ -1,12 +1,12 @@
 import { externalError, SwarmError } from '../protocol/errors.ts';
 import type { GitAnswer } from '../shell/git.ts';
 import { FURTHER_VARIABLES } from '../shell/git-environment.ts';
-import { gitReason, lockError } from '../shell/git-errors.ts';
+import { gitReason, isAccessRefused, lockError } from '../shell/git-errors.ts';
 import { uploadLfsObjects } from './lfs.ts';
 import { type AbortOptions, gitAt, type RunPlace, settingsAt } from './place.ts';
 import type { RefUpdate } from './refs.ts';
 
-// Every function throws BAD_INPUT if the remote is not configured or rejects a push, and a transient error if it is
+// Every function throws BAD_INPUT if the remote is not configured or rejects a login or push, and a transient error if it is
 // unreachable or a ref is locked there.
 
 export interface RemoteOptions extends AbortOptions {
@@ -109,10 +109,9 @@ async function failureOf(place: RunPlace, { output }: GitAnswer, { remote }: Rem
   const isFault = /\((?:unpacker error|failed to (?:update ref|lock|write))/.test(output);
   if (!output.includes('[remote rejected]')) {
     const cause = /^(?:fatal|error|ssh): .*/m.exec(output)?.[0] ?? output;
-    return externalError(
-      'unavailable',
-      `remote ${remote} is unreachable: ${gitReason(cause)}${credentialHint(output)}`,
-    );
+    if (!isAccessRefused(output))
+      return externalError('unavailable', `remote ${remote} is unreachable: ${gitReason(cause)}`);
+    return externalError('service', `remote ${remote} refused access: ${gitReason(cause)}${credentialHint(output)}`);
   }
   const message = `remote ${remote} rejected a push: ${gitReason(output)}`;
   return externalError(isFault ? 'unavailable' : 'service', message);

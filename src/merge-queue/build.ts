@@ -1,8 +1,8 @@
 /** One batch on its way through stacking and verification. */
-import { hasCode, SwarmError } from '../protocol/errors.ts';
+import { hasCode, hasKind, SwarmError } from '../protocol/errors.ts';
 import type { Batch } from '../tasks/queue/merge-policy.ts';
 import type { RequestView } from '../tasks/queue/queue-view.ts';
-import { lineOf } from './back-off.ts';
+import { lineOf } from './output.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { type ComparedOutcome, TestCheck } from './test-check.ts';
 
@@ -113,6 +113,7 @@ export class Build {
     const isHeadAlone = requests.length === 0 && onto === undefined;
     // Another machine may have a sandbox.
     if (hasCode(error, 'SANDBOX_UNAVAILABLE')) return { kind: 'error', error };
+    if (hasKind(error, 'killed', 'service')) return { kind: 'error', error };
     const isBlameless = isHeadAlone || this.#signal.aborted || this.#workspace.isTransient(error);
     // Another clone may have the commits that this one lacks.
     if (isBlameless || !(error instanceof SwarmError) || 'missing' in error.details) return { kind: 'error', error };

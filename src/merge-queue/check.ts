@@ -7,8 +7,9 @@ import { stepReason } from '../protocol/reasons.ts';
 import type { Failure } from '../tasks/queue/merge-policy.ts';
 import { hasDirectory } from '../worktree/open/directory.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
+import { requireSpace } from '../worktree/steps/outages.ts';
 import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktree/steps/step.ts';
-import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from './output.ts';
+import { firstLine, MAX_FEEDBACK_CHARS, outputTail, verifyHeading } from './output.ts';
 import type { CheckOutcome } from './port.ts';
 
 export interface CheckOptions extends Pick<Step, 'confinement'> {
@@ -36,13 +37,13 @@ export async function checkSetup(
   return failureOf(result, { code: 'SETUP_FAILED', command });
 }
 
-/** `jobs`: maximum concurrent runs on this machine. @throws the reason of `signal`. */
+/** `jobs`: maximum concurrent runs on this machine. @throws the reason of `signal`; SwarmError DISK_FULL. */
 export async function checkVerify(
   worktree: Worktree,
   command: string,
   { jobs, ...options }: CheckOptions & { readonly jobs: number | undefined },
 ): Promise<CheckOutcome> {
-  options.onOutput(`verify: ${command}\n`);
+  options.onOutput(verifyHeading(command));
   const missing = missingDirectory(worktree, { ...options, code: 'VERIFY_FAILED', command });
   if (missing !== undefined) return { kind: 'failed', failure: missing };
   const result = await guardSharedState(worktree, 'command', () =>
@@ -50,6 +51,7 @@ export async function checkVerify(
   );
   options.signal.throwIfAborted();
   const failure = failureOf(result, { code: 'VERIFY_FAILED', command });
+  if (failure !== undefined) requireSpace(worktree, failure.output);
   const tests = present({ tests: result.tests });
   if (failure !== undefined) return { kind: 'failed', failure, ...tests };
   return { kind: 'passed', output: outputTail(result.output), ...tests };

@@ -1,10 +1,13 @@
 /** Executes the steps of the merge policy while a queue is held. */
 import { failsAlike } from '../checks/failure-signature.ts';
 import { pause, systemClock } from '../node/clock.ts';
+import { OutageWait } from '../node/outage-wait.ts';
 import type { Clock } from '../node/port.ts';
 import { isRetriable } from '../node/retry.ts';
-import { hasCode, ifCode, SwarmError } from '../protocol/errors.ts';
+import { hasCode, hasKind, ifCode, ifSwarmError, messageOf, SwarmError } from '../protocol/errors.ts';
+import type { Millis } from '../protocol/ids.ts';
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../protocol/limits.ts';
+import { isOutageReason, type Outage, outageDelayMs, outageOfError } from '../protocol/outage.ts';
 import { present } from '../protocol/present.ts';
 import { conflictReason } from '../protocol/reasons.ts';
 import { clip } from '../protocol/text.ts';
@@ -12,9 +15,9 @@ import type { Rejection } from '../tasks/commands/queue-command.ts';
 import { type Batch, type Failure, isWaiting, MergePolicy } from '../tasks/queue/merge-policy.ts';
 import { isMergeable } from '../tasks/queue/queue-record.ts';
 import type { QueueView, RequestView } from '../tasks/queue/queue-view.ts';
-import { backOffMs, delayOf } from './back-off.ts';
 import { Build } from './build.ts';
 import type { QueueHold } from './hold.ts';
+import { lineOf, verifyHeading } from './output.ts';
 import type { MergeWorkspace, QueueReading } from './port.ts';
 
 type Passed = Extract<Build['end'], { readonly kind: 'passed' }>;
@@ -33,8 +36,8 @@ export interface DriverOptions {
 
 /** Consecutive errors after which the queue is left to another worker, because the cause may be this machine. */
 const MAX_ERRORS = 3;
-/** The same for errors that pass with time: about two minutes. */
-const MAX_OUTAGE_ERRORS = 28;
+/** The same for the length of an outage. The next holder continues to wait. */
+const HAND_OVER_MS: Millis = 120_000;
 
 /**
  * Merges the requests of a queue until `isDone`, until the lease ends or `hold.signal` is aborted, or until another machine
@@ -56,12 +59,24 @@ class Driver {
   readonly #policy = new MergePolicy(failsAlike);
   /** The first is on the head, and each other on the one before. */
   #builds: readonly Build[] = [];
-  /** Consecutive operational errors. */
+  /** Consecutive operational errors that are no outage. */
   #errors = 0;
+  readonly #outage: OutageWait;
+  /** The outage has kept a build from reaching `verify`, so it is over when one does. */
+  #endsWithSetup = false;
 
   constructor(hold: QueueHold, options: DriverOptions) {
     this.#hold = hold;
     this.#options = options;
+    const show = (waitsFor = '') => hold.report({ waitsFor }).catch(ifSwarmError);
+    // A queue has one holder, so its tries need no jitter.
+    this.#outage = new OutageWait({
+      clock: options.clock,
+      limitMs: HAND_OVER_MS,
+      random: () => 0,
+      show,
+      signal: hold.signal,
+    });
   }
 
   async run(): Promise<void> {
@@ -130,10 +145,11 @@ class Driver {
     if (ahead.length === 0) await this.#rejectConflicts(build);
     if (build.end !== undefined) return;
     const verifying = this.#builds.flatMap(({ stacked }) => stacked.map(({ taskId }) => taskId));
-    await this.#hold.report({ verifying, waitsFor: '' });
+    await this.#hold.report({ verifying, ...(!isOutageReason(view.waitsFor) && { waitsFor: '' }) });
     build.verify((text) => {
       if (batch.requests.length > 0) write(text);
       onOutput?.(text);
+      if (this.#endsWithSetup && text === verifyHeading(batch.task.worktree.verify ?? '')) void this.#outage.end();
     }, ahead);
   }
 
@@ -212,19 +228,24 @@ class Driver {
     const { clock = systemClock } = this.#options;
     const { report, signal } = this.#hold;
     if (signal.aborted || hasCode(error, 'STALE_FENCE')) return 'stop';
-    if (!(error instanceof SwarmError)) throw error;
+    const outage = outageOf(error);
+    if (outage === undefined && !(error instanceof SwarmError)) throw error;
     const broken = this.#builds.findIndex(({ end }) => end === undefined || end.kind === 'error');
     if (broken !== -1) await this.#abortFrom(broken);
+    this.#endsWithSetup = broken === 0 && outage?.cause !== 'disk';
+    if (outage !== undefined) return (await this.#outage.pause(outage)) ? undefined : 'stop';
     this.#errors += 1;
+    const waitsFor = lineOf(`retrying after an error: ${messageOf(error)}`);
     // The log rejects a decision for work that has just left the queue, which is no delay.
-    if (error.code !== 'WRONG_STATE') await report({ waitsFor: delayOf(error) }).catch(() => undefined);
-    await pause(clock, backOffMs(this.#errors), signal);
-    const isOutage = this.#options.workspace.isTransient(error) || isRetriable(error);
-    return this.#errors < (isOutage ? MAX_OUTAGE_ERRORS : MAX_ERRORS) ? undefined : 'stop';
+    if (!hasCode(error, 'WRONG_STATE')) await report({ waitsFor }).catch(() => undefined);
+    await pause(clock, outageDelayMs(this.#errors, 0), signal);
+    // No other worker can take the queue while the log does not answer.
+    return this.#errors < MAX_ERRORS || isRetriable(error) ? undefined : 'stop';
   }
 
   async #recover(view: QueueView): Promise<undefined> {
     this.#errors = 0;
+    await this.#outage.end();
     // The queue of a swarm without a run ends with its last task.
     await this.#explain(view, '').catch(ifCode('STALE_FENCE'));
   }
@@ -232,6 +253,11 @@ class Driver {
   async #explain({ waitsFor = '' }: QueueView, reason: string): Promise<void> {
     if (reason !== waitsFor) await this.#hold.report({ waitsFor: clip(reason, MAX_LINE_CHARS) });
   }
+}
+
+/** Finished work also waits for a git that was killed and a remote that refuses it, until the run's limit. */
+function outageOf(error: unknown): Outage | undefined {
+  return hasKind(error, 'killed', 'service') ? { cause: 'git', detail: error.message } : outageOfError(error);
 }
 
 /** False if its parent will not become the head, or if some of its work has left the queue. */

@@ -18,8 +18,8 @@ import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../work
 import { stackWork, updateResult } from '../worktree/result/stack.ts';
 import { requireConfinement } from '../worktree/steps/confinement.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
-import { checkClean } from './clean-check.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
+import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
 import { StoredTestHistory } from './test-history.ts';
 
 export interface GitWorkspaceOptions {
@@ -96,7 +96,14 @@ export class GitWorkspace implements MergeWorkspace {
     };
     const confinement = confinementOf(task, { environment: own, swarmRoot, workspace: checkout.place.repository });
     const step = { ...options, confinement, environment, ...present({ directory, report }) };
-    const outcome = await checkClean(checkout, { ...step, commit, jobs, setup, verify });
+    const outcome = await checkCleanUnlessOutage(checkout, {
+      ...step,
+      setupKey: setupKeyOf(task),
+      commit,
+      jobs,
+      setup,
+      verify,
+    });
     return compareWithWorktrees(checkout, stacked, outcome);
   }
 

@@ -20,7 +20,7 @@ import { clip, oneLine } from './text.ts';
 
 export interface Outage {
   /** `network`: a registry or a git remote. `setup`: it fails on inputs with which it has passed. */
-  readonly cause: 'model API' | 'network' | 'setup' | 'disk' | 'lock';
+  readonly cause: 'model API' | 'network' | 'setup' | 'disk' | 'lock' | 'git';
   /** The error, for the user. It must never reach an agent. */
   readonly detail: string;
 }
@@ -47,6 +47,7 @@ export function outageOfError(error: unknown): Outage | undefined {
   if (!isTransient(error)) return undefined;
   const detail = messageOf(error);
   if (isCode(error, 'ENOSPC', 'EDQUOT') || hasKind(error, 'disk-full')) return { cause: 'disk', detail };
+  if (hasKind(error, 'unavailable') && error.details.outage === 'setup') return { cause: 'setup', detail };
   return { cause: hasKind(error, 'contention') ? 'lock' : 'network', detail };
 }
 

@@ -77,7 +77,7 @@ function withoutXmlComments(text: string): string {
 }
 
 /** The hosts of the HTTP URLs in `text`, without credentials. A loopback host always has its port. */
-function hostsIn(text: string): readonly string[] {
+export function hostsIn(text: string): readonly string[] {
   return (text.match(/https?:\/\/[^\s"'<>,|)]+/gi) ?? []).flatMap((found) => {
     if (!URL.canParse(found)) return [];
     const { host, hostname, port, protocol } = new URL(found);

@@ -1,23 +1,34 @@
 /** Finds the kind of a failure in git's output. */
 import { type ErrorKind, externalError, hasKind, isBadInput, type SwarmError } from '../protocol/errors.ts';
+import { NO_SPACE } from './full-disk.ts';
+import { networkErrorIn } from './network-errors.ts';
 
 /** The path of one of git's lock files, which is the same in every locale. Does not match `yarn.lock`. */
 const LOCK_FILE = /[^\s'"]*(?:\/(?:index|HEAD|packed-refs|config|shallow|tables\.list)|\/refs\/[^\s'"]+)\.lock\b/;
-const DISK_FULL = /No space left on device|Disk quota exceeded/;
 /** As git reports the errors of curl, and as ssh reports its own. A hook may print the same causes about other hosts. */
-const NO_CONNECTION =
-  /^(?:fatal: unable to access '\w+:|ssh: ).*(?:resolve host|connect to|Connection reset|timed out|Empty reply|error: 5\d\d)/m;
+const CONNECTION_ERROR = /^(?:fatal: unable to access '\w+:|ssh: |error: RPC failed).*/gm;
+/** The connection broke before the remote could accept or refuse anything. */
+const DROPPED = /^(?:kex_exchange_identification: |fatal: unable to (?:connect to|look up) )/m;
 
 export const REMOTE_COMMANDS = ['fetch', 'ls-remote', 'push'];
 
 /**
  * The kind of the failure for which git printed `output`. Only one of the `REMOTE_COMMANDS` can be `unavailable`, for which
- * callers wait without a limit: a filter may report a host that a commit has named, and that does not exist.
+ * callers wait for hours: a filter may report a host that a commit has named, and that does not exist.
  */
 export function gitFailureKind(output: string, subcommand = ''): ErrorKind {
-  if (DISK_FULL.test(output)) return 'disk-full';
+  if (NO_SPACE.test(output)) return 'disk-full';
   if (LOCK_FILE.test(output)) return 'contention';
-  return REMOTE_COMMANDS.includes(subcommand) && NO_CONNECTION.test(output) ? 'unavailable' : 'git';
+  if (!REMOTE_COMMANDS.includes(subcommand)) return 'git';
+  const isSilent = DROPPED.test(output) || output.match(CONNECTION_ERROR)?.some(networkErrorIn);
+  return isSilent ? 'unavailable' : 'git';
+}
+
+/** True if a remote has refused the login or does not have the repository, which waiting does not change. */
+export function isAccessRefused(output: string): boolean {
+  return /Authentication (?:failed|required)|Authorization error|could not read (?:Username|Password)|Permission (?:denied \(|to \S+ denied)|Host key verification failed|returned error: 40[134]|repository (?:'.*' )?not found/i.test(
+    output,
+  );
 }
 
 /** The error `SUMMARY: OUTPUT` for a git command whose caller has checked the exit code. */

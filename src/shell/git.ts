@@ -3,6 +3,7 @@ import { devNull } from 'node:os';
 import { join, resolve } from 'node:path';
 import { externalError, hasKind, ifSwarmError, isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { fullDiskError, NO_SPACE } from './full-disk.ts';
 import { basicVariables, connectionVariables } from './git-environment.ts';
 import { gitFailureKind, REMOTE_COMMANDS } from './git-errors.ts';
 import { isQuery, namesScripts } from './git-scripts.ts';
@@ -259,7 +260,9 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
   if (tooMuch.signal.aborted) {
     throw externalError('git', `git ${subcommand} in ${cwd} printed more than ${MAX_OUTPUT_BYTES} characters`);
   }
-  if (end.kind === 'exited' && (end.exitCode === 0 || exitCodes.includes(end.exitCode))) {
+  // An expected exit code would be taken for an answer. A hook or a remote may print anything.
+  const isOutOfSpace = hooks !== 'configured' && !REMOTE_COMMANDS.includes(subcommand) && NO_SPACE.test(stderr);
+  if (end.kind === 'exited' && (end.exitCode === 0 || (exitCodes.includes(end.exitCode) && !isOutOfSpace))) {
     return { exitCode: end.exitCode, stdout: printed.join(''), output };
   }
   throw failureOf(end, { subcommand, cwd, said: stderr.trim() || output.trim(), timeoutMs });
@@ -282,7 +285,9 @@ function failureOf(
     case 'signalled':
       return externalError('killed', `${command} in ${cwd} was killed by ${end.signal}`);
     case 'exited': {
-      const kind = gitFailureKind(said, subcommand);
+      // Git does not always say why it could not write.
+      const isFull = /\b(?:write|create)\b/.test(said) && fullDiskError([cwd]) !== undefined;
+      const kind = isFull ? 'disk-full' : gitFailureKind(said, subcommand);
       const code = kind === 'disk-full' ? 'DISK_FULL' : 'BAD_INPUT';
       const reason = said === '' ? `exit code ${end.exitCode}` : said;
       return new SwarmError(code, `${command} in ${cwd}: ${reason}`, { exitCode: end.exitCode, output: said }, kind);

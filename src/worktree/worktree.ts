@@ -134,7 +134,10 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
 }
 
 /** `catchUpWithHead` may have been interrupted on a detached HEAD. */
-async function undoMerge(worktree: Worktree, { branch, signal }: Target): Promise<void> {
+export async function undoMerge(
+  worktree: Worktree,
+  { branch, signal }: Pick<Target, 'branch' | 'signal'>,
+): Promise<void> {
   if (branch !== undefined) await gitIn(worktree, ['symbolic-ref', 'HEAD', `refs/heads/${branch}`], { signal });
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal });
 }

@@ -1,7 +1,6 @@
 import { isStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
-import { checkSetup } from '../../merge-queue/check.ts';
 import type { Merger, MergeVerdict } from '../../merge-queue/merger.ts';
 import { firstLine, outputTail } from '../../merge-queue/output.ts';
 import { ifCode } from '../../protocol/errors.ts';
@@ -27,8 +26,10 @@ import { readRecord } from '../../worktree/record.ts';
 import { pushTask } from '../../worktree/result/remote.ts';
 import { guardCommit, takeSharedStateNotes } from '../../worktree/shared-state/guard.ts';
 import { endDaemons } from '../../worktree/steps/daemons.ts';
+import { requireSpace } from '../../worktree/steps/outages.ts';
 import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
 import { ownStart } from '../../worktree/task-start.ts';
+import { undoMerge } from '../../worktree/worktree.ts';
 import { followUpOf } from '../comments.ts';
 import type { Attempt } from '../open-attempt.ts';
 import { type CheckFailure, type Failed, parked, reportOfRound } from '../outcome.ts';
@@ -37,6 +38,7 @@ import { type Pass, passGate } from './gate.ts';
 import { holdBack } from './hold-back.ts';
 import { HookFailures } from './hook-failures.ts';
 import { markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
+import { despiteOutages } from './outages.ts';
 import { noteStop, stopOf } from './stops.ts';
 import { withArchive } from './worktree-archive.ts';
 import {
@@ -58,6 +60,7 @@ import {
   rejectionText,
   setupText,
 } from './worktree-feedback.ts';
+import { setUpWorktree, type WorktreeState } from './worktree-setup.ts';
 
 type RoundResult = Partial<ExecutionResult> & Pick<ExecutionResult, 'output'>;
 
@@ -96,7 +99,7 @@ export class Delivery {
     const conflicts = await this.#open();
     const missing = await whyNoDirectory(worktree, spec.directory);
     if (missing !== undefined) return { kind: 'failed', next: 'final', code: 'BAD_INPUT', reason: missing };
-    const failure = await this.prepare();
+    const failure = await this.prepare(worktree.isNew && conflicts.length === 0 ? 'fresh' : 'used');
     // Conflict markers in a manifest make `setup` fail.
     if (conflicts.length > 0) return { kind: 'ready', message: conflictText(conflicts) };
     if (failure === undefined) return { kind: 'ready' };
@@ -122,8 +125,8 @@ export class Delivery {
   }
 
   /** Runs `setup` if the worktree needs it, and returns its failure. */
-  async prepare(): Promise<Failure | undefined> {
-    const failure = await this.#runSetup();
+  async prepare(state: WorktreeState = 'used'): Promise<Failure | undefined> {
+    const failure = await setUpWorktree(this.#attempt, state);
     await this.#attempt.merger.report('working');
     return failure;
   }
@@ -137,7 +140,7 @@ export class Delivery {
   /** Runs `setup` again if its daemons have ended, for an agent that continues without `feedback`. */
   async restoreDaemons(): Promise<void> {
     const { needsDaemons, prepared } = (await readRecord(this.#attempt.worktree.record)) ?? {};
-    if (needsDaemons && prepared !== undefined) await this.#runSetup();
+    if (needsDaemons && prepared !== undefined) await setUpWorktree(this.#attempt, 'used');
   }
 
   /** What became of work that an earlier attempt or process has submitted; undefined if nothing has yet. */
@@ -152,7 +155,7 @@ export class Delivery {
     const { lease, task, worktree } = this.#attempt;
     this.#result = task.prompt === undefined ? undefined : resultIn(round);
     const reported = { ...round, ...present({ result: this.#result }) };
-    const isDeclared = await recordResult(worktree, reported.result);
+    const isDeclared = await despiteOutages(this.#attempt, () => recordResult(worktree, reported.result));
     const stop = stopOf(reported, task.id);
     if (stop === undefined || !isStop(reported.result)) return this.#deliverWork(reported, isDeclared);
     await noteStop(reported, lease);
@@ -164,7 +167,8 @@ export class Delivery {
     const { task } = this.#attempt;
     let passed: Pass | undefined;
     for (let merges = 0; ; merges += 1) {
-      const commit = await this.#commit(round);
+      await this.#refresh();
+      const commit = await despiteOutages(this.#attempt, () => this.#commit(round));
       await this.noteSharedState();
       if (typeof commit === 'object') return commit;
       // They would answer the tests of the clean checkout.
@@ -205,7 +209,7 @@ export class Delivery {
     const { merger, worktree } = this.#attempt;
     if (rejection) await merger.untilResumed(worktree.place);
     const conflicts = (rejection && (await this.#catchUp())) || [];
-    const failure = await this.#runSetup();
+    const failure = await setUpWorktree(this.#attempt, 'used');
     const texts = conflicts.length > 0 ? [conflictText(conflicts)] : [message, failure && setupText(failure)];
     const correction = this.#correction;
     this.#correction = undefined;
@@ -219,7 +223,7 @@ export class Delivery {
     const head = await this.#refresh();
     await this.endDaemons();
     await beginAgain(worktree, { head, base: spec.base, signal });
-    await this.#runSetup();
+    await setUpWorktree(this.#attempt, 'used');
   }
 
   /** Adds a note about changes to the git state that all worktrees share, unless another task of the run has one. */
@@ -233,7 +237,6 @@ export class Delivery {
   /** The commit, or why it was refused. Undefined if nothing has changed. */
   async #commit({ commitMessage, output }: RoundResult): Promise<string | Verdict | undefined> {
     const { confinement, environment, report: onOutput, signal, task, worktree } = this.#attempt;
-    await this.#refresh();
     const refuse = (reason: string, said: string): Retry => {
       const message = `Your changes could not be committed:\n${outputTail(said)}`;
       return { kind: 'retry', about: 'check', code: 'COMMIT_REFUSED', reason: firstLine(reason), message };
@@ -253,6 +256,7 @@ export class Delivery {
     const committed = await guardCommit(worktree, () => commitTask(worktree, { ...order, confinement }));
     if (lock !== undefined) return refuse(lock.reason, `${lock.output}\n${lock.reason}`);
     if ('refused' in committed) {
+      requireSpace(worktree, committed.refused);
       const reason = committed.isFinal
         ? firstLine(committed.refused)
         : this.#hookFailures.reasonForReview(committed.refused, this.#attempt.spec);
@@ -267,7 +271,11 @@ export class Delivery {
     const { lease, merger, signal, spec, task, worktree } = this.#attempt;
     const { base, remote } = spec;
     const start = await ownStart(worktree, tip);
-    const { commit, reason: held, warning } = await holdBack(this.#attempt, { commit: tip, start });
+    const {
+      commit,
+      reason: held,
+      warning,
+    } = await despiteOutages(this.#attempt, () => holdBack(this.#attempt, { commit: tip, start }));
     if (commit !== tip) await setCheckpoint(worktree);
     if (warning !== undefined) return { kind: 'retry', about: 'held', code: 'COMMIT_REFUSED', ...warning };
     const described = await this.#describe(start, commit);
@@ -401,7 +409,14 @@ export class Delivery {
     await this.endDaemons();
     try {
       const update = { head, base: spec.base, confinement, environment, signal };
-      return (await merger.patiently(() => catchUpWithHead(worktree, update))).conflicts;
+      let tries = 0;
+      return await merger.patiently(async () => {
+        requireSpace(worktree);
+        // A full disk leaves truncated files.
+        if (tries++ > 0 && (await readRecord(worktree.record))?.isMerging)
+          await undoMerge(worktree, { ...worktree, signal });
+        return (await catchUpWithHead(worktree, update)).conflicts;
+      });
     } catch (error) {
       if (!isGitRefusal(error)) throw error;
       report(`${error.message}\n`);
@@ -412,14 +427,5 @@ export class Delivery {
   #refresh(): Promise<string> {
     const { merger, worktree } = this.#attempt;
     return merger.patiently(() => merger.refresh(worktree.place));
-  }
-
-  async #runSetup(): Promise<Failure | undefined> {
-    const { confinement, environment, measure, report: onOutput, signal, spec, worktree } = this.#attempt;
-    const { directory, setup } = spec;
-    if (setup === undefined) return undefined;
-    const step = { confinement, environment, onOutput, signal, ...present({ directory }) };
-    const run = () => checkSetup(worktree, setup, step);
-    return measure('setup', run, (failure) => ({ error: failure?.reason }));
   }
 }

@@ -10,8 +10,8 @@ import {
 import { type Judgement, judgeEarlierTests, type Trial } from '../../checks/earlier-tests/judge.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
-import { checkClean } from '../../merge-queue/clean-check.ts';
 import { outputTail } from '../../merge-queue/output.ts';
+import { checkCleanUnlessOutage } from '../../merge-queue/setup-outage.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { clip, listText } from '../../protocol/text.ts';
@@ -29,7 +29,7 @@ export type EarlierTestsCheck =
   /** The task's own commit fails. It must not be submitted: it might pass in a batch, with its tests never judged. */
   | { readonly failure: Failure };
 
-type Options = Pick<Attempt, 'confinement' | 'environment' | 'report' | 'signal' | 'spec' | 'worktree'> & {
+type Options = Pick<Attempt, 'confinement' | 'environment' | 'report' | 'setupKey' | 'signal' | 'spec' | 'worktree'> & {
   readonly host: Pick<Attempt['host'], 'verifyJobs'>;
   readonly merger: Pick<Attempt['merger'], 'patiently'>;
 };
@@ -65,7 +65,7 @@ export async function checkEarlierTests(
     const { judgement, runs } = await runTrials(options, { ...edits, tree, verify });
     if (judgement.kind === 'own-failure') return { failure: judgement.failure };
     stored = { key: runs === 1 ? keys.earlier : keys.all, ...describe(judgement, edits.files) };
-    await changeRecord(worktree.record, { earlierTests: stored });
+    await merger.patiently(() => changeRecord(worktree.record, { earlierTests: stored }));
   }
   const { failing = [], finding, outcome, output } = stored;
   return outcome && { evidence: { outcome, files, failing }, ...present({ finding, output }) };
@@ -93,13 +93,12 @@ async function runTrials(
     const judgement = await judgeEarlierTests(async (subject) => {
       runs += 1;
       report(ANNOUNCEMENTS[subject]);
-      const checkedOut = await merger.patiently(async () => {
+      return merger.patiently(async () => {
         const files = subject === 'earlier' ? tree : baseline;
         const trial = subject === 'own' ? commit : await commitTree(checkout, files, commit);
         await makeClean(checkout, trial, { signal });
-        return trial;
+        return runChecks(options, checkout, { commit: trial, verify });
       });
-      return runChecks(options, checkout, { commit: checkedOut, verify });
     });
     return { judgement, runs };
   } finally {
@@ -112,12 +111,12 @@ async function runChecks(
   checkout: Worktree,
   check: Record<'commit' | 'verify', string>,
 ): Promise<Trial<Failure>> {
-  const { confinement, host, report: onOutput, signal, spec } = options;
+  const { confinement, host, report: onOutput, setupKey, signal, spec } = options;
   const { directory, setup, testReport: report } = spec;
   // The wrapper of the task's worktree would apply what its agent has configured.
   const environment = withGitWrapper(withoutGitWrapper(options.environment), checkout);
   const step = { confinement, environment, onOutput, signal, ...present({ directory, report }) };
-  const outcome = await checkClean(checkout, { ...step, ...check, jobs: host.verifyJobs, setup });
+  const outcome = await checkCleanUnlessOutage(checkout, { ...step, setupKey, ...check, jobs: host.verifyJobs, setup });
   return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, tests: outcome.tests };
 }
 

@@ -6,7 +6,9 @@ import { type HookPhase, type HookReport, type HookRun, runHook } from '../../ho
 import { type Measure, unmeasured } from '../../merge-queue/measure.ts';
 import { hasCode, messageOf } from '../../protocol/errors.ts';
 import { DEFAULT_TASK_TIMEOUT_MS } from '../../protocol/limits.ts';
+import { outageOfError } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
+import { fullDiskError } from '../../shell/full-disk.ts';
 import type { HookRecord } from '../../tasks/commands/command.ts';
 import { planContextOf } from '../../tasks/machine/plan-context.ts';
 import { budgetOver, budgetOwner } from '../../tasks/run/run.ts';
@@ -95,7 +97,9 @@ class WorkerAttempt {
 
   async run(): Promise<AttemptOutcome & Cleanup> {
     // Whatever went wrong on this machine is a failed attempt, not a task that hangs until its lease ends.
-    const outcome = await this.#runAndRelease().catch((error: unknown) => failed(messageOf(error)));
+    const outcome = await this.#runAndRelease().catch(
+      (error: unknown) => this.#onFullDisk(error) ?? failed(messageOf(error)),
+    );
     await this.#host.transcript?.close('reason' in outcome ? outcome.reason : undefined);
     return outcome;
   }
@@ -148,7 +152,7 @@ class WorkerAttempt {
   }
 
   async #workAndRunPostHook(): Promise<AttemptOutcome> {
-    const outcome = await this.#work().catch(outcomeOfError);
+    const outcome = await this.#work().catch((error: unknown) => this.#onFullDisk(error) ?? outcomeOfError(error));
     await this.#lease.close(outcome.output ?? '');
     await this.#runPhase('post', outcome.kind === 'completed' ? 'true' : 'false');
     // An executor that was told to stop may end in any way.
@@ -293,6 +297,14 @@ class WorkerAttempt {
       ...instanceVariables(this.#options, record.runId),
       ...present({ TRACEPARENT: this.#host.trace?.traceparent }),
     };
+  }
+
+  /** For a step that cannot wait in place. The next attempt waits for space before it opens the worktree. */
+  #onFullDisk(error: unknown): AttemptOutcome | undefined {
+    const worktree = this.#worktree;
+    if (worktree === undefined || outageOfError(error)?.cause !== 'disk') return undefined;
+    const full = fullDiskError([worktree.path, worktree.record]);
+    return full && { kind: 'handed-back', reason: full.message };
   }
 
   /** A stopping instance hands the task back. A lost lease is not reported. */

@@ -59,7 +59,7 @@ export interface PullRequestWork extends Work {
   readonly plan: PullRequestPlan;
   /** False skips the user's pre-push hook. */
   readonly prePush?: boolean | undefined;
-  /** Aborts that hook. */
+  /** Aborts that hook and the push. */
   readonly signal?: AbortSignal;
 }
 

@@ -24,8 +24,8 @@ const MAX_HOOK_LINES = 20;
 export async function publish(place: RunPlace, { commit, prePush, ref, remote, signal }: Push): Promise<void> {
   const target = ['--no-follow-tags', '--', remote, `${commit}:${ref}`];
   if (prePush !== false && (await hasPrePushHook(place.repository))) await runPrePush(place, target, signal);
-  await uploadLfsObjects(place, [{ ref, to: commit }], { remote });
-  await gitAt(place, ['push', '--quiet', '--no-verify', ...target]);
+  await uploadLfsObjects(place, [{ ref, to: commit }], { remote, signal });
+  await gitAt(place, ['push', '--quiet', '--no-verify', ...target], { signal });
 }
 
 /**

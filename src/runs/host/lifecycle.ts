@@ -34,6 +34,7 @@ import { budgetWarnings } from '../submit/budget-warnings.ts';
 import { archiveRun, releaseRun } from './clean-up.ts';
 import type { RunListener } from './events.ts';
 import { RunFollower } from './follow.ts';
+import { hostWaitOptions } from './host-wait.ts';
 import { takeRunLock } from './lock.ts';
 import { OutageWatch } from './outage-watch.ts';
 import { placeRun } from './placement.ts';
@@ -272,7 +273,12 @@ class HostedRun {
       await startResult(this.#run, runId);
       // Otherwise the agents of parked tasks would be called again on the same base.
       if (this.#run.resumedIn !== undefined) await this.#lander?.fixBase(signal);
-      await queueTasks(client, this.#run, { review, runId, warn: context.warn });
+      await queueTasks(client, this.#run, {
+        review,
+        runId,
+        wait: hostWaitOptions(this.#execution),
+        warn: context.warn,
+      });
       const { changed, name, resumedIn } = this.#run;
       if (changed.length > 0) await client.execute({ kind: 'resume' }, PATIENT);
       if (changed.length > 0 || (resumedIn === undefined && runId !== name))

@@ -1,5 +1,6 @@
 /** Records a run and its tasks in the log. */
 import { runsWithBranches } from '../../git/branches.ts';
+import { type OutageWaitOptions, waitOutOutage } from '../../node/outage-wait.ts';
 import { present } from '../../protocol/present.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
@@ -72,20 +73,25 @@ export function tasksInRun({ tasks }: PlannedRun, runId: string): readonly TaskS
   );
 }
 
+interface QueueOptions {
+  readonly review: Review | undefined;
+  readonly runId: string;
+  /** For a remote that does not answer. */
+  readonly wait: OutageWaitOptions;
+  warn(text: string): void;
+}
+
 /**
  * Submits the tasks, unless the log has them all. Otherwise it applies the edits to the task file, and then `review`, or
  * else retries all failed and parked tasks. `client` is scoped to the run.
  */
-export async function queueTasks(
-  client: TaskClient,
-  run: PlannedRun,
-  { review, runId, warn }: { readonly review: Review | undefined; readonly runId: string; warn(text: string): void },
-): Promise<void> {
+export async function queueTasks(client: TaskClient, run: PlannedRun, options: QueueOptions): Promise<void> {
+  const { review, warn } = options;
   const known = run.resumedIn === undefined ? [] : await client.query({ kind: 'tasks' }, PATIENT);
   const ids = new Set(known.map(({ id }) => id));
   const isIncomplete = known.some(({ reason }) => reason === ABANDONED || waitsForSubmission(reason));
   if (run.tasks.length > 0 && (isIncomplete || !run.tasks.some(({ id }) => ids.has(id))))
-    return submit(client, run, runId);
+    return submit(client, run, options);
   const completed = new Set(known.filter(({ state }) => state === 'completed').map(({ id }) => id));
   for (const task of run.changed) {
     if (completed.has(task.id)) {
@@ -108,10 +114,12 @@ export async function sendDecisions(
   for (const [id, decision] of decisions) await client.execute(parseCommand(commandFor(id, decision, by)), options);
 }
 
-async function submit(client: TaskClient, run: PlannedRun, runId: string): Promise<void> {
+async function submit(client: TaskClient, run: PlannedRun, { runId, wait }: QueueOptions): Promise<void> {
   const { worktrees } = run.settings;
   if (worktrees?.remote !== undefined && run.base !== undefined) {
-    await pushResult({ ...worktrees, run: runId }, worktrees.remote, { commit: run.base });
+    const { remote } = worktrees;
+    const push = { commit: run.base, signal: wait.signal };
+    await waitOutOutage(() => pushResult({ ...worktrees, run: runId }, remote, push), wait);
   }
   await client.execute({ kind: 'submit', key: run.key, tasks: tasksInRun(run, runId) }, PATIENT);
 }

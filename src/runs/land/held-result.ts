@@ -3,11 +3,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { tipOf } from '../../git/branches.ts';
 import { headRef, type RunPlace, resultBranch } from '../../git/place.ts';
 import { lackingVariable } from '../../hooks/environment.ts';
-import { backOffMs, lineOf } from '../../merge-queue/back-off.ts';
-import { pause, systemClock } from '../../node/clock.ts';
-import { hasCode, ifSwarmError, invariant, isTransient, SwarmError } from '../../protocol/errors.ts';
+import { lineOf } from '../../merge-queue/output.ts';
+import { OutageWait } from '../../node/outage-wait.ts';
+import { hasCode, ifSwarmError, invariant, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { type Outage, outageOfError } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
@@ -24,6 +25,7 @@ import {
 } from '../../worktree/result/result-branch.ts';
 import { type BranchEdit, findBranchEdit } from '../../worktree/result/result-edit.ts';
 import type { RunListener } from '../host/events.ts';
+import { hostWaitOptions } from '../host/host-wait.ts';
 import type { HeadChange, HeldQueue } from '../read/run-log.ts';
 import type { ResultWork } from './result-work.ts';
 import { lastMerged, type RunStore } from './run-store.ts';
@@ -56,8 +58,6 @@ export interface ResultOptions {
   onNotice(notice: string): void;
 }
 
-/** The sum of the pauses that a lock or an unreachable remote may cause. */
-const RETRY_TIMEOUT_MS: Millis = 120_000;
 /** An idle worker releases the queue within this time, so the wait is silent and ignores the signal. */
 const RELEASE_MS: Millis = 3_000;
 const POLL_MS: Millis = 100;
@@ -66,37 +66,38 @@ const POLL_MS: Millis = 100;
  * Takes the queue, lets the branches follow its head and calls `use`. Waits while a worker holds the queue, and starts
  * again after a transient error or the loss of the lease, so `use` must be repeatable.
  *
- * @throws SwarmError STOPPED after `signal`; the last transient error after two minutes.
+ * @throws SwarmError STOPPED after `signal`; the last transient error after the limit of `hostWaitOptions`.
  */
 export async function withResult<T>(options: ResultOptions, use: (result: HeldResult) => Promise<T>): Promise<T> {
-  const wait = openWaiter(options);
-  for (;;) {
-    try {
-      return await holdOnce(options, use);
-    } catch (error) {
-      if (!isTransient(error) && !hasCode(error, 'RESERVED', 'STALE_FENCE')) throw error;
-      await wait(error);
+  const outageOf = (error: unknown): Outage | undefined =>
+    hasCode(error, 'STALE_FENCE') ? { cause: 'lock', detail: error.message } : outageOfError(error);
+  const wait = new OutageWait(hostWaitOptions(options));
+  try {
+    for (;;) {
+      const [tried] = await Promise.allSettled([holdWhenFree(options, use)]);
+      if (tried.status === 'fulfilled') return tried.value;
+      const outage = outageOf(tried.reason);
+      if (outage === undefined) throw tried.reason;
+      if (await wait.pause(outage)) continue;
+      throw options.signal.aborted ? new SwarmError('STOPPED', lineOf(tried.reason)) : tried.reason;
     }
+  } finally {
+    await wait.end();
   }
 }
 
-/** Returns a function that pauses before the next try, or throws if there is to be none. */
-function openWaiter({ onEvent, signal }: ResultOptions): (error: unknown) => Promise<void> {
-  let [polls, errors, waitedMs, shown] = [0, 0, 0, ''];
-  return async (error) => {
-    const isHeld = hasCode(error, 'RESERVED');
-    polls = isHeld ? polls + 1 : 0;
-    if (isHeld && polls * POLL_MS <= RELEASE_MS) return delay(POLL_MS);
-    const reason = lineOf(error);
-    if (signal.aborted) throw new SwarmError('STOPPED', reason);
-    if (waitedMs >= RETRY_TIMEOUT_MS) throw error;
-    if (reason !== shown) onEvent({ type: 'warning', text: `waiting to update the result: ${reason}` });
-    shown = reason;
-    if (isHeld) return delay(POLL_MS);
-    errors += 1;
-    waitedMs += backOffMs(errors);
-    await pause(systemClock, backOffMs(errors), signal);
-  };
+async function holdWhenFree<T>(options: ResultOptions, use: (result: HeldResult) => Promise<T>): Promise<T> {
+  const { onEvent, signal } = options;
+  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+    try {
+      return await holdOnce(options, use);
+    } catch (error) {
+      if (!hasCode(error, 'RESERVED')) throw error;
+      if (waitedMs >= RELEASE_MS && signal.aborted) throw new SwarmError('STOPPED', lineOf(error));
+      if (waitedMs === RELEASE_MS) onEvent({ type: 'warning', text: `waiting to update the result: ${lineOf(error)}` });
+      await delay(POLL_MS);
+    }
+  }
 }
 
 async function holdOnce<T>(options: ResultOptions, use: (result: HeldResult) => Promise<T>): Promise<T> {

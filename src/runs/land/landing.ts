@@ -4,6 +4,7 @@ import { currentBranch, mergeCommand, tipOf } from '../../git/branches.ts';
 import { resultBranch, taskBranch } from '../../git/place.ts';
 import type { PullRequestWork } from '../../integrations/github/pull-request.ts';
 import { type Tool, toolNamed } from '../../integrations/import/tool.ts';
+import { waitOutOutage } from '../../node/outage-wait.ts';
 import { hasCode, ifSwarmError, isTransient, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { plain } from '../../shell/plain-text.ts';
@@ -22,6 +23,7 @@ import type { LogEntry } from '../../worktree/task-start.ts';
 import type { RunContext } from '../context.ts';
 import { adoptBaseFix, findBaseFix } from '../host/base-fix.ts';
 import type { RunListener } from '../host/events.ts';
+import { hostWaitOptions } from '../host/host-wait.ts';
 import { settingsOf } from '../host/settings.ts';
 import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
 import { fetchBase, landCommand, localBranch, type NamedCommit } from './landing-base.ts';
@@ -266,7 +268,22 @@ export class Lander {
     const onRetry = (text: string): void => onEvent({ type: 'warning', text });
     if (baseCommits.length > 0) this.#notices.add(`the result includes ${lackedText(baseCommits, plan.base)}`);
     const work = { baseCommits, place, plan, prePush, signal, tasks, verify };
-    return landAsPullRequest(toolNamed('gh', repository, { onRetry, signal }), work, this.#retryCommand);
+    return this.#publish(toolNamed('gh', repository, { onRetry, signal }), work);
+  }
+
+  async #publish(gh: Tool, work: PullRequestWork): Promise<Pick<Landing, 'lines' | 'pullRequest' | 'record'>> {
+    const { openPullRequest } = await import('../../integrations/github/pull-request.ts');
+    try {
+      const { change, url } = await waitOutOutage(() => openPullRequest(gh, work), hostWaitOptions(this.#options));
+      return { pullRequest: url, lines: [`${change} pull request ${url}`], record: { pullRequest: url } };
+    } catch (error) {
+      if (!(error instanceof SwarmError)) throw error;
+      if (this.#options.signal.aborted) this.#outcome = { kind: 'interrupted' };
+      const { advice } = this.#outcome
+        ? await this.#explain(this.#outcome)
+        : { advice: [`to try again: ${this.#retryCommand}`] };
+      return { lines: [error.message, ...advice], record: { error: error.message } };
+    }
   }
 
   async #explain(
@@ -351,21 +368,6 @@ export class Lander {
     const isStoredTarget = pullRequest === undefined && into === run.into;
     const command = isStoredTarget ? `raft-manager runs land ${run.id}` : landCommand(worktrees);
     return typeof withBase === 'boolean' ? `${command} --${withBase ? '' : 'no-'}with-base` : command;
-  }
-}
-
-async function landAsPullRequest(
-  gh: Tool,
-  work: PullRequestWork,
-  retryCommand: string,
-): Promise<Pick<Landing, 'lines' | 'pullRequest' | 'record'>> {
-  const { openPullRequest } = await import('../../integrations/github/pull-request.ts');
-  try {
-    const { change, url } = await openPullRequest(gh, work);
-    return { pullRequest: url, lines: [`${change} pull request ${url}`], record: { pullRequest: url } };
-  } catch (error) {
-    if (!(error instanceof SwarmError)) throw error;
-    return { lines: [error.message, `to try again: ${retryCommand}`], record: { error: error.message } };
   }
 }
 

@@ -11,6 +11,7 @@ import { makeTemporaryFolder, rm, writeFile } from '../../shell/files.ts';
 import { absolutePath, failureOf, type ProgramResult } from '../../shell/program.ts';
 import { readStored, writeStored } from '../record.ts';
 import { runIn, withWritable } from '../steps/confinement.ts';
+import { diagnoseInstall } from '../steps/outages.ts';
 import type { Step } from '../steps/step.ts';
 import { isLockFile, type LockTool, type LockVersions, lockToolOf, lostUpgrades } from './lock-tools.ts';
 
@@ -108,7 +109,7 @@ async function defer(worktree: Worktree, path: string, files: readonly string[],
  *
  * @returns what the agent must do first. The lock file then stays pending, unless changes of the task could not be
  *   kept, which is reported once.
- * @throws SwarmError STOPPED after `signal`; DATA_DAMAGED; as `runGit` does.
+ * @throws SwarmError STOPPED after `signal`; DATA_DAMAGED; a transient one during an outage; as `runGit` does.
  */
 export async function regenerateLockFiles(worktree: Worktree, step: ToolStep): Promise<LockFailure | undefined> {
   const all = await readPending(worktree);
@@ -139,7 +140,7 @@ interface Finished {
 
 async function regenerate(
   worktree: Worktree,
-  { path, blobs, inputs }: Pending,
+  { path, blobs, commits, inputs }: Pending,
   step: ToolStep,
 ): Promise<LockFailure | Finished> {
   const file = join(worktree.path, path);
@@ -166,7 +167,10 @@ async function regenerate(
     try {
       await writeFile(file, text);
       failure = await runTool(lock, step);
-      if (failure !== undefined) continue;
+      if (failure !== undefined) {
+        await throwIfOutage(lock, { ...step, output: failure.output, reference: commits.result });
+        continue;
+      }
       await gitOn(worktree, ['add', '--force'], path);
       const lost = lostUpgrades(tool, { base, task, result: await readFile(file, 'utf8') });
       return lost.length === 0 ? {} : { missing: `these versions that you chose: ${lost.join(', ')}` };
@@ -179,6 +183,15 @@ async function regenerate(
     reason: `Cannot regenerate ${path}: ${failure?.reason}. Fix ${manifest} or the manifest that the output names. ${advice}`,
     output: failure?.output ?? '',
   };
+}
+
+/** A host that only the task names is for its agent to fix. */
+async function throwIfOutage(
+  { tool, worktree }: LockFile,
+  failed: ToolStep & Record<'output' | 'reference', string>,
+): Promise<void> {
+  const network = await diagnoseInstall(worktree, { ...failed, name: tool.command[0] });
+  if (network !== undefined && network.host !== 'new') throw network.error;
 }
 
 /** The text from which the tool starts. Where both sides changed the same entry, the tools prefer the result's. */

@@ -23,17 +23,18 @@ const MAX_TRIES = 20;
 
 /**
  * Runs `work`, which starts programs of the user or an agent in a worktree, and repairs the shared state before and after
- * it. `kind`: `client` if it may start a sandbox.
+ * it. `kind`: `client` if it may start a sandbox. `retry` may repeat a repair that has failed, so that `work` is not lost.
  */
 export async function guardSharedState<T>(
   worktree: Worktree,
   kind: 'command' | 'client',
   work: () => Promise<T>,
+  retry: (repair: () => Promise<void>) => Promise<void> = (repair) => repair(),
 ): Promise<T> {
   const { path, place, record, slot } = worktree;
   const common = gitFolder(place.repository);
   const store = new SharedStore(common);
-  await check(place.repository, { record, next: activityOf(worktree, kind) });
+  await retry(() => check(place.repository, { record, next: activityOf(worktree, kind) }));
   const before = { log: headLog(worktree), refs: store.refs };
   const remotes = store.read('baseline')?.remotes.map((name) => `- remote/${name}\n`) ?? [];
   installGitWrapper({ common, path, refs: before.refs + remotes.join(''), slot });
@@ -41,7 +42,7 @@ export async function guardSharedState<T>(
     return await work();
   } finally {
     const repair = () => restoreBranches(worktree, before);
-    await check(place.repository, { record, next: activityOf(worktree, 'idle'), repair });
+    await retry(() => check(place.repository, { record, next: activityOf(worktree, 'idle'), repair }));
   }
 }
 

@@ -115,14 +115,17 @@ const DEPENDENCIES = [
   '.ruby-version',
 ];
 
+export const DEPENDENCY_PATHSPECS: readonly string[] = DEPENDENCIES.map((name) => `:(glob)**/${name}`);
+
 /**
  * Runs `setup` in a worktree, unless it has succeeded there and the files that name dependencies are still the same. Call
  * it before each use: also after a merge, the packages of others may be missing. Its daemons keep running until
  * `endDaemons`, after which it is needed again.
  */
 export async function runSetup(worktree: Worktree, step: Step): Promise<StepResult> {
-  const paths = DEPENDENCIES.map((name) => `:(glob)**/${name}`);
-  const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...paths], { signal: step.signal });
+  const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...DEPENDENCY_PATHSPECS], {
+    signal: step.signal,
+  });
   const prepared = sha256Of(`${step.command}\0${stdout}`);
   const { needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
   if (earlier === prepared && (!needsDaemons || (await hasDaemons(worktree)))) return NOT_NEEDED;

@@ -154,7 +154,7 @@ test('an unreachable remote delays a merge with a visible reason, and verify doe
   await expect.poll(() => batchesOf(swarm)).toEqual(['a']);
   renameSync(remote, away);
   open(swarm);
-  await expect.poll(() => swarm.log.task('a').reason).toMatch(/^retrying after an error: .*origin/);
+  await expect.poll(() => swarm.log.task('a').reason).toMatch(/^waiting out an outage .*origin/);
   renameSync(away, remote);
   expect((await work).a).toMatchObject({ state: 'completed', attempts: 1, failures: 0, reason: '' });
   expect(batchesOf(swarm)).toEqual(['a']);

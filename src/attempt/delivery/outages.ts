@@ -1,0 +1,39 @@
+/** How the steps in a task's own worktree wait for the network and for disk space. */
+import type { ExecutionResult } from '../../executors/port.ts';
+import { hasKind } from '../../protocol/errors.ts';
+import { fullDiskError } from '../../shell/full-disk.ts';
+import { requireSpace } from '../../worktree/steps/outages.ts';
+import type { Attempt } from '../open-attempt.ts';
+
+type Waiter = Pick<Attempt, 'merger' | 'signal' | 'worktree'>;
+
+/**
+ * As `Merger.patiently`, but starts `step` only with free space. A lock or a timeout is thrown: the agent may have caused
+ * it, and only the next attempt removes stale locks.
+ */
+export async function despiteOutages<T>({ merger, worktree }: Waiter, step: () => Promise<T>): Promise<T> {
+  const ended = await merger.patiently(async (): Promise<{ value: T } | { error: unknown }> => {
+    requireSpace(worktree);
+    try {
+      return { value: await step() };
+    } catch (error) {
+      if (hasKind(error, 'contention', 'timeout')) return { error };
+      throw error;
+    }
+  });
+  if ('error' in ended) throw ended.error;
+  return ended.value;
+}
+
+/** Calls an agent that has failed on a full disk again when there is space. */
+export async function despiteFullDisk(attempt: Waiter, call: () => Promise<ExecutionResult>): Promise<ExecutionResult> {
+  const { merger, signal, worktree } = attempt;
+  for (;;) {
+    const result = await call();
+    const isFault = result.outcome !== 'completed' || result.result?.status === 'blocked';
+    const output = `${result.output}\n${result.reason ?? ''}`;
+    if (!isFault || signal.aborted || fullDiskError([worktree.path, worktree.record], output) === undefined)
+      return result;
+    await merger.patiently(async () => requireSpace(worktree, output));
+  }
+}

@@ -1,0 +1,53 @@
+/** Runs `setup` in the worktree of a task. */
+import { lstatSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { gitIn, type Worktree } from '../../git/place.ts';
+import { checkSetup } from '../../merge-queue/check.ts';
+import type { CheckOutcome } from '../../merge-queue/port.ts';
+import { ruleOutOutage } from '../../merge-queue/setup-outage.ts';
+import { present } from '../../protocol/present.ts';
+import type { Failure } from '../../tasks/queue/merge-policy.ts';
+import { removeAll } from '../../worktree/cleanup/remove-all.ts';
+import { uncommittedWork } from '../../worktree/commit/provenance.ts';
+import type { Attempt } from '../open-attempt.ts';
+import { despiteOutages } from './outages.ts';
+
+/** `fresh`: it was just checked out, and has neither conflicts nor an agent's files. */
+export type WorktreeState = 'fresh' | 'used';
+
+/** Runs `setup` if the worktree needs it, waits out outages, and returns any other failure. */
+export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Promise<Failure | undefined> {
+  const { confinement, environment, measure, report: onOutput, setupKey, signal, spec, worktree } = attempt;
+  const { directory, setup } = spec;
+  if (setup === undefined) return undefined;
+  const step = { confinement, environment, onOutput, signal, ...present({ directory }) };
+  const check = { ...step, setup, setupKey, commit: state === 'fresh' ? await cleanCommitOf(attempt) : undefined };
+  let startedAt: number | undefined;
+  const run = async (): Promise<CheckOutcome> => {
+    if (state === 'fresh' && startedAt !== undefined) await removeCreatedSince(worktree, startedAt);
+    startedAt ??= Date.now();
+    const failure = await checkSetup(worktree, setup, step);
+    return failure === undefined ? { kind: 'passed', output: '' } : { kind: 'failed', failure };
+  };
+  const untilDecided = async (): Promise<Failure | undefined> => {
+    const outcome = await despiteOutages(attempt, () => ruleOutOutage(worktree, check, run));
+    return outcome.kind === 'failed' ? outcome.failure : undefined;
+  };
+  return measure('setup', untilDecided, (failure) => ({ error: failure?.reason }));
+}
+
+/** Undefined if a pre hook has added files, which a clean checkout lacks. */
+async function cleanCommitOf({ host, worktree }: Attempt): Promise<string | undefined> {
+  if (host.hooks.length > 0 && (await uncommittedWork(worktree)).length > 0) return undefined;
+  return (await gitIn(worktree, ['rev-parse', 'HEAD'])).stdout.trim();
+}
+
+/** A command such as `mkdir build && npm ci` would fail on what its last try has left. */
+async function removeCreatedSince(worktree: Worktree, time: number): Promise<void> {
+  const { stdout } = await gitIn(worktree, ['ls-files', '--others', '--directory', '-z']);
+  const paths = stdout
+    .split('\0')
+    .slice(0, -1)
+    .map((name) => resolve(worktree.path, name));
+  await removeAll(paths.filter((path) => (lstatSync(path, { throwIfNoEntry: false })?.birthtimeMs ?? 0) > time));
+}

@@ -1,0 +1,18 @@
+/** How the process that starts or lands a run waits out an outage. */
+import type { OutageWaitOptions } from '../../node/outage-wait.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import type { RunListener } from './events.ts';
+
+/** A run that has ended has no host that could stop it, and a user waits for its landing. */
+const ENDED_LIMIT_MS: Millis = 120_000;
+
+interface Waiter {
+  readonly hasEnded?: boolean;
+  readonly onEvent: RunListener;
+  readonly signal: AbortSignal;
+}
+
+export function hostWaitOptions({ hasEnded, onEvent, signal }: Waiter): OutageWaitOptions {
+  if (!hasEnded) return { signal, show: (reason) => onEvent({ type: 'outage', reason }) };
+  return { signal, limitMs: ENDED_LIMIT_MS, show: (text) => text && onEvent({ type: 'warning', text }) };
+}
