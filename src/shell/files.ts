@@ -5,8 +5,9 @@ import { lstat, readdir } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { promisify } from 'node:util';
-import { ifMissing, isSystemError, orElse, SwarmError } from '../protocol/errors.ts';
+import { ifMissing, isCode, isSystemError, orElse, SwarmError } from '../protocol/errors.ts';
 import { processStart } from './processes.ts';
+import { ifInaccessible, restrictedPaths } from './restricted-paths.ts';
 
 // Claude Code's hooks write files at every tool call: no schema library here.
 
@@ -51,10 +52,38 @@ export const cp = checkedLater(promises.cp, 'not followed', 2);
 export const mkdir = checkedLater(promises.mkdir, 'followed');
 export const mkdtemp = checkedLater(promises.mkdtemp, 'not followed');
 export const rename = checkedLater(promises.rename, 'not followed', 2);
-export const rm = checkedLater(promises.rm, 'not followed');
 export const rmdir = checkedLater(promises.rmdir, 'not followed');
 export const unlink = checkedLater(promises.unlink, 'not followed');
 export const writeFile = checkedLater(promises.writeFile, 'followed');
+
+/** With `recursive`, it also removes unreadable and read-only directories. */
+export const rm: typeof promises.rm = async (path, options) => {
+  refuseLinks(String(path), 'not followed');
+  try {
+    await promises.rm(path, options);
+  } catch (error) {
+    if (!options?.recursive || !isCode(error, 'EACCES', 'EPERM', 'ENOTEMPTY')) throw error;
+    await grantAccess(String(path));
+    await promises.rm(path, options);
+  }
+};
+
+/**
+ * Gives the owner access to the `restrictedPaths` in `top`. Those of other users stay as they are.
+ *
+ * @returns a function that restores their modes.
+ */
+export async function grantAccess(top: string, isSkipped = (_directory: string) => false): Promise<() => void> {
+  const setMode = (path: Buffer, mode: number): void => orElse(() => chmodSync(path, mode), ifInaccessible);
+  const changed: (readonly [Buffer, number])[] = [];
+  for await (const { mode, needed, path } of restrictedPaths(top, isSkipped)) {
+    setMode(path, mode | needed);
+    changed.push([path, mode]);
+  }
+  return () => {
+    for (const [path, mode] of changed.toReversed()) setMode(path, mode);
+  };
+}
 
 /** The link may lead anywhere; only its own path is checked. */
 export const symlink: typeof promises.symlink = async (target, path) => {

@@ -29,6 +29,7 @@ import { attributeRepositories } from './commit/nested-repositories.ts';
 import { recoverProvenance, startProvenance } from './commit/provenance.ts';
 import { discardIsolation } from './isolation/directory.ts';
 import { unshareFiles } from './isolation/shared-files.ts';
+import { grantWorktreeAccess } from './open/access.ts';
 import { directoryName } from './open/directory-names.ts';
 import { copyIncluded } from './open/include.ts';
 import { includeAllFiles } from './open/sparse-checkout.ts';
@@ -108,6 +109,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     const known = await readRecord(record);
     const isOwn = known !== undefined && (await isRegistered(record, known));
     const { path, state } = await locate(place, target, known && { path: known.path, isOwn });
+    await grantWorktreeAccess({ path });
     if (state === 'cut-off') await reconnect(place, target, path);
     const isReadyThere = state !== 'missing' && known?.isReady !== false;
     const found = { path, record, isThere: state !== 'missing', isReady: isReadyThere };

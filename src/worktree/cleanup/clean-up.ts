@@ -9,6 +9,7 @@ import { runProgram } from '../../shell/program.ts';
 import { holderOf } from '../../storage/folder-lock.ts';
 import { uncommittedWork } from '../commit/provenance.ts';
 import { discardIsolation } from '../isolation/directory.ts';
+import { grantWorktreeAccess } from '../open/access.ts';
 import { isMergeCheckout } from '../open/merge-checkout.ts';
 import { isRegistered, readRecord, recordFile, recordsOf } from '../record.ts';
 import { hasLanded } from '../result/landed.ts';
@@ -16,12 +17,14 @@ import { endAbandonedDaemons, endDaemons } from '../steps/daemons.ts';
 import { taskOf } from '../task-start.ts';
 import { MERGE_FOLDER, stateOf, type TaskWorktree } from '../worktree.ts';
 import { archiveWork, pruneArchives, type TaskArchive } from './archive.ts';
+import { isUndeletable } from './remove-all.ts';
 import { removeCheckout } from './remove-checkout.ts';
 import { deleteRefs, foreignBranches, isPrivate, type Refs, readRunRefs } from './run-refs.ts';
 import {
   type CommitState,
   type FolderWork,
   hasUnmerged,
+  type InspectedFolder,
   inspectFolder,
   judgeTips,
   type TaskTip,
@@ -329,9 +332,9 @@ async function describeRun(repository: string, leftovers: Leftovers): Promise<re
 async function readTips(repository: string, entries: readonly Located[], refs: Refs) {
   const uncommitted = new Map<string, string>();
   const tips: TaskTip[] = [];
-  for (const { branch, path, record, task } of entries) {
+  for (const { branch, path, record, task, usedBy } of entries) {
     if (task === null) continue;
-    const folder = path === null ? { head: undefined } : await tryInspect(repository, { path, record });
+    const folder = path === null ? { head: undefined } : await tryInspect(repository, { path, record, usedBy });
     if ('risk' in folder) uncommitted.set(task, folder.risk);
     const commits = 'risk' in folder ? [] : distinct([refs.get(`refs/heads/${branch}`), folder.head]);
     tips.push(...commits.map((commit) => ({ taskId: task, commit, record })));
@@ -340,7 +343,7 @@ async function readTips(repository: string, entries: readonly Located[], refs: R
 }
 
 /** A worktree that cannot be read, or that its worker removes meanwhile, must not fail the listing of the others. */
-async function tryInspect(repository: string, folder: Pick<TaskWorktree, 'path' | 'record'>): Promise<FolderWork> {
+async function tryInspect(repository: string, folder: InspectedFolder): Promise<FolderWork> {
   try {
     return await inspectFolder(repository, folder);
   } catch (error) {
@@ -401,7 +404,12 @@ async function removeFolder(repository: string, record: string, ignored?: readon
   const removal = hasWork ? await tryArchive({ path: known.path, record }, ignored) : {};
   if (removal.reason !== undefined) return removal;
   await discardIsolation(known);
-  if (state !== 'foreign') await removeCheckout(repository, { path: known.path, record });
+  try {
+    if (state !== 'foreign') await removeCheckout(repository, { path: known.path, record });
+  } catch (error) {
+    if (!isUndeletable(error)) throw error;
+    return { ...removal, reason: `${error.message}; delete it as the user who owns its files` };
+  }
   // The lock stays: another process may wait for it.
   const files = (await readdir(record)).filter((name) => !name.startsWith('lock')).map((name) => join(record, name));
   for (const file of [...files.filter((one) => one !== recordFile(record)), recordFile(record)]) {
@@ -415,6 +423,7 @@ async function tryArchive(
   paths?: readonly string[],
 ): Promise<Removal> {
   try {
+    if (paths === undefined) await grantWorktreeAccess(worktree);
     const files = await archiveWork(worktree, paths);
     return files === undefined ? {} : { archive: { task: taskOf(worktree.record), ...files } };
   } catch (error) {

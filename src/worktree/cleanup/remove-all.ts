@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { SwarmError } from '../../protocol/errors.ts';
+import { grantAccess } from '../../shell/files.ts';
 import { runProgram } from '../../shell/program.ts';
 
 const REMOVAL_TIMEOUT_MS = 10 * 60_000;
@@ -12,9 +13,14 @@ export async function removeAll(paths: readonly string[]): Promise<void> {
   await runProgram(removal);
   const left = paths.filter(existsSync);
   if (left.length === 0) return;
-  // Directories that may not be read or written to, such as those of downloaded Go modules.
-  await runProgram({ ...run, program: 'chmod', args: ['-R', 'u+rwX', ...left], signal });
+  for (const path of left) await grantAccess(path);
   const { output } = await runProgram(removal);
   const path = left.find(existsSync);
-  if (path !== undefined) throw new SwarmError('BAD_INPUT', `cannot remove ${path}: ${output.trim()}`);
+  if (path === undefined) return;
+  throw new SwarmError('BAD_INPUT', `cannot remove ${path}: ${output.trim().split('\n', 1)[0]}`, { undeletable: path });
+}
+
+/** True if `removeAll` has had to leave something, such as the files of another user. */
+export function isUndeletable(error: unknown): error is SwarmError {
+  return error instanceof SwarmError && 'undeletable' in error.details;
 }

@@ -1,8 +1,10 @@
+import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { gitAt, type Worktree } from '../../git/place.ts';
 import { ifCode, ifMissing } from '../../protocol/errors.ts';
 import { rename, rmdir } from '../../shell/files.ts';
+import { grantTopAccess } from '../open/access.ts';
 import { releaseSharedState } from '../shared-state/guard.ts';
 import { removeAll } from './remove-all.ts';
 
@@ -15,12 +17,23 @@ export async function removeCheckout(
   { path, record }: Pick<Worktree, 'path' | 'record'>,
 ): Promise<void> {
   await releaseSharedState(repository, record);
-  const doomed = `${path}=removed`;
-  if (existsSync(doomed)) await removeAll([doomed]);
-  await rename(path, doomed).catch(ifMissing);
+  await grantTopAccess({ path });
+  await moveToTrash(path).catch(ifMissing);
   await gitAt({ repository }, ['worktree', 'remove', '--force', path], { exitCodes: [128] });
-  await removeAll([doomed]);
+  await removeAll([trashOf(path)]);
   for (const around of [dirname(path), dirname(dirname(path))]) {
     await rmdir(around).catch(ifCode('ENOENT', 'ENOTEMPTY', 'EEXIST'));
   }
+}
+
+/** Moves the directory of a worktree to where `removeCheckout` deletes it, and returns its new path. */
+export async function moveToTrash(path: string): Promise<string> {
+  const trash = trashOf(path);
+  const moved = existsSync(trash) ? join(trash, randomUUID()) : trash;
+  await rename(path, moved);
+  return moved;
+}
+
+function trashOf(path: string): string {
+  return `${path}=removed`;
 }

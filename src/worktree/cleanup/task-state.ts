@@ -1,12 +1,13 @@
 /** Decides whether the worktree and the branch of a task hold work that exists nowhere else. */
 import { existsSync } from 'node:fs';
-import { gitAt, gitFolder, gitIn, type RunPlace } from '../../git/place.ts';
+import { gitAt, gitFolder, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { ifSwarmError } from '../../protocol/errors.ts';
 import { asLines, asPath } from '../../protocol/text.ts';
 import { nestedWork } from '../commit/nested-repositories.ts';
 import { uncommittedWork } from '../commit/provenance.ts';
 import { newFiles } from '../commit/stage.ts';
 import { taskTrailer } from '../commit/trailer.ts';
+import { grantWorktreeAccess } from '../open/access.ts';
 import { readRecord } from '../record.ts';
 import { addsNothing, hasLanded } from '../result/landed.ts';
 import { findStart, isLandingOf, type LogEntry, readLog } from '../task-start.ts';
@@ -44,14 +45,20 @@ const UNCOMMITTED = { risk: 'it has uncommitted changes; run "git status" there 
 /** A line of `git status --porcelain=v2`, except for a submodule whose HEAD is merely not the recorded one. */
 const CHANGE = /^(?!1 \.M S)[^#\n]/m;
 
+/** `usedBy`: the process of another holder, whose commands may be running there. */
+export interface InspectedFolder extends Pick<Worktree, 'path' | 'record'> {
+  readonly usedBy?: number | null;
+}
+
 export async function inspectFolder(
   repository: string,
-  { path, record }: { readonly path: string; readonly record: string },
+  { path, record, usedBy = null }: InspectedFolder,
 ): Promise<FolderWork> {
   if (!existsSync(path)) return { head: undefined, ignored: [] };
   // Git cannot compare a directory that it has forgotten.
   if (stateOf(path, gitFolder(repository), true) !== 'linked') return UNCOMMITTED;
   const folder = { path, record, place: { repository } };
+  if (usedBy === null) await grantWorktreeAccess(folder);
   const [nested] = await nestedWork(folder);
   if (nested !== undefined) return { risk: `the nested repository ${asPath(nested.path)} has ${nested.summary}` };
   const args = ['status', '--porcelain=v2', '--branch', '--untracked-files=no', '--ignore-submodules=dirty'];

@@ -9,6 +9,7 @@ import { asData, withoutMiddle } from '../../protocol/text.ts';
 import { rm } from '../../shell/files.ts';
 import { writeConflicts } from '../conflicts/conflict-record.ts';
 import { leftMarkers } from '../conflicts/resolution.ts';
+import { grantWorktreeAccess } from '../open/access.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../record.ts';
 import type { Confinement } from '../steps/confinement.ts';
 import { ownStart } from '../task-start.ts';
@@ -83,6 +84,7 @@ const MAX_QUOTED_MESSAGE_CHARS = 500;
  */
 export async function commitTask(worktree: TaskWorktree, options: CommitOptions): Promise<CommitOutcome> {
   await noteProposal(worktree, options);
+  await grantWorktreeAccess(worktree);
   const staged = await stageAll(worktree, options);
   if ('refused' in staged) return staged;
   const outcome = await commitStaged(worktree, staged, options);

@@ -10,6 +10,7 @@ import * as z from 'zod';
 import { Pauses } from '../../git/changes.ts';
 import { excludeFile, type Worktree } from '../../git/place.ts';
 import { rm } from '../../shell/files.ts';
+import { grantWorktreeAccess } from '../open/access.ts';
 import { readStored, writeStored } from '../record.ts';
 import { isDependencyPath } from './dependency-folders.ts';
 import { FileState, listFiles, scanFiles } from './path-scan.ts';
@@ -62,6 +63,7 @@ export async function startProvenance(worktree: Folder): Promise<void> {
  * @throws SwarmError DATA_DAMAGED; as `runGit` does.
  */
 export async function asSetup<T>(worktree: Folder, run: () => Promise<T>): Promise<T> {
+  await grantWorktreeAccess(worktree);
   const known = await finishSetup(worktree, await load(worktree));
   const [{ untracked }, status] = await Promise.all([scanFiles(worktree), readStatus(worktree)]);
   // The agent may have staged files of other writers.
@@ -72,7 +74,9 @@ export async function asSetup<T>(worktree: Folder, run: () => Promise<T>): Promi
   try {
     return await run();
   } finally {
-    await finishSetup(worktree, started);
+    // Tests may rely on the modes that `setup` has set.
+    const restoreModes = await grantWorktreeAccess(worktree);
+    await finishSetup(worktree, started).finally(restoreModes);
   }
 }
 

@@ -8,6 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { lockOneOf } from '../../git/locks.ts';
 import { gitFolder, idOf, type RunPlace, taskBranch, type Worktree } from '../../git/place.ts';
 import { holderOf } from '../../storage/folder-lock.ts';
+import { grantTopAccess } from '../open/access.ts';
 import { areHooksIntact, restoreBaseline } from './baseline.ts';
 import { addFindings, takeFindings } from './findings.ts';
 import { installGitWrapper } from './git-wrapper.ts';
@@ -41,6 +42,7 @@ export async function guardSharedState<T>(
   try {
     return await work();
   } finally {
+    await grantTopAccess(worktree);
     const repair = () => restoreBranches(worktree, before);
     await retry(() => check(place.repository, { record, next: activityOf(worktree, 'idle'), repair }));
   }
