@@ -169,7 +169,8 @@ class Driver {
     const failure = end?.kind === 'failed' ? end.failure : undefined;
     if (batch.requests.length === 0) {
       const base = { commit: view.head, ...present({ failure: failure?.reason }) };
-      if (batch.onto === undefined && batch.task.worktree.verify !== undefined) await this.#hold.report({ base });
+      const isOfHead = batch.onto === undefined && batch.task.worktree.verify !== undefined;
+      if (isOfHead && (failure === undefined || this.#policy.hasBaseFailed(batch))) await this.#hold.report({ base });
       this.#policy.onBase(batch, failure);
     } else if (end?.kind === 'passed') await this.#decide(build, end);
     else this.#policy.onFailed(batch, stacked, failure ?? conflictIn([]));

@@ -36,7 +36,7 @@ export function queueProblems({ baseFailure, waitsFor }: QueueJson, quote = (tex
   ];
 }
 
-/** The notices except those about a failing base, which may pass by now. `baseFailure` is its current state. */
+/** The notices for a view that also shows `baseFailure`. */
 export function currentNotices({ notices }: QueueJson): readonly string[] {
   return notices.filter((notice) => !notice.startsWith(BASE_FAILS));
 }

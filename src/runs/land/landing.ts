@@ -10,6 +10,7 @@ import { present } from '../../protocol/present.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { RunResult, TaskSpec } from '../../tasks/commands/command.ts';
+import { validNotices } from '../../tasks/queue/queue-record.ts';
 import { isFinal } from '../../tasks/run/completion.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
@@ -132,7 +133,7 @@ export class Lander {
     const landing = await this.#deliver(delivery);
     if (landing.record !== undefined) await store.recordResult(landing.record);
     const notices = new Set([
-      ...((await store.queue())?.notices ?? []).filter((one) => !shown.has(one)),
+      ...validNotices((await store.queue()) ?? { notices: [] }).filter((one) => !shown.has(one)),
       ...this.#notices,
     ]);
     return { ...landing, lines: [...notices, ...landing.lines] };

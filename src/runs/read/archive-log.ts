@@ -2,7 +2,7 @@ import { MAX_QUEUE_NOTICES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { type RunArchive, readArchive, saveArchive } from '../../swarm/data-dir/run-folder.ts';
-import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
+import { type QueueRecord, validNotices } from '../../tasks/queue/queue-record.ts';
 import { resultJson } from '../../tasks/run/run.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import { NO_USAGE } from '../../tasks/task/usage.ts';
@@ -69,7 +69,8 @@ function withNotice({ queue }: RunArchive, notice: string | undefined): readonly
 }
 
 function withRecord(archive: RunArchive, queue: QueueRecord): RunArchive {
-  const { failure: baseFailure = null, head, name, notices, verified } = queue;
+  const { failure: baseFailure = null, head, name, verified } = queue;
+  const notices = validNotices(queue);
   const idle = { holder: null, waiting: [], verifying: [], returned: [], standby: [], waitsFor: null };
   return { ...archive, queue, run: { ...archive.run, queue: { name, head, verified, baseFailure, ...idle, notices } } };
 }

@@ -50,6 +50,8 @@ export class MergePolicy {
   readonly #failsAlike: FailsAlike;
   #window = FIRST_WINDOW;
   #hasCheckedBase = false;
+  /** The groups whose base was verified after the latest failure of their work. */
+  readonly #recentBases = new Set<string>();
   /** The head that the next three fields are about. */
   #head: string | undefined;
   #bases = new Map<string, Trial | 'passed'>();
@@ -117,20 +119,26 @@ export class MergePolicy {
     ].filter((requests) => requests.some(isWaiting));
     const alone = aloneOf(first);
     if (untried !== undefined || alone === undefined) return verify(untried ?? [first]);
-    // So may the failure of the base.
-    if (base.count < 2) return { kind: 'verify', batch: batchOf(first, []) };
+    // So may the failure of the base, or its cause may be gone by now.
+    if (base.count < 2 || !this.#recentBases.has(group)) return { kind: 'verify', batch: batchOf(first, []) };
     // It makes the base pass, so other work cannot help it.
     if (isLoss(alone)) return { kind: 'reject', request: first, rejection: { ...alone.failure, head: queue.head } };
     const code = isAlike(alone) ? 'BASE_FAILING' : alone.failure.code;
     return { kind: 'reject', request: first, rejection: { ...alone.failure, code, head: queue.head, isBaseRed: true } };
   }
 
+  /** Whether the latest run on the base of `batch` has failed, so that another failure confirms it. */
+  hasBaseFailed(batch: Batch): boolean {
+    return typeof this.#bases.get(groupOf({ ...batch.task, work: batch })) === 'object';
+  }
+
   /** The base of `batch` was verified alone. */
   onBase(batch: Batch, failure: Failure | undefined): void {
-    this.#hasCheckedBase = true;
     const group = groupOf({ ...batch.task, work: batch });
     const known = this.#bases.get(group);
     const count = typeof known === 'object' ? known.count + 1 : 1;
+    this.#hasCheckedBase ||= failure === undefined || count > 1;
+    this.#recentBases.add(group);
     this.#bases.set(group, failure === undefined ? 'passed' : { failure, count });
   }
 
@@ -141,7 +149,9 @@ export class MergePolicy {
     }
     // Nothing was verified, because all of it had conflicts.
     if (stacked[0] === undefined) return;
-    const base = this.#bases.get(groupOf(stacked[0]));
+    const group = groupOf(stacked[0]);
+    this.#recentBases.delete(group);
+    const base = this.#bases.get(group);
     const isBlameless = base !== undefined && base !== 'passed';
     this.#suspects = isBlameless ? [] : stacked.filter(isWaiting);
     if (!isBlameless) this.#window = Math.max(1, Math.floor(this.#window / 2));

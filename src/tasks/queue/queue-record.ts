@@ -87,3 +87,9 @@ export function isDecided(request: Pick<MergeRequest, 'status'> | undefined): bo
 export function isMergeable(request: Pick<MergeRequest, 'status'> | undefined): boolean {
   return request?.status === 'waiting' || request?.status === 'verifying' || request?.status === 'standby';
 }
+
+/** The notices that are still true: of those about a failing base only the latest, and only while the head fails. */
+export function validNotices({ failure, notices }: Pick<QueueRecord, 'failure' | 'notices'>): readonly string[] {
+  const current = failure === undefined ? -1 : notices.findLastIndex((notice) => notice.startsWith(BASE_FAILS));
+  return notices.filter((notice, at) => at === current || !notice.startsWith(BASE_FAILS));
+}

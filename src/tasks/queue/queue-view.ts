@@ -9,7 +9,7 @@ import { type SandboxSpec, sandboxSpecOf } from '../task/sandbox.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
 import type { WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
 import { requestersOf } from './queue-lease.ts';
-import type { MergeRequest, QueueRecord, RequestStatus } from './queue-record.ts';
+import { type MergeRequest, type QueueRecord, type RequestStatus, validNotices } from './queue-record.ts';
 
 /** What is needed to run the `setup` and `verify` of a task. */
 export interface CheckedTask extends Pick<TaskSpec, 'env' | 'envFrom'>, SandboxSpec {
@@ -105,6 +105,6 @@ export function toQueueJson(state: MachineState, queue: QueueRecord, shown = (id
     returned: having('returned'),
     standby: having('standby'),
     waitsFor: queue.waitsFor ?? null,
-    notices: queue.notices,
+    notices: validNotices(queue),
   };
 }

@@ -47,6 +47,6 @@ test('a failing base is reported during the run, and status, task list and why-s
   const { exitCode, stdout } = await run.ended;
   expect(exitCode).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ tasks: [{ state: 'completed' }, { state: 'completed' }] });
-  expect(await text('runs', 'show', 'plan')).not.toContain('base fails');
+  expect(await text('runs', 'show', 'plan', '--json')).not.toContain('base fails');
   await allGone(project);
 });

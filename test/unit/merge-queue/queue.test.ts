@@ -82,6 +82,18 @@ test('work that fails once and then passes is merged, and reported as flaky', as
   expect(swarm.calls).toEqual(['a']);
 });
 
+test('a base that fails once is not called failing', async () => {
+  const swarm = new WorktreeSwarm({ verify: 'test -e ~/failed || { touch ~/failed; exit 3; }' });
+  let notices: readonly string[] | undefined;
+  const a: Script = async (execution) => {
+    await expect.poll(() => swarm.log.machine.queues.get('r1')?.verified).toBe(true);
+    notices = swarm.log.machine.queues.get('r1')?.notices;
+    return writes({ a: '' })(execution, 1);
+  };
+  expect((await swarm.work({ a })).a).toMatchObject({ state: 'completed' });
+  expect(notices).toEqual([]);
+});
+
 describe('on a base that fails', () => {
   const verify = 's=0; for t in 1 2; do test -e fix$t || { echo "FAIL: test$t"; s=1; }; done; exit $s';
 

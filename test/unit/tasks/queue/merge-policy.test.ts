@@ -134,6 +134,15 @@ describe('the policy', () => {
     expect(new Holder(log, () => []).drain()).toBe('base passes');
   });
 
+  test('repeats a first check that fails, and verifies the base again before it blames it', () => {
+    const log = new MergeLog('a');
+    log.held('a');
+    const holder = new Holder(log, (names, run) => when(run <= 2 || names.includes('a'), 'test'));
+    expect(holder.drain()).toBe('base fails; base fails');
+    log.enqueue('a');
+    expect(holder.drain()).toBe('base fails; base fails; a fails; base passes; a fails; reject a: VERIFY_FAILED');
+  });
+
   test('stacks a further batch on one that is running, but not after a failure', () => {
     const log = new MergeLog('a', 'b', 'c');
     const policy = new MergePolicy(failsAlike);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { validNotices } from '../../../../src/tasks/queue/queue-record.ts';
 import { RUN_LEVEL } from '../../../../src/tasks/run/run.ts';
 import { bytesOf, iterated, Log, restored } from '../../../support/tasks/log.ts';
 import { BASE, commitId, MergeLog } from '../../../support/tasks/merge-log.ts';
@@ -103,6 +104,15 @@ describe('a report', () => {
       verified: false,
       notices: [expect.stringContaining('base fails')],
     });
+  });
+
+  test('of a base that passes again withdraws the notice', () => {
+    const log = new MergeLog();
+    for (const failure of ['old', 'new'])
+      log.ok({ kind: 'report-queue', ...log.holder, base: { commit: BASE, failure } });
+    expect(validNotices(log.view)).toEqual([expect.stringContaining('work: new.')]);
+    log.ok({ kind: 'report-queue', ...log.holder, base: { commit: BASE } });
+    expect(validNotices(log.view)).toEqual([]);
   });
 });
 
