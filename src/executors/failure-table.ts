@@ -113,7 +113,8 @@ const RULES: readonly Rule[] = [
   {
     failure: FAILED.UNREACHABLE,
     type: /^APIConnectionError$/,
-    wording: /connection failed|(cannot|unable to) connect|stream disconnected|fetch failed|ECONNREFUSED|ENOTFOUND/i,
+    wording:
+      /connection (failed|reset)|(cannot|unable to) connect|stream disconnected|fetch failed|API Error: terminated|ECONN(REFUSED|RESET)|ENOTFOUND|EAI_AGAIN/i,
   },
   { failure: FAILED.BROKEN_ANSWER, type: /^error_max_structured_output_retries$/ },
   {

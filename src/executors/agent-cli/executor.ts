@@ -104,7 +104,15 @@ class Attempt {
     const saved = await this.#execution.checkpoint.load();
     if (saved === undefined) return undefined;
     const session = decodeSession(saved.state, this.#scope());
-    return session === undefined ? undefined : { kind: 'resumed', turns: saved.turn, ...session };
+    if (session === undefined) return undefined;
+    // A session keeps the prompt of a failed call, so the tries of a long outage would fill its context.
+    const fork = this.#execution.isRepeated ? this.#forkOf(session) : {};
+    return { kind: 'resumed', turns: saved.turn, ...session, ...fork };
+  }
+
+  /** Empty if the client cannot fork. */
+  #forkOf({ id }: Pick<ClientSession, 'id'>): Partial<Pick<ClientSession, 'id' | 'parent'>> {
+    return this.#client.forks === undefined ? {} : { id: randomUUID(), parent: id };
   }
 
   /** The session of the task that this one follows up. A fork leaves it unchanged for other follow-ups. */
@@ -115,8 +123,7 @@ class Attempt {
     const scope = forks === 'anywhere' ? { ...this.#scope(), cwd: undefined } : this.#scope();
     const found = state && decodeSession(state, scope);
     if (found === undefined) return undefined;
-    const fork = forks === undefined ? {} : { id: randomUUID(), parent: found.id };
-    return { ...found, ...fork, kind: 'follow-up', turns: 0, spent: budget.spent };
+    return { ...found, ...this.#forkOf(found), kind: 'follow-up', turns: 0, spent: budget.spent };
   }
 
   #scope(): SessionScope {

@@ -36,6 +36,8 @@ test.each<FailureReport & { readonly code: string | undefined }>([
   { code: 'OVERLOADED', text: 'unexpected status 503 Service Unavailable: invalid api key store' },
   { code: 'BAD_REQUEST', text: '{"error":{"type":"invalid_request_error","message":"bad field"}}' },
   // Wording only.
+  { code: 'UNREACHABLE', text: 'Connection reset by server' },
+  { code: 'UNREACHABLE', text: '[API Error: terminated]' },
   { code: 'RATE_LIMITED', text: 'Too many tokens' },
   { code: 'BILLING', text: 'Quota exceeded. Check your plan and billing details.' },
   {

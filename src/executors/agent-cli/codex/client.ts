@@ -5,6 +5,7 @@ import { NO_USAGE, type Usage, usageSince, withUnpriced } from '../../../tasks/t
 import { reportText } from '../../agent-result.ts';
 import { callLine } from '../../call-line.ts';
 import { Denials } from '../../denials.ts';
+import { FAILED } from '../../failures.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import {
   type AgentClient,
@@ -165,8 +166,10 @@ class CodexTranscript implements Transcript {
       case 'item.completed':
         return this.#parseItem(event.item);
       case 'error':
-        // Also emitted for a request that is retried. Only `turn.failed` is fatal.
-        return notice(event.message);
+        // Also emitted for a request that is retried. Without a network the client would retry until the task times out.
+        if (!event.message.startsWith('Reconnecting... waiting for network')) return notice(event.message);
+        this.end = { kind: 'failed', reason: event.message, ...FAILED.UNREACHABLE };
+        return { ...notice(event.message), isFatal: true };
       case 'turn.completed':
         this.#count(event);
         this.end = { kind: 'done', ...this.#answer };

@@ -103,6 +103,10 @@ export const CODEX: Recorded = {
   unknownSession: { stderr: `Error: thread/resume failed: no rollout found for thread id ${THREAD}\n`, exit: 1 },
   failures: [
     {
+      answer: { lines: [{ type: 'error', message: 'Reconnecting... waiting for network (Connection failed)' }] },
+      is: { code: 'UNREACHABLE' },
+    },
+    {
       answer: codexFails('exceeded retry limit, last status: 429 Too Many Requests'),
       is: { code: 'RATE_LIMITED', hold: { code: 'USAGE_LIMIT' } },
     },
