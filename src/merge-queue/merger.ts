@@ -7,7 +7,7 @@ import type { Outage } from '../protocol/outage.ts';
 import { present } from '../protocol/present.ts';
 import type { CommandFields, TaskFence } from '../tasks/commands/command.ts';
 import type { Rejection } from '../tasks/commands/queue-command.ts';
-import { isDecided, isInQueue, QUEUE_LEVEL } from '../tasks/queue/queue-record.ts';
+import { isDecided, isInQueue, isQueuedForMerge, QUEUE_LEVEL } from '../tasks/queue/queue-record.ts';
 import type { QueueView, RequestView } from '../tasks/queue/queue-view.ts';
 import { bareId } from '../tasks/task/task-id.ts';
 import type { WorktreeResult, WorktreeSpec } from '../tasks/task/worktree.ts';
@@ -48,6 +48,7 @@ export class Merger {
   readonly #options: MergerOptions;
   #head: string | undefined;
   #phase: Phase = 'setup';
+  #shownDelay: string | undefined;
 
   constructor(options: MergerOptions) {
     this.#options = options;
@@ -135,7 +136,7 @@ export class Merger {
     // A claimant takes the queue first, so that its work is verified on its own machine.
     if (own !== undefined) await this.#drive(place, enqueue);
     await enqueue();
-    const isVerified = isInQueue(await this.#until(place, (request) => request.status !== 'waiting')) && spec.verify;
+    const isVerified = isInQueue(await this.#until(place, (request) => !isQueuedForMerge(request))) && spec.verify;
     const settle = () => this.#until(place, (request) => !isInQueue(request));
     const errorOf = (request: RequestView) => ({ error: isDecided(request) ? undefined : request.rejection?.reason });
     const ended = await (isVerified ? measure('verify', settle, errorOf) : settle());
@@ -153,6 +154,13 @@ export class Merger {
     if (spec.remote !== undefined) await followTasks(place, [{ ...move, taskId: bareId(claim.taskId) }], { signal });
   }
 
+  /** `RequestedWork.files` of the task's latest request; empty if it has none. */
+  async submittedFiles(): Promise<readonly string[]> {
+    const { level, log } = this.#options;
+    if ((await level()) < QUEUE_LEVEL) return [];
+    return this.#requestIn((await log.read()).view)?.work.files ?? [];
+  }
+
   /** Waits until the attempt may use an agent again after a rejection. */
   async untilResumed(place: RunPlace): Promise<void> {
     if ((await this.#options.level()) >= QUEUE_LEVEL) await this.#until(place, ({ status }) => status !== 'returned');
@@ -160,15 +168,13 @@ export class Merger {
 
   async #until(place: RunPlace, isReached: (request: RequestView) => boolean): Promise<RequestView> {
     const { claim, log, own, signal } = this.#options;
-    let shown: string | undefined;
     for (;;) {
       const { changed, view } = await log.read();
       const request = this.#requestIn(view);
       if (request !== undefined && isReached(request)) return request;
       signal.throwIfAborted();
       if (request === undefined) throw new SwarmError('STALE_FENCE', `${claim.taskId} has left the merge queue`);
-      if (view?.waitsFor !== undefined && view.waitsFor !== shown) own?.onOutput(`${view.waitsFor}\n`);
-      shown = view?.waitsFor;
+      this.#showDelay(request.waitsFor ?? view?.waitsFor);
       if (own !== undefined && view?.lease === undefined) await this.#drive(place, async () => undefined);
       await changed(signal);
     }
@@ -179,9 +185,19 @@ export class Merger {
     if (own === undefined) return;
     await withQueue(log, { holder: own.holder, signal }, async (hold) => {
       await onHeld();
-      const isDone = (view: QueueView): boolean => !isInQueue(this.#requestIn(view));
+      const isDone = (view: QueueView): boolean => {
+        const request = this.#requestIn(view);
+        this.#showDelay(request?.waitsFor);
+        return !isInQueue(request);
+      };
       await driveQueue(hold, { isDone, onOutput: own.onOutput, workspace: own.openWorkspace(place) });
     }).catch(ifCode('RESERVED'));
+  }
+
+  /** Tells a claimant why its work waits, once for each reason. */
+  #showDelay(reason: string | undefined): void {
+    if (reason !== undefined && reason !== this.#shownDelay) this.#options.own?.onOutput(`${reason}\n`);
+    this.#shownDelay = reason;
   }
 
   #requestIn(view: QueueView | undefined): RequestView | undefined {

@@ -203,6 +203,10 @@ export const MAX_QUEUE_LEASE_MS = 30 * 1000;
 export const MAX_QUEUE_NOTICES = 20;
 /** Tasks that are verified and merged together. */
 export const MAX_MERGE_BATCH = 100;
+/** Changed paths that a request to be merged names. Overlaps in further paths go unnoticed. */
+export const MAX_REQUEST_FILES = 200;
+/** How long other work waits while a task repairs a conflict. Part of log level 7. */
+export const REPAIR_TURN_MS = 10 * 60 * 1000;
 /** Commits that one restack of a result replaces. A longer result gets a merge commit instead. */
 export const MAX_REWRITES = 2_000;
 export const MIN_LEASE_MS = 100;

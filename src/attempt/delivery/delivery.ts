@@ -39,6 +39,7 @@ import { holdBack } from './hold-back.ts';
 import { HookFailures } from './hook-failures.ts';
 import { markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
 import { despiteOutages } from './outages.ts';
+import { headForRevision, requestedFiles } from './overlap.ts';
 import { noteStop, stopOf } from './stops.ts';
 import { withArchive } from './worktree-archive.ts';
 import {
@@ -208,7 +209,7 @@ export class Delivery {
   }: Pick<Retry, 'rejection'> & { readonly message: string | undefined }): Promise<string | undefined> {
     const { merger, worktree } = this.#attempt;
     if (rejection) await merger.untilResumed(worktree.place);
-    const conflicts = (rejection && (await this.#catchUp())) || [];
+    const conflicts = (rejection && (await this.#catchUp(rejection))) || [];
     const failure = await setUpWorktree(this.#attempt, 'used');
     const texts = conflicts.length > 0 ? [conflictText(conflicts)] : [message, failure && setupText(failure)];
     const correction = this.#correction;
@@ -313,7 +314,8 @@ export class Delivery {
     round: RoundResult & { readonly work: WorktreeResult },
   ): Promise<Verdict> {
     const { host, lease, measure, merger, spec, worktree } = this.#attempt;
-    const request = { ...requested, ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }) };
+    const files = await requestedFiles(this.#attempt, requested);
+    const request = { ...requested, ...files, ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }) };
     const result = { ...reportOfRound(round), hooks: [...host.hooks], work: round.work, requested: request };
     const merge = () => merger.merge(worktree.place, { ...result, commentsUpTo: lease.commentsUpTo });
     const errorOf = (verdict: MergeVerdict) => ({
@@ -403,9 +405,10 @@ export class Delivery {
   }
 
   /** Merges the head into the worktree. Undefined if uncommitted changes of an interrupted round are in the way. */
-  async #catchUp(): Promise<readonly Conflict[] | undefined> {
+  async #catchUp(rejection?: Rejection): Promise<readonly Conflict[] | undefined> {
     const { confinement, environment, merger, report, signal, spec, worktree } = this.#attempt;
-    const head = await this.#refresh();
+    const latest = await this.#refresh();
+    const head = rejection === undefined ? latest : await headForRevision(this.#attempt, rejection, latest);
     await this.endDaemons();
     try {
       const update = { head, base: spec.base, confinement, environment, signal };

@@ -26,6 +26,12 @@ export class MergeWaits {
   of(task: TaskRecord): MergeWait | undefined {
     const { id, merge, reason, stage } = task;
     const queue = this.#queueOf(task);
+    if (merge?.status === 'deferred')
+      return {
+        cause: 'merge',
+        what: reason.replace(/^waiting for /, ''),
+        advice: 'order tasks that change the same code',
+      };
     if (queue !== undefined && isInQueue(merge)) {
       const { lease, name, waitsFor } = queue.view;
       if (merge?.status === 'waiting' || lease === undefined || waitsFor !== undefined) return queue.wait;

@@ -137,7 +137,7 @@ const requestId = { taskId: text, index: positive };
 const rewrite = { from: text, to: text };
 const requested = record<RequestedWork>(
   { commit: text, start: text },
-  { onto: text, reviewed: text, tests: oneOf('may-rename', 'may-lose'), obsoleteTests: positive },
+  { onto: text, reviewed: text, tests: oneOf('may-rename', 'may-lose'), obsoleteTests: positive, files: texts },
 );
 const rejection = record<Rejection>(
   { code: oneOf(...REJECTION_CODES), reason: text, output: text, head: text },

@@ -99,6 +99,8 @@ export function levelOf(command: TaskCommand): number {
 
 function usesUnattendedFields(command: TaskCommand): boolean {
   switch (command.kind) {
+    case 'enqueue':
+      return command.requested.files !== undefined;
     case 'submit':
       return command.tasks.some(hasUnattendedFields);
     case 'revise':

@@ -35,6 +35,8 @@ export interface RequestedWork {
   readonly tests?: 'may-rename' | 'may-lose';
   /** With `may-rename`: how many fewer tests may pass, because the failure of their earlier versions was accepted. */
   readonly obsoleteTests?: number;
+  /** The first `MAX_REQUEST_FILES` paths that it changes; from level 7. Without them it takes no part in repair turns. */
+  readonly files?: readonly string[];
 }
 
 export const REJECTION_CODES = [

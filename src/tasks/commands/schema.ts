@@ -222,6 +222,7 @@ const queueCommands = [
       reviewed: commitId.exactOptional(),
       tests: z.enum(['may-rename', 'may-lose']).exactOptional(),
       obsoleteTests: z.int().positive().exactOptional(),
+      files: z.array(line).max(limits.MAX_REQUEST_FILES).exactOptional(),
     }),
     commentsUpTo: count,
   }),

@@ -8,6 +8,7 @@ import { enqueue, reportPhase, resumeReturned, withdraw } from '../queue/merge-r
 import { endIdleDelays, expireQueue, releaseQueue, reportQueue, startQueue, takeQueue } from '../queue/queue-lease.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from '../queue/queue-view.ts';
+import { updateRepairTurns } from '../queue/repair-turns.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from '../run/run.ts';
 import {
   cancelRun,
@@ -364,6 +365,7 @@ function perform(change: Change, command: TaskCommand): TaskResult {
   const resolved = resolveTasks(change.state, command);
   const result = 'ok' in resolved ? resolved : handle(change, resolved);
   resumeReturned(change);
+  updateRepairTurns(change);
   endIdleDelays(change);
   forgetOldest(change);
   return result;

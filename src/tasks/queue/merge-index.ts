@@ -7,6 +7,7 @@ export class MergeIndex {
   /** Tasks whose attempts wait for capacity to revise rejected work. */
   readonly returned = new Set<string>();
   readonly #requests = new Map<string, Set<string>>();
+  readonly #repairs = new Map<string, number>();
   readonly #unfinished = new Map<string, number>();
   readonly #tasks = { strict: new Map<string, number>(), other: new Map<string, number>() };
   readonly #load = new Map<string, number>();
@@ -19,6 +20,11 @@ export class MergeIndex {
   /** The names of the queues that have a request. */
   queues(): Iterable<string> {
     return this.#requests.keys();
+  }
+
+  /** The names of the queues that have a repair turn or deferred work, sorted. */
+  queuesWithRepairs(): readonly string[] {
+    return [...this.#repairs.keys()].sort();
   }
 
   unfinishedIn(queue: string): number {
@@ -37,7 +43,7 @@ export class MergeIndex {
 
   /** Adds a record (1) or removes it (-1). */
   count(record: TaskRecord, sign: 1 | -1): void {
-    const { id, merge, phase, spec } = record;
+    const { merge, phase, spec } = record;
     const holder = leaseOf(record)?.holder;
     const isWorking = merge === undefined || merge.status === 'revising';
     if (holder !== undefined && isWorking) add(this.#load, merge?.slot ?? holder, sign);
@@ -45,11 +51,17 @@ export class MergeIndex {
     const queue = spec.worktree.run;
     add(this.#tasks[spec.sandbox === 'strict' ? 'strict' : 'other'], queue, sign);
     if (!isFinished(phase.state)) add(this.#unfinished, queue, sign);
+    this.#countRequest(record, queue, sign);
+  }
+
+  #countRequest(record: TaskRecord, queue: string, sign: 1 | -1): void {
+    const { id, merge } = record;
     if (merge === undefined) return;
+    if (merge.repair !== undefined || merge.status === 'deferred') add(this.#repairs, queue, sign);
     const requests = this.#requests.get(queue) ?? new Set();
     const change = sign === 1 ? 'add' : 'delete';
     requests[change](id);
-    if (holder !== undefined && merge.status === 'returned') this.returned[change](id);
+    if (leaseOf(record) !== undefined && merge.status === 'returned') this.returned[change](id);
     if (requests.size === 0) this.#requests.delete(queue);
     else this.#requests.set(queue, requests);
   }

@@ -13,6 +13,7 @@ import { whyUnreviewed } from '../task/review.ts';
 import { leaseOf, type TaskRecord, withoutPendingReview, withoutRequest } from '../task/task.ts';
 import { type Requester, unknownQueue } from './queue-lease.ts';
 import { isDecided, isInQueue, type MergeRequest } from './queue-record.ts';
+import { withRepairTurn } from './repair-turns.ts';
 
 /** The attempt keeps its lease, but no longer counts against the capacity of its instance. */
 export function enqueue(change: Change, command: CommandOf<'enqueue'>): TaskResult<'enqueue'> {
@@ -34,7 +35,13 @@ export function enqueue(change: Change, command: CommandOf<'enqueue'>): TaskResu
     work,
     ...present({ exitCode, result: command.result, denied }),
   };
-  const merge: MergeRequest = { index, status: 'waiting', work: requested, result };
+  const merge: MergeRequest = {
+    index,
+    status: 'waiting',
+    work: requested,
+    result,
+    ...present({ repair: earlier?.repair }),
+  };
   const counted = usage === undefined ? held.record : countUsage(change, held.record, { fence, usage });
   const record = {
     ...withoutPendingReview(counted),
@@ -95,7 +102,8 @@ export function returnWork(change: Change, record: Requester, rejection: Rejecti
     putTask(change, { ...record, merge: standby, phase: { state: 'parked', cause }, reason });
     return;
   }
-  putTask(change, { ...record, merge: { ...merge, status: 'returned', rejection }, reason: rejection.reason });
+  const returned = { ...withRepairTurn(merge, rejection), status: 'returned', rejection } as const;
+  putTask(change, { ...record, merge: returned, reason: rejection.reason });
 }
 
 /**

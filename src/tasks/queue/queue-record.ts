@@ -49,13 +49,22 @@ export interface QueueRecord {
 
 /**
  * - `waiting`, `verifying`: in the queue. Cancelling the task removes it.
+ * - `deferred`: likewise, but not tried while another task repairs a conflict in its files.
  * - `decided`: in the head. The task can no longer be cancelled.
  * - `merged`: the branches have followed, and the attempt runs its `post` hook.
  * - `returned`: rejected, and waits for a free agent.
  * - `revising`: rejected, and its agent may work.
  * - `standby`: the task is parked because the head fails. Its work is tried together with later work.
  */
-export type RequestStatus = 'waiting' | 'verifying' | 'decided' | 'merged' | 'returned' | 'revising' | 'standby';
+export type RequestStatus =
+  | 'waiting'
+  | 'verifying'
+  | 'deferred'
+  | 'decided'
+  | 'merged'
+  | 'returned'
+  | 'revising'
+  | 'standby';
 
 /** The latest request of an unfinished task to be merged. It outlives the lease under which it was made. */
 export interface MergeRequest {
@@ -71,11 +80,25 @@ export interface MergeRequest {
   readonly output?: string;
   /** While `revising`: the idle instance whose capacity it uses, if that is not the holder of its lease. */
   readonly slot?: string;
+  /** Present while it is this task's turn to repair a conflict. The request with the repair inherits it. */
+  readonly repair?: {
+    /** Of the request that had the conflict. */
+    readonly index: number;
+    /** In the time of the log. Absent while the task still waits for a free agent. */
+    readonly endsAt?: number;
+  };
+  /** When it was first deferred, in the time of the log. */
+  readonly deferredAt?: number;
+}
+
+/** True for work in the queue that is not being verified. */
+export function isQueuedForMerge(request: Pick<MergeRequest, 'status'> | undefined): boolean {
+  return request?.status === 'waiting' || request?.status === 'deferred';
 }
 
 /** True until the queue has returned the work or the branches show it. */
 export function isInQueue(request: Pick<MergeRequest, 'status'> | undefined): boolean {
-  return request?.status === 'waiting' || request?.status === 'verifying' || request?.status === 'decided';
+  return isQueuedForMerge(request) || request?.status === 'verifying' || request?.status === 'decided';
 }
 
 /** True once the head contains the work. */

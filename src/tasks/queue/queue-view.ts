@@ -24,6 +24,8 @@ export interface CheckedTask extends Pick<TaskSpec, 'env' | 'envFrom'>, SandboxS
 export interface RequestView extends CheckedTask, RequestId, Omit<MergeRequest, 'result' | 'slot'> {
   /** What the task is completed with. */
   readonly outcome: WorktreeResult;
+  /** While `deferred`: the repair that it waits for. */
+  readonly waitsFor?: string;
 }
 
 /** A queue as its holder and its attempts read it. */
@@ -66,7 +68,8 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
   if (queue === undefined) return undefined;
   const requests = requestersOf(state, name).flatMap((record) => {
     const { result, slot: _slot, ...request } = record.merge;
-    return checkedTask(record).map((task): RequestView => ({ ...task, ...request, outcome: result.work }));
+    const delay = request.status === 'deferred' && { waitsFor: record.reason };
+    return checkedTask(record).map((task): RequestView => ({ ...task, ...request, ...delay, outcome: result.work }));
   });
   let first: TaskRecord | undefined;
   for (const id of state.index.leased()) {
@@ -100,7 +103,7 @@ export function toQueueJson(state: MachineState, queue: QueueRecord, shown = (id
     verified: queue.verified,
     baseFailure: queue.failure ?? null,
     holder: queue.lease?.holder ?? null,
-    waiting: having('waiting'),
+    waiting: having('waiting', 'deferred'),
     verifying: having('verifying', 'decided'),
     returned: having('returned'),
     standby: having('standby'),

@@ -1,7 +1,7 @@
 import { MAX_EARLIER_ATTEMPTS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from '../commands/command.ts';
-import { isDecided, isInQueue, type MergeRequest } from '../queue/queue-record.ts';
+import { isDecided, isInQueue, isQueuedForMerge, type MergeRequest } from '../queue/queue-record.ts';
 import type { Ungrantable } from './denial.ts';
 import type { AgentResult, Approval, Evidence, Review } from './evidence.ts';
 import { hasMessageAfter, type MessageJson, messagesIn, type Note } from './note.ts';
@@ -279,7 +279,7 @@ export function leaseOf(record: TaskRecord): Lease | undefined {
 /** Null unless an attempt or the merge queue has the task. */
 export function workPhaseOf(record: TaskRecord): WorkPhase | null {
   const { merge, stage = 'working' } = record;
-  if (merge?.status === 'waiting') return 'queued-for-merge';
+  if (isQueuedForMerge(merge)) return 'queued-for-merge';
   if (isInQueue(merge) || isDecided(merge)) return 'verifying';
   return leaseOf(record) === undefined ? null : stage;
 }

@@ -105,7 +105,9 @@ class ModelAttempt {
     }
     const start = repository.merge(head, this.#base);
     const commit = repository.commit(start, { ...this.#effect, name, taskId, verify: this.#planned.verify });
-    return { commit, start, ...present({ onto: start === head ? undefined : this.#base, tests: this.#effect.waiver }) };
+    const { file = taskId, waiver: tests } = this.#effect;
+    const files = world.plan.hasRepairTurns && [file];
+    return { commit, start, ...present({ onto: start === head ? undefined : this.#base, files, tests }) };
   }
 
   /** Resolves when the work is merged, or is rejected and the agent may continue. */

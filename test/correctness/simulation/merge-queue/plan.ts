@@ -39,6 +39,8 @@ export interface QueuePlan {
   readonly remote: string | undefined;
   readonly batch: number | undefined;
   readonly jobs: number;
+  /** Requests name their files, which those of level 6 do not. */
+  readonly hasRepairTurns?: true;
   /** Of each worker. */
   readonly capacities: readonly number[];
   /** Tests of `MAIN_VERIFY` that fail on the base. */

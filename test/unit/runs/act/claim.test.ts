@@ -126,6 +126,26 @@ describe('a claimed task in a worktree', () => {
     expect(repository.git('show', `${RESULT}:a.txt`)).toBe('left\nright');
   });
 
+  test('waits while another claimant repairs its file, and then gets the conflict with that repair', async () => {
+    const { client, start, submit, swarm } = await openProject({});
+    const [first, second] = [await start('first'), await start('second')];
+    await submit('third');
+    const third = await swarm.client.claim({ taskId: 'third' });
+    if (third?.worktree === undefined) throw new Error('third came without a worktree');
+    for (const { path, taskId } of [first, second, { ...third, ...third.worktree }]) write(path, { 'a.txt': taskId });
+    await client.complete(first);
+    await expect(client.complete(second)).rejects.toMatchObject({ code: 'MERGE_CONFLICT' });
+
+    const refusal = swarm.client.complete(third).catch((error: unknown) => error);
+    await eventually(
+      'the wait',
+      async () => (await client.task('third'))?.reason === 'waiting for second to repair a.txt',
+    );
+    write(second.path, { 'a.txt': 'both' });
+    await client.complete(second);
+    expect(await refusal).toMatchObject(rejection('MERGE_CONFLICT', 'second'));
+  });
+
   test('is parked if it weakens tests, and merged once a user has approved', async () => {
     const { claim, client, repository, start } = await openProject({ verify: 'true' });
     const first = await start('t');
