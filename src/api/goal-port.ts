@@ -21,8 +21,8 @@ export interface PlanGoalOptions extends ProjectOptions, SandboxSpec {
   readonly verify?: string;
   /** The branch to merge the result into when all tasks are completed. */
   readonly into?: string;
-  /** Whether a reviewer agent must approve each task. Default: true. */
-  readonly review?: boolean;
+  /** Whether a reviewer agent must approve each task, or only those with findings. Default: true. */
+  readonly review?: boolean | { readonly when: 'always' | 'findings' };
   /**
    * An earlier plan, whose `text` may have been edited. The first argument then says how to change its tasks. Its other keys
    * stay, so the options that are written to the file, and `from`, are rejected.

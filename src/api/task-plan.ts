@@ -26,7 +26,7 @@ interface WorkspaceKeys extends SandboxSpec {
   readonly testChanges?: 'allow' | 'hold';
   /** `allow`: merge work that loosens the settings or scripts that `verify` uses, or suppresses checks. Default: `hold`. */
   readonly checkChanges?: 'allow' | 'hold';
-  /** Whether a reviewer agent must approve the changes before they are merged, and which one. Default: `false`. */
+  /** Whether a reviewer agent must approve the changes before they are merged, which one, and when. Default: `false`. */
   readonly review?: boolean | ReviewSpec;
 }
 

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { fieldOf, KEYS, type KeyName } from '../task-file/fields.ts';
 import { parseFileSize } from '../task-file/file-size.ts';
+import { REVIEWER } from '../task-file/keys.ts';
 import { type Form, testReportError } from '../task-file/value-types.ts';
 import { isSandboxHost, SANDBOX_HOST_RULE } from '../tasks/task/sandbox.ts';
 import { collect, parseInteger, parseTime, parseUsd } from './options.ts';
@@ -15,8 +16,17 @@ export function withKeyFlags(command: Command, names: readonly KeyName[]): Comma
     option.attributeName = (): string => fieldOf(name);
     command.addOption(option);
     if (negatedFlag !== undefined) command.option(...negatedFlag);
+    if (name === 'review') command.addOption(reviewWhenOption());
   }
   return command;
+}
+
+/** A flag of its own, because an optional value of `--review` would consume the name of the task file. */
+function reviewWhenOption(): Option {
+  const option = withParser(new Option(...REVIEWER.when.flag), REVIEWER.when.type.form);
+  const parseChoice = option.parseArg;
+  option.attributeName = (): string => 'review';
+  return option.argParser((text) => ({ when: parseChoice?.(text, '') }));
 }
 
 function withParser(option: Option, form: Form): Option {

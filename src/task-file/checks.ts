@@ -1,4 +1,5 @@
 /** The keys that choose how work is judged besides `verify`: waivers, the test report, and the reviewer. */
+import type { ReviewSpec } from '../tasks/task/evidence.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 import { CHECK_KEYS, type CheckKey, type Fields, KEYS, pickFields, STEP_KEYS, type StepKey } from './fields.ts';
 import { WAIVER } from './value-types.ts';
@@ -21,17 +22,32 @@ export const DEFAULT_CHECKS: CheckKeys = Object.fromEntries(
 
 export function checkSpecOf(keys: CheckKeys): CheckSpec {
   const changed = CHECK_KEYS.filter((name) => keys[name] !== DEFAULT_CHECKS[name]);
-  return { ...pickFields(changed, keys), ...(keys.review === true && { review: {} }) } as CheckSpec;
+  return { ...pickFields(changed, keys), ...(keys.review && { review: reviewSpecOf(keys.review) }) } as CheckSpec;
+}
+
+function reviewSpecOf(review: true | ReviewSpec): ReviewSpec {
+  return review !== true && review.when === 'findings' ? review : reviewerOf(review);
+}
+
+function reviewerOf(review: true | ReviewSpec): Omit<ReviewSpec, 'when'> {
+  const { when: _when, ...reviewer } = review === true ? {} : review;
+  return reviewer;
+}
+
+/** Whether `review` turns the review on without choosing a reviewer: it is `true`, or has only `when`. */
+function keepsReviewer(review: true | ReviewSpec): boolean {
+  return review === true || Object.keys(review).join() === 'when';
 }
 
 export function worktreeStepsOf(keys: Fields<StepKey | CheckKey>): WorktreeSteps {
   return { ...pickFields(STEP_KEYS, keys), ...checkSpecOf(keys) };
 }
 
-/** The keys of `upper` replace those of `lower`, except that `review: true` keeps the reviewer that `lower` names. */
+/** The keys of `upper` replace those of `lower`, except that `review: true` or a lone `when` keeps the reviewer of `lower`. */
 export function overlay<Keys extends CheckKeys>(lower: Keys, upper: Keys): Keys {
-  const keepsReviewer = upper.review === true && typeof lower.review === 'object';
-  return { ...lower, ...upper, ...(keepsReviewer && { review: lower.review }) };
+  const { review } = upper;
+  if (!review || !keepsReviewer(review) || typeof lower.review !== 'object') return { ...lower, ...upper };
+  return { ...lower, ...upper, review: { ...reviewerOf(lower.review), ...reviewSpecOf(review) } };
 }
 
 /** `worktree` with `keys` in place of its own. */

@@ -5,6 +5,7 @@
 import * as limits from '../protocol/limits.ts';
 import { DEFAULT_OUTAGE_LIMIT_MS } from '../protocol/outage.ts';
 import { PRIORITIES, type TaskSpec } from '../tasks/commands/command.ts';
+import { REVIEW_CONDITIONS } from '../tasks/task/evidence.ts';
 import { SANDBOX_MODES } from '../tasks/task/sandbox.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 import * as types from './value-types.ts';
@@ -69,6 +70,12 @@ export const REVIEWER = {
     default: "that of the agent file, otherwise the worker's if the executor is the same",
     description: 'The model of the reviewer.',
   },
+  when: {
+    type: types.choice(REVIEW_CONDITIONS),
+    default: '`always`',
+    description: '`findings` calls the reviewer only for work that a check would hold for your approval.',
+    flag: ['--review-when <when>', 'like --review; "findings" reviews only work that a check would hold'],
+  },
 } satisfies Keys;
 
 /** Keys that only the top level has. */
@@ -94,7 +101,7 @@ export const FILE_ONLY = {
     flag: ['--into <branch>', 'merge the result into this branch (default: leave it on the result branch)'],
     surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'plan'],
     forms: { api: { kind: 'text' }, plan: { kind: 'text' } },
-    hint: 'branch to land on when all tasks complete',
+    hint: 'branch to land on at the end',
   },
   history: {
     type: types.choice(['linear', 'merge']),
@@ -231,7 +238,8 @@ export const SHARED = {
   review: {
     type: types.review(REVIEWER),
     default: '`false`',
-    description: 'Whether a reviewer agent must approve the work before it is merged. A map also chooses the reviewer.',
+    description:
+      'Whether a reviewer agent must approve the work before it is merged. A map also chooses the reviewer, and when it is called.',
     page: 'guides/reviewer.md',
     worktree: 'check',
     aliases: ['reviewer'],

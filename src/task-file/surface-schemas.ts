@@ -1,6 +1,7 @@
 /** The schemas with which the API, the board and MCP check keys of the task file. */
 import * as z from 'zod';
 import { SwarmError } from '../protocol/errors.ts';
+import { REVIEW_CONDITIONS } from '../tasks/task/evidence.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '../tasks/task/sandbox.ts';
 import { type Fields, fieldOf, KEYS, type KeyName, type KeyOf, keysOf, type Written } from './fields.ts';
 import { valueAt } from './inline-tasks.ts';
@@ -48,6 +49,17 @@ function readValue(key: KeyName, value: unknown, problems: Problem[]): unknown {
   return KEYS[key].type.read({ key, keyAt: 0, value: valueAt(value, 0) }, problems, new Map());
 }
 
+const reviewCondition = z.strictObject({ when: z.enum(REVIEW_CONDITIONS) });
+
+/** `review` where the caller may not choose the reviewer, whose executor can be any command. */
+const reviewSwitch = z
+  .unknown()
+  .refine(
+    (value) => typeof value === 'boolean' || reviewCondition.safeParse(value).success,
+    'expected boolean, or { "when": "findings" }',
+  )
+  .meta({ type: 'boolean' });
+
 /** Some MCP clients reject arguments with two types, so only one is advertised. */
 function schemaOf(name: KeyName, surface: Surface): z.ZodType {
   const form = KEYS[name].forms?.[surface] ?? KEYS[name].type.form;
@@ -82,8 +94,11 @@ function schemaOf(name: KeyName, surface: Surface): z.ZodType {
       if (surface !== 'api') return z.string();
       return z.custom(isReadable, 'expected false, or a relative path or glob without ".." or ".git"');
     case 'review':
-      if (surface !== 'api') return z.boolean();
-      return z.custom(isReadable, 'expected true, false or { agent, executor, model } with the executor of a model');
+      if (surface !== 'api') return reviewSwitch;
+      return z.custom(
+        isReadable,
+        'expected true, false or { agent, executor, model, when } with the executor of a model',
+      );
   }
 }
 

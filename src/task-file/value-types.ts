@@ -373,7 +373,7 @@ export function review(
     read({ value }, problems) {
       if (value.kind === 'scalar' && typeof value.value === 'boolean') return value.value;
       if (value.kind !== 'map') {
-        const message = `\`review\` must be \`true\`, \`false\` or a map with \`agent\`, \`executor\` or \`model\`, got ${kindName(value)}; write \`review: true\` or \`review: { executor: codex }\``;
+        const message = `\`review\` must be \`true\`, \`false\` or a map with \`agent\`, \`executor\`, \`model\` or \`when\`, got ${kindName(value)}; write \`review: true\` or \`review: { executor: codex }\``;
         return reject(value, message, problems);
       }
       entriesOf(value, { what: '`review`', keys: Object.keys(keys) }, problems);

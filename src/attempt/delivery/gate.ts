@@ -6,6 +6,7 @@ import { clip } from '../../protocol/text.ts';
 import type { RequestedWork } from '../../tasks/commands/queue-command.ts';
 import type { Failure } from '../../tasks/queue/merge-policy.ts';
 import type { AgentResult, Checks, Hold } from '../../tasks/task/evidence.ts';
+import { isReviewRequired } from '../../tasks/task/review.ts';
 import type { Usage } from '../../tasks/task/usage.ts';
 import type { WorktreeResult } from '../../tasks/task/worktree.ts';
 import type { Attempt } from '../open-attempt.ts';
@@ -71,7 +72,8 @@ export async function passGate(attempt: Attempt, order: GateOrder): Promise<Pass
     await forgetLostTests(worktree);
     const pending = [...added, ...holds.filter(({ kind }) => !accepted.has(kind))];
     const checks = checksWith([...added, ...holds]);
-    return parked({ code: 'NEEDS_APPROVAL', reason: holdReason(pending, order), work: { ...work, checks } });
+    const reason = holdReason(pending, { result, suggestsReviewer: reviewer === undefined && held === undefined });
+    return parked({ code: 'NEEDS_APPROVAL', reason, work: { ...work, checks } });
   };
   const pass = (reviewed: string | undefined): Pass => {
     const kinds = new Set([...accepted, ...holds.map(({ kind }) => kind)]);
@@ -80,13 +82,19 @@ export async function passGate(attempt: Attempt, order: GateOrder): Promise<Pass
   };
   // Held-back content must not reach a reviewer, who may be another vendor's.
   if (held !== undefined) return hold(holdOf('content', held));
-  if (reviewer === undefined || accepted.has('review')) {
-    return holds.every(({ kind }) => accepted.has(kind)) ? pass(spec.review && approved) : hold();
+  const areAccepted = holds.every(({ kind }) => accepted.has(kind));
+  if (reviewer === undefined || accepted.has('review') || (areAccepted && (await maySkipReview(attempt)))) {
+    return areAccepted ? pass(spec.review && approved) : hold();
   }
   const outcome = await reviewer.review({ start, commit, holds, details: details || undefined, output, result, usage });
   if (outcome.kind === 'approved') return pass(outcome.review.diff);
   if (outcome.kind === 'escalated') return hold(holdOf('review', outcome.reason));
   return { ...outcome, kind: 'retry', about: 'held', code: 'NEEDS_APPROVAL', work };
+}
+
+/** Reads the task again, because it may have got a verdict in this attempt. */
+async function maySkipReview({ lease, spec: { review } }: Attempt): Promise<boolean> {
+  return !isReviewRequired(review) && !isReviewRequired(review, (await lease.task()).evidence?.reviews);
 }
 
 const NO_FINDINGS: Findings = { holds: [], details: '' };

@@ -34,12 +34,17 @@ export function testsAllowance(
 }
 
 const MAX_EXPLANATION_CHARS = 160;
+const REVIEWER_HINT = ' (with `review: {when: findings}`, a reviewer agent decides first)';
 
-/** One line for a parked task. If tests are concerned, it ends with the agent's explanation. */
-export function holdReason(holds: readonly Hold[], { result }: { readonly result?: AgentResult | undefined }): string {
+/** One line for a parked task. If tests are concerned, it has the agent's explanation. */
+export function holdReason(
+  holds: readonly Hold[],
+  { result, suggestsReviewer }: { readonly result?: AgentResult | undefined; readonly suggestsReviewer?: boolean },
+): string {
   const findings = holds.map(({ text }) => text.replace(/\.$/, '')).join('; ');
   const isAboutTests = holds.some(({ kind }) => kind === 'earlier-tests' || kind === 'test-loss');
   const words = isAboutTests ? (result?.testChanges ?? result?.summary ?? '').replace(/\s+/g, ' ').trim() : '';
   const explanation = words === '' ? '' : `; the agent says: ${shortened(words, MAX_EXPLANATION_CHARS)}`;
-  return shortened(findings, MAX_LINE_CHARS - explanation.length) + explanation;
+  const ending = explanation + (suggestsReviewer ? REVIEWER_HINT : '');
+  return shortened(findings, MAX_LINE_CHARS - ending.length) + ending;
 }

@@ -27,9 +27,9 @@ A read-only planner explores the committed files and writes a task file, which
 "raft-manager run" runs. With --run, the tasks, commands and target are shown
 first, and you can run, edit or revise the plan. Budgets do not include planning.
 
---executor, --model, --setup, --verify, --into, --sandbox, --sandbox-host and
---no-review are written to the file. --yes does not imply --force. With --run,
-the exit code is that of the run, or 1 if you quit.
+--executor, --model, --setup, --verify, --into, --sandbox, --sandbox-host,
+--review-when and --no-review are written to the file. --yes does not imply
+--force. With --run, the exit code is that of the run, or 1 if you quit.
 
 Examples:
   raft-manager plan "Move all date handling to Temporal" --run

@@ -40,13 +40,12 @@ import { editFile } from './editor.ts';
 import { planningProgress } from './progress.ts';
 import { runSettings } from './run-overview.ts';
 
-export interface PlanFlags extends RunFlags, Omit<PlanOptions, 'into' | 'review'> {
+export interface PlanFlags extends RunFlags, Omit<PlanOptions, 'into'> {
   readonly from?: string;
   readonly out: string;
   readonly force?: true;
   readonly planner?: ExecutorName;
   readonly plannerTimeout?: Millis;
-  readonly review?: boolean;
   readonly run?: true;
   readonly yes?: true;
   /** False for `--no-into`. */

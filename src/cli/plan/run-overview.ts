@@ -16,21 +16,29 @@ export async function runSettings(
 ): Promise<readonly Setting[]> {
   const { roster, worktrees } = run.settings;
   const executors = counted(roster.nodes.map((node) => executorOf(roster, node)));
-  const reviewed = run.tasks.filter(({ worktree }) => worktree?.review !== undefined).length;
-  const share = reviewed === run.tasks.length ? 'each task' : `${reviewed} of ${run.tasks.length} tasks`;
   const limits = [
     ...(budgetUsd === undefined ? [] : [usdText(budgetUsd)]),
     ...(budgetTokens === undefined ? [] : [`${budgetTokens} tokens`]),
   ];
   return [
     ['agents', [...executors].map(([name, count]) => `${count} x ${name}`).join(', ')],
-    ['review', reviewed === 0 ? 'none' : `a reviewer agent approves ${share}`],
+    ['review', reviewText(run)],
     ['sandbox', await sandboxText(run, environment)],
     ['budget', limits.join(', ') || 'none; --budget-usd sets one'],
     worktrees?.pullRequest === undefined
       ? targetSetting(run.into)
       : ['into', `a pull request for ${run.into ?? 'the default branch'}`],
   ];
+}
+
+function reviewText({ tasks }: PlannedRun): string {
+  const duties = tasks
+    .flatMap(({ worktree }) => worktree?.review ?? [])
+    .map(({ when }) => (when === 'findings' ? 'judges the findings of' : 'approves'));
+  const shares = [...counted(duties)].map(
+    ([duty, count]) => `${duty} ${count === tasks.length ? 'each task' : `${count} of ${tasks.length} tasks`}`,
+  );
+  return shares.length === 0 ? 'none' : `a reviewer agent ${shares.join(', and ')}`;
 }
 
 async function sandboxText({ settings, tasks }: PlannedRun, environment: NodeJS.ProcessEnv): Promise<string> {

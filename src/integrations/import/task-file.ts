@@ -117,7 +117,10 @@ function setDefaults(document: Document, choice: WorkspaceChoice): void {
   invariant(isMap(root), 'a valid task file is a map');
   // `--review` keeps the reviewer that the file names, and `--no-review` needs no key.
   if (review === false) root.delete('review');
-  const reviewer = review && !isMap(root.get('review')) ? review : undefined;
+  const named = root.get('review');
+  if (review === true && isMap(named)) named.delete('when');
+  if (typeof review === 'object' && review.when !== undefined && isMap(named)) named.set('when', review.when);
+  const reviewer = review && !isMap(named) ? review : undefined;
   const keys = present({ ...written, review: reviewer, sandbox, sandboxHosts });
   for (const [key, value] of Object.entries(keys)) {
     const list = root.items.findIndex((pair) => String(pair.key) === 'tasks');

@@ -53,13 +53,14 @@ export const runControlTools: readonly Tool[] = [
     name: 'run_start',
     title: 'Start a run',
     description:
-      'Do tasks in parallel, verified and merged. Starts agents, each in a git worktree, and merges work that passes verify into a result branch. Continues after this session ends. Specify tasks or file.',
+      'Do tasks in parallel, verified and merged. Starts agents, each in a git worktree, and merges work that passes verify into a result branch. Outlives this session. Specify tasks or file.',
     annotations: STARTS_WORK,
     input: z.strictObject({
-      tasks: z.array(mainKeys).optional().describe('also take the other keys of task_submit'),
-      file: z.string().optional().describe('task file, YAML or JSON'),
+      tasks: z.array(mainKeys).optional().describe('with any key of task_submit'),
+      file: z.string().optional().describe('task file'),
       name: z.string().optional(),
       ...shapeOf('mcpRun'),
+      reviewWhen: z.literal('findings').optional(),
       withBase: withBaseSchema,
       agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).optional(),
       maxCostUsd: z.number().positive().optional(),
@@ -117,7 +118,7 @@ export const runControlTools: readonly Tool[] = [
     annotations: STARTS_WORK,
     input: z.strictObject({
       run: z.string(),
-      into: z.string().optional().describe('default: the current branch'),
+      into: z.string().optional().describe('default: current branch'),
       pr: z.boolean().optional(),
       withBase: withBaseSchema,
     }),

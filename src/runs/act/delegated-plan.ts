@@ -16,6 +16,7 @@ import { type InlineTask, inlineInput } from '../../task-file/inline-tasks.ts';
 import type { PlanSource } from '../../task-file/source.ts';
 import { openTasks } from '../../task-file/source.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
+import type { ReviewSpec } from '../../tasks/task/evidence.ts';
 import { isPrompt } from '../../tasks/task/task.ts';
 import type { PlanOptions } from '../host/plan.ts';
 
@@ -26,6 +27,8 @@ export interface DelegatedPlan extends Fields<KeyOf<'mcpRun'>>, Pick<PlanOptions
   readonly file?: string;
   /** The start of the id of a run with inline tasks. */
   readonly name?: string;
+  /** Gives the tasks in worktrees a reviewer. By itself, it never replaces the `review` of the user's file. */
+  readonly reviewWhen?: NonNullable<ReviewSpec['when']>;
 }
 
 /** The user's choice of workers for the runs that a model starts. */
@@ -82,11 +85,25 @@ function swarmWorkers(project: ProjectFolder): Partial<PlanOptions> {
   });
 }
 
-/** Adds the default executor if the plan has prompts, and neither the options nor their agent files name one. */
+/** Applies `reviewWhen` if the plan has work to review. */
+export async function withDefaultReview(
+  options: PlanOptions,
+  source: PlanSource,
+  { reviewWhen: when }: DelegatedPlan,
+): Promise<PlanOptions> {
+  if (when === undefined) return options;
+  const { origin } = admitTasks(await openTasks(source), { given: taskDefaults(options) });
+  if (origin.tasks.every(({ steps }) => steps === undefined)) return options;
+  return options.review === true ? { ...options, review: { when } } : { ...options, defaultReview: { when } };
+}
+
+/** Adds the default executor for prompts and reviewers, if neither the options nor their agent files name one. */
 export async function withPromptExecutor(options: PlanOptions, source: PlanSource): Promise<PlanOptions> {
   if (options.executor !== undefined || (await workforceFrom(options)).name !== 'command') return options;
-  const { tasks } = admitTasks(await openTasks(source), { given: taskDefaults(options) });
-  return tasks.some(isPrompt) ? { ...options, executor: DEFAULT_EXECUTOR } : options;
+  const besides = { given: taskDefaults(options), otherwise: present({ review: options.defaultReview }) };
+  const { origin, tasks } = admitTasks(await openTasks(source), besides);
+  const lendsExecutor = origin.tasks.some(({ steps }) => steps?.review && steps.review.executor === undefined);
+  return lendsExecutor || tasks.some(isPrompt) ? { ...options, executor: DEFAULT_EXECUTOR } : options;
 }
 
 /**

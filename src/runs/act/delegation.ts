@@ -20,6 +20,7 @@ import {
   optionsOf,
   sourceOf,
   type WorkerChoice,
+  withDefaultReview,
   withPromptExecutor,
 } from './delegated-plan.ts';
 import { checkNotWorker } from './own-work.ts';
@@ -131,7 +132,7 @@ export class DelegatedRuns {
   async #plan(plan: DelegatedPlan): Promise<PlannedRun> {
     const { cwd, project, warn } = this.#context;
     const source = sourceOf(plan, cwd);
-    const options = optionsOf(plan, project, this.#delegate.workers);
+    const options = await withDefaultReview(optionsOf(plan, project, this.#delegate.workers), source, plan);
     const planned = await planRun(source, await withPromptExecutor(options, source), this.#context);
     checkAgentVariables(planned.tasks);
     if (planned.tasks.some((task) => isPrompt(task) && task.worktree === undefined)) {

@@ -79,7 +79,11 @@ async function planDemo({ agent, planFile }: Sample, context: RunContext): Promi
   await openTrustStore().allow((await loadAgentFile(agentFile)).source);
   // With `{session}`, feedback continues the conversation instead of starting a new one.
   const executor = `exec: node ${shellWord(join(agent, 'main.mjs'))} {session}` as const;
-  return planRun({ path: planFile }, { ...BOOTSTRAP_DEFAULTS, agents: 3, agentFile: [agentFile], executor }, context);
+  return planRun(
+    { path: planFile },
+    { ...BOOTSTRAP_DEFAULTS, agents: 3, agentFile: [agentFile], executor, review: false },
+    context,
+  );
 }
 
 function openDirector({ agent }: Sample, { onEvent }: DemoHost): Director {

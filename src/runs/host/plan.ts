@@ -16,10 +16,11 @@ import { taskDefaults } from '../../task-file/fields.ts';
 import { openTasks, type PlanSource } from '../../task-file/source.ts';
 import { checkCapabilities, checkVariables, checkWork } from '../../task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
+import type { ReviewSpec } from '../../tasks/task/evidence.ts';
 import { secretWarning } from '../../views/secrets.ts';
 import type { RunContext } from '../context.ts';
 import { executorFor } from '../planning/executor-choice.ts';
-import { checkReviews } from '../submit/review-preflight.ts';
+import { checkReviews, noReviewerWarning } from '../submit/review-preflight.ts';
 import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
 import type { RunSettings } from './settings.ts';
@@ -28,6 +29,8 @@ import { planWorktrees, runName, type WorktreeOptions } from './worktree-plan.ts
 export interface PlanOptions extends BootstrapOptions, WorktreeOptions {
   /** How many `verify` commands may run concurrently. */
   readonly verifyJobs?: number;
+  /** Applies unless the options, the task file or a task set `review`. */
+  readonly defaultReview?: ReviewSpec;
 }
 
 /** A run that is ready to be hosted. Plain data, so that it can be passed to a detached host. */
@@ -60,7 +63,8 @@ export interface PlannedRun {
 export async function planRun(source: PlanSource, given: PlanOptions, context: RunContext): Promise<PlannedRun> {
   const { cwd, environment, warn } = context;
   const agents = given.worker?.length ?? given.agents ?? DEFAULT_INSTANCES;
-  const besides = { given: taskDefaults(given), otherwise: await stepsIn(given.agentFile ?? []) };
+  const otherwise = { ...(await stepsIn(given.agentFile ?? [])), ...present({ review: given.defaultReview }) };
+  const besides = { given: taskDefaults(given), otherwise };
   const input = await openTasks(source);
   const name = runName(input.name, new Date());
   const parsed = admitTasks(input, besides);
@@ -100,7 +104,10 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     ...present({ isEmbedded, merging, worktrees }),
   };
   await checkReviews(taskFile.tasks, settings, environment);
-  if (!isEmbedded) for (const text of await sandboxWarnings(taskFile.tasks, roster, environment)) warn(text);
+  const aboutAgents = isEmbedded
+    ? []
+    : [noReviewerWarning(taskFile), await sandboxWarnings(taskFile.tasks, roster, environment)];
+  for (const text of aboutAgents.flat()) warn(text);
   return { key, name, settings, tasks: taskFile.tasks, changed: [], ...present({ base, file, into, retentionMs }) };
 }
 

@@ -12,7 +12,7 @@ import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import { readRunOrder, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
-import { overlay, withChecks } from '../../task-file/checks.ts';
+import { checkSpecOf, overlay, withChecks } from '../../task-file/checks.ts';
 import { flagNeedsWorktrees, mergeOptionsOf } from '../../task-file/fields.ts';
 import { checkVariables, checkWork, inWorktrees, readTaskFile } from '../../task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
@@ -112,7 +112,8 @@ function withReview(run: PlannedRun, review: NonNullable<ResumeOptions['review']
   const keys = overlay(defaults, { review });
   const tasks = run.tasks.map((task) => {
     const { worktree } = task;
-    if (worktree === undefined || (review && worktree.review !== undefined)) return task;
+    const hasOwnReview = worktree?.review && !isDeepStrictEqual(worktree.review, checkSpecOf(defaults).review);
+    if (worktree === undefined || (review && hasOwnReview)) return task;
     return { ...task, worktree: withChecks(worktree, { review: keys.review ?? review }) };
   });
   const given = overlay(besides.given, { review });

@@ -22,6 +22,10 @@ export interface PlanSettings extends PlanningKeys, Pick<GoalRequest, 'executor'
   readonly choices: readonly Choice[];
 }
 
+function settingNode(document: Document, value: unknown): Node {
+  return typeof value === 'object' ? document.createNode(value, { flow: true }) : new Scalar(String(value));
+}
+
 /** A task file with these settings and an empty list of tasks. */
 export function emptyPlan(settings: PlanSettings): string {
   const { choices, directory, executor, goal, name } = settings;
@@ -47,7 +51,7 @@ export function emptyPlan(settings: PlanSettings): string {
     ...keys,
   })) {
     if (typeof value === 'string' || value === undefined) add(key, value);
-    else if (!Array.isArray(value)) add(key, new Scalar(String(value)));
+    else if (!Array.isArray(value)) add(key, settingNode(document, value));
     else if (value.length > 0) add(key, listNode(value, 'flow'));
   }
   for (const { reason, value, what } of choices.filter((choice) => choice.what !== 'client')) {

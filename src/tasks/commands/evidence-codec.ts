@@ -1,9 +1,12 @@
 /** The type checks of `codec.ts` for the types of `evidence.ts`. */
 import type * as evidence from '../task/evidence.ts';
-import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_VERDICTS } from '../task/evidence.ts';
+import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
 import { list, natural, oneOf, positive, record, text } from './shape.ts';
 
-export const reviewSpec = record<evidence.ReviewSpec>({}, { agent: text, executor: text, model: text });
+export const reviewSpec = record<evidence.ReviewSpec>(
+  {},
+  { agent: text, executor: text, model: text, when: oneOf(...REVIEW_CONDITIONS) },
+);
 
 export const agentResult = record<evidence.AgentResult>(
   { status: oneOf(...RESULT_STATUSES), summary: text },

@@ -11,7 +11,7 @@ import {
   MAX_WORK_CHARS,
 } from '../../protocol/limits.ts';
 import { clip } from '../../protocol/text.ts';
-import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_VERDICTS } from '../task/evidence.ts';
+import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
 
 export const objectId = z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/, 'expected a full commit id');
 
@@ -28,6 +28,7 @@ export const reviewSpec = z.strictObject({
   agent: name.exactOptional(),
   executor: z.string().min(1).max(MAX_WORK_CHARS).exactOptional(),
   model: name.exactOptional(),
+  when: z.enum(REVIEW_CONDITIONS).exactOptional(),
 });
 
 export const agentResult = z.strictObject({

@@ -113,7 +113,7 @@ function usesUnattendedFields(command: TaskCommand): boolean {
 }
 
 function hasUnattendedFields(spec: TaskSpec): boolean {
-  return 'stallMs' in spec;
+  return 'stallMs' in spec || spec.worktree?.review?.when !== undefined;
 }
 
 function usesRunFields(command: TaskCommand): boolean {

@@ -1,4 +1,6 @@
-/** What the log records about how the work of a task was checked. All of it belongs to log level 6. */
+/** What the log records about how the work of a task was checked. It belongs to log level 6, unless noted. */
+
+export const REVIEW_CONDITIONS = ['always', 'findings'] as const;
 
 /** Chooses the agent that reviews a task before it is merged. An empty object selects the defaults. */
 export interface ReviewSpec {
@@ -7,6 +9,8 @@ export interface ReviewSpec {
   /** A value of `--executor`. Default: the executor of the task's worker. */
   readonly executor?: string;
   readonly model?: string;
+  /** `findings`: only if a check would hold the work. Default: `always`. Requires log level 7. */
+  readonly when?: (typeof REVIEW_CONDITIONS)[number];
 }
 
 export const RESULT_STATUSES = ['done', 'no-change', 'blocked', 'question'] as const;

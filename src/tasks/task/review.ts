@@ -8,6 +8,7 @@ import { accept, type Change, findHeld, type Held, putTask, refuse } from '../ma
 import { addToTotals, countUsage } from '../machine/controls.ts';
 import type { MachineState } from '../machine/state.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
+import type { Review, ReviewSpec } from './evidence.ts';
 import { renewed } from './lease.ts';
 import { type TaskRecord, withoutPendingReview } from './task.ts';
 import { addUsage, furthest, NO_USAGE, type Usage, usageSince } from './usage.ts';
@@ -63,10 +64,18 @@ function findReviewed(state: MachineState, command: CommandOf<'record-review' | 
   return isInQueue(merge) || isDecided(merge) ? refuse('WRONG_STATE', `${id} is already in the merge queue`) : held;
 }
 
+/**
+ * Whether even work without findings needs a review. Under `when: findings` it does once the task has a verdict, or its
+ * agent could pass over requested changes by removing the finding.
+ */
+export function isReviewRequired(spec: ReviewSpec | undefined, reviews: readonly Review[] = []): boolean {
+  return spec !== undefined && (spec.when !== 'findings' || reviews.length > 0);
+}
+
 /** The rejection of work that needs a review, and that neither the reviewer nor a user has approved. */
 export function whyUnreviewed(record: TaskRecord, { commit, reviewed, start }: RequestedWork): Refusal | undefined {
   const { approvals = [], id, reviews = [], spec } = record;
-  if (spec.worktree?.review === undefined || commit === start) return undefined;
+  if (!isReviewRequired(spec.worktree?.review, reviews) || commit === start) return undefined;
   if (reviews.findLast(({ diff }) => diff === reviewed)?.verdict === 'approve') return undefined;
   if (approvals.some((approval) => approval.commit === commit || approval.commit === reviewed)) return undefined;
   return refuse('WRONG_STATE', `${id} requires a review, and commit ${commit.slice(0, 12)} was not approved`);

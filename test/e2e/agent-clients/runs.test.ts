@@ -31,7 +31,7 @@ type Conversation = Generator<readonly [tool: string, input: object], string, Re
 
 function* startTasks(): Conversation {
   const tasks = IDS.map((id) => ({ id, prompt: `Add ${id}.` }));
-  return `started ${(yield ['run_start', { tasks, verify: 'node --test' }]).run}`;
+  return `started ${(yield ['run_start', { tasks, verify: 'node --test', reviewWhen: 'findings' }]).run}`;
 }
 
 function* finishRun(): Conversation {
@@ -73,6 +73,11 @@ function playSession(request: ApiRequest, conversation: Conversation): Reply {
   return done ? says(value) : wants(use(`mcp__raft-manager__${value[0]}`, value[1]));
 }
 
+function playReviewer(request: ApiRequest): Reply {
+  const verdict = { verdict: 'approve', summary: 'Wrapping can wait.', comments: [] };
+  return lastResult(request) === undefined ? wants(use('StructuredOutput', verdict)) : says('Reviewed.');
+}
+
 const toolsIn = ({ body }: ApiRequest): readonly string[] => (body.tools ?? []).map(({ name }) => name);
 
 test('a subagent starts a run that outlives its client and the coordinator, and the next one answers and lands it', async () => {
@@ -88,13 +93,18 @@ test('a subagent starts a run that outlives its client and the coordinator, and 
     together(id)
       .then(started.open)
       .then(() => killed.isOpen);
+  const finding = { 'gift.test.js': () => "const test = require('node:test');\ntest.todo('wraps');\n" };
   const jobs = Object.fromEntries(
-    IDS.map((id) => [id, { edits: { [`${id}.txt`]: () => `${id}\n` }, before: before(id) }]),
+    IDS.map((id) => [
+      id,
+      { edits: { [`${id}.txt`]: () => `${id}\n`, ...(id === 'gift' && finding) }, before: before(id) },
+    ]),
   );
   const playWorkers = playAgents(jobs, repository.place.root);
   let conversation = startTasks();
   const workerTools = new Set<string>();
   const answer = async (request: ApiRequest): Promise<Reply> => {
+    if (JSON.stringify(request.body.system).includes('You are the reviewer')) return playReviewer(request);
     const task = taskIn(JSON.stringify(request.body.system));
     if (task === undefined) return toolsIn(request).length === 0 ? says('fine') : playSession(request, conversation);
     for (const tool of toolsIn(request)) workerTools.add(tool);
@@ -134,6 +144,8 @@ test('a subagent starts a run that outlives its client and the coordinator, and 
   expect(await ask(folder, { kind: 'runs' })).toMatchObject([
     { state: 'needs-review', counts: { completed: 2, parked: 1 } },
   ]);
+  const reviewed = (await ask(folder, { kind: 'tasks' })).filter(({ evidence }) => evidence?.reviews.length);
+  expect(reviewed).toMatchObject([{ id: expect.stringContaining('gift'), state: 'completed' }]);
   expect(repository.git('rev-parse', 'main')).toBe(base);
 
   conversation = finishRun();

@@ -6,6 +6,8 @@ import { readInlineTasks } from './task-files.ts';
 
 const PLACE = { run: 'r', base: 'a'.repeat(40) };
 const CODEX = { executor: 'codex' };
+const FINDINGS = { when: 'findings' } as const;
+const BOTH = { ...CODEX, ...FINDINGS };
 
 function checksOf(plan: object, task: object, besides?: Besides): object {
   const text = JSON.stringify({ workspace: 'worktree', ...plan, tasks: [{ id: 'a', run: 'x', ...task }] });
@@ -42,6 +44,10 @@ test.each([
   { why: '--review overrides the plan', flag: true, plan: { review: false }, task: {}, review: {} },
   { why: "--review keeps the plan's reviewer", flag: true, plan: { review: CODEX }, task: {}, review: CODEX },
   { why: '--review leaves an exempt task exempt', flag: true, plan: {}, task: { review: false }, review: undefined },
+  { why: '--review-when keeps the reviewer', flag: FINDINGS, plan: { review: CODEX }, task: {}, review: BOTH },
+  { why: '--review reviews every task', flag: true, plan: { review: BOTH }, task: {}, review: CODEX },
+  { why: 'a task may ask for a full review', flag: FINDINGS, plan: {}, task: { review: true }, review: {} },
+  { why: 'the log omits "always"', flag: true, plan: {}, task: { review: { when: 'always' } }, review: {} },
   { why: '--no-review overrides the plan', flag: false, plan: { review: CODEX }, task: {}, review: undefined },
   { why: '--no-review overrides a task', flag: false, plan: {}, task: { review: CODEX }, review: undefined },
 ])('$why', ({ flag, plan, review, task }) => {
@@ -58,6 +64,7 @@ test.each([
   ['review: codex', '2:9: `review` must be `true`, `false` or a map'],
   ['review:', '`review` must be `true`, `false` or a map'],
   ['review: {modle: x}', '2:10: unknown key `modle` in `review`; did you mean `model`?'],
+  ['review: {when: finding}', '2:16: unknown when `finding`; did you mean `findings`?'],
   ['review: {executor: codx}', '2:20: `codx` cannot run a reviewer; did you mean `codex`?'],
   ['review: {executor: command}', '2:20: `command` cannot run a reviewer'],
   ['review: {model: --yolo}', '2:17: invalid model `--yolo`'],

@@ -53,7 +53,7 @@ test.each([6, 5])('an explained loss parks after one round, and one approval mer
     a: (execution, round) => (round === 1 ? turnsOff(execution, round) : { output: 'Done.', result }),
   });
   expect(a).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL', merged: false });
-  expect(a?.reason).toMatch(/halves.*; the agent says: Halving is retired\.$/);
+  expect(a?.reason).toMatch(/halves.*; the agent says: Halving is retired\. \(with `review: \{when: findings\}`/);
   expect(await approve(swarm)).toMatchObject({ state: 'completed', merged: true });
   expect(swarm.calls).toEqual(['a', 'a']);
 });
@@ -143,4 +143,43 @@ test('a retry counts the tests again', async () => {
   expect((await swarm.settled()).a).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL' });
   expect(submitted.filter((kind) => kind === 'enqueue')).toHaveLength(1);
   expect(swarm.calls).toEqual(['a', 'a', 'a']);
+});
+
+/** Runs `work` under `when: findings`, with a reviewer that gives these verdicts in turn. */
+async function withReviewer(work: Script, verdicts: string[]) {
+  const swarm = new WorktreeSwarm({ ...plan, review: { when: 'findings' } });
+  let calls = 0;
+  const { a } = await swarm.work({
+    a: (execution, round) => {
+      if (execution.consultation === undefined) return work(execution, round);
+      const verdict = verdicts[calls++];
+      const comments = verdict === 'request-changes' ? [{ file: 'new.test.js', line: 1, text: 'run it' }] : [];
+      return { structured: { verdict, summary: 'seen', comments } };
+    },
+  });
+  return { calls, state: a?.state, seen: a?.evidence?.reviews.map(({ holds }) => kindsOf(holds).join()) };
+}
+
+const adds =
+  (first: string, later = first): Script =>
+  ({ cwd }, round) => {
+    write(cwd, { 'new.test.js': `const { test } = require('node:test');\n${round === 1 ? first : later}\n` });
+    return 'done';
+  };
+const [RUNS, SKIPPED] = ["test('new', () => {});", "test.skip('new', () => {});"];
+
+test.each([
+  { why: 'no finding, no call', work: adds(RUNS), verdicts: [], seen: [], state: 'completed' },
+  { why: 'a loss in the queue', work: turnsOff, verdicts: ['approve'], seen: ['test-loss'], state: 'completed' },
+  { why: 'no valid verdict', work: adds(SKIPPED), verdicts: ['yes', 'yes'], seen: [], state: 'parked' },
+  { why: 'a secret', work: adds(`${SKIPPED} // ${madeUpToken()}`), verdicts: [], seen: [], state: 'parked' },
+  {
+    why: 'a repair is reviewed although its finding is gone',
+    work: adds(SKIPPED, RUNS),
+    verdicts: ['request-changes', 'approve'],
+    seen: ['weakened', ''],
+    state: 'completed',
+  },
+])('a reviewer for findings: $why', async ({ seen, state, verdicts, work }) => {
+  expect(await withReviewer(work, verdicts)).toEqual({ calls: verdicts.length, seen, state });
 });
