@@ -3,7 +3,7 @@ import { hasCode, hasKind, SwarmError } from '../protocol/errors.ts';
 import type { Batch } from '../tasks/queue/merge-policy.ts';
 import type { RequestView } from '../tasks/queue/queue-view.ts';
 import { lineOf } from './output.ts';
-import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
+import type { Candidate, CheckOutcome, MergeWorkspace, WaitListener } from './port.ts';
 import { type ComparedOutcome, TestCheck } from './test-check.ts';
 
 /** `error`: no work is to blame. `empty`: nothing could be stacked. */
@@ -14,6 +14,7 @@ interface BuildOrder {
   readonly parent: string;
   readonly batch: Batch;
   readonly signal: AbortSignal;
+  readonly onWait?: WaitListener;
 }
 
 export class Build {
@@ -23,13 +24,15 @@ export class Build {
   #end: BuildEnd | undefined;
   #done: Promise<void> = Promise.resolve();
   readonly #workspace: MergeWorkspace;
+  readonly #onWait: WaitListener | undefined;
   readonly #abort = new AbortController();
   readonly #signal: AbortSignal;
 
-  constructor({ batch, parent, signal, workspace }: BuildOrder) {
+  constructor({ batch, onWait, parent, signal, workspace }: BuildOrder) {
     this.batch = batch;
     this.parent = parent;
     this.#workspace = workspace;
+    this.#onWait = onWait;
     this.#signal = AbortSignal.any([signal, this.#abort.signal]);
   }
 
@@ -74,7 +77,7 @@ export class Build {
   verify(onOutput: (text: string) => void, ahead: readonly Build[]): void {
     if (this.#candidate === undefined || this.#end !== undefined) return;
     this.#done = this.#candidate
-      .verify({ signal: this.#signal, onOutput })
+      .verify({ signal: this.#signal, onOutput, onWait: this.#onWait })
       .then((outcome) => this.#compare(outcome, { ahead, onOutput }))
       .then(
         (outcome) => this.#finish(outcome),
@@ -91,7 +94,14 @@ export class Build {
     this.#candidate?.release();
     if (outcome.kind === 'passed' && ahead.length > 0) await untilPassed(ahead, signal);
     const batch = { ...this.batch, requests: this.stacked };
-    const check = new TestCheck({ batch, onOutput, parent: this.parent, signal, workspace: this.#workspace });
+    const check = new TestCheck({
+      batch,
+      onOutput,
+      onWait: this.#onWait,
+      parent: this.parent,
+      signal,
+      workspace: this.#workspace,
+    });
     return check.conclude(this.commit, outcome);
   }
 

@@ -10,7 +10,7 @@ import { guardSharedState } from '../worktree/shared-state/guard.ts';
 import { requireSpace } from '../worktree/steps/outages.ts';
 import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktree/steps/step.ts';
 import { firstLine, MAX_FEEDBACK_CHARS, outputTail, verifyHeading } from './output.ts';
-import type { CheckOutcome } from './port.ts';
+import type { CheckOutcome, WaitListener } from './port.ts';
 
 export interface CheckOptions extends Pick<Step, 'confinement'> {
   /** Relative to the top of the worktree. Default: the top. */
@@ -20,6 +20,16 @@ export interface CheckOptions extends Pick<Step, 'confinement'> {
   readonly environment: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
   onOutput(text: string): void;
+}
+
+export interface CleanCheck extends CheckOptions {
+  /** What `makeClean` has just checked out. */
+  readonly commit: string;
+  readonly setup: string | undefined;
+  readonly verify: string;
+  /** Maximum concurrent runs of `verify` on this machine. */
+  readonly jobs: number | undefined;
+  readonly onWait?: WaitListener | undefined;
 }
 
 /** Runs `setup` if the worktree needs it, and returns its failure. @throws the reason of `signal`. */

@@ -6,29 +6,24 @@ import { makeClean } from '../worktree/open/clean-checkout.ts';
 import { isMergeCheckout } from '../worktree/open/merge-checkout.ts';
 import { endAbandonedDaemons, endDaemons, hasDaemons, listServers, type Servers } from '../worktree/steps/daemons.ts';
 import { STEP_TIMEOUT_MS } from '../worktree/steps/step.ts';
-import { type CheckOptions, checkSetup, checkVerify } from './check.ts';
+import { type CleanCheck, checkSetup, checkVerify } from './check.ts';
 import type { CheckOutcome } from './port.ts';
-
-interface CleanCheck extends CheckOptions {
-  /** What `makeClean` has just checked out. */
-  readonly commit: string;
-  readonly setup: string | undefined;
-  readonly verify: string;
-  /** Maximum concurrent runs of `verify` on this machine. */
-  readonly jobs: number | undefined;
-}
+import { checkWithFreePorts } from './port-collision.ts';
 
 /** A task that starts meanwhile can take a port again. */
 const MAX_ROUNDS = 3;
 const POLL_MS: Millis = 250;
 
+/** Waits for ports that other tasks hold, and leaves no daemon running. @throws the reason of `signal`. */
+export function checkClean(checkout: Worktree, check: CleanCheck): Promise<CheckOutcome> {
+  return checkWithFreePorts(checkout, check, checkWithOwnServers);
+}
+
 /**
- * Leaves no daemon running. If the same `setup` listens on more ports in another checkout than in this one, it has found
- * a port taken here, and the tests may have reached other code. Then those servers end, and the check is repeated.
- *
- * @throws the reason of `signal`.
+ * If the same `setup` listens on more ports in another checkout than in this one, it has found a port taken here,
+ * and the tests may have reached other code. Then those servers end, and the check is repeated.
  */
-export async function checkClean(checkout: Worktree, check: CleanCheck): Promise<CheckOutcome> {
+async function checkWithOwnServers(checkout: Worktree, check: CleanCheck): Promise<CheckOutcome> {
   const { commit, onOutput, signal } = check;
   for (let round = 1; ; round += 1) {
     await endAbandonedDaemons(checkout.place.repository);

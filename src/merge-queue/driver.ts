@@ -64,17 +64,17 @@ class Driver {
   readonly #outage: OutageWait;
   /** The outage has kept a build from reaching `verify`, so it is over when one does. */
   #endsWithSetup = false;
+  readonly #showWait = (waitsFor = '') => this.#hold.report({ waitsFor }).catch(ifSwarmError);
 
   constructor(hold: QueueHold, options: DriverOptions) {
     this.#hold = hold;
     this.#options = options;
-    const show = (waitsFor = '') => hold.report({ waitsFor }).catch(ifSwarmError);
     // A queue has one holder, so its tries need no jitter.
     this.#outage = new OutageWait({
       clock: options.clock,
       limitMs: HAND_OVER_MS,
       random: () => 0,
-      show,
+      show: this.#showWait,
       signal: hold.signal,
     });
   }
@@ -139,7 +139,8 @@ class Driver {
     const { onOutput, workspace } = this.#options;
     const { signal, write } = this.#hold;
     const ahead = this.#builds;
-    const build = new Build({ batch, signal, workspace, parent: ahead.at(-1)?.commit ?? view.head });
+    const parent = ahead.at(-1)?.commit ?? view.head;
+    const build = new Build({ batch, parent, signal, workspace, onWait: this.#showWait });
     this.#builds = [...ahead, build];
     await build.stack();
     if (ahead.length === 0) await this.#rejectConflicts(build);

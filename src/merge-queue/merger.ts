@@ -96,12 +96,13 @@ export class Merger {
 
   /** As `waitOutOutage`, with the reason on the task. */
   patiently<T>(work: () => Promise<T>, outageOf?: (result: T) => Outage | undefined): Promise<T> {
-    const { own, signal } = this.#options;
-    const show = (reason: string | undefined): Promise<void> => {
-      if (reason !== undefined) own?.onOutput(`${reason}\n`);
-      return this.report(this.#phase, reason);
-    };
-    return waitOutOutage(work, { outageOf, show, signal });
+    return waitOutOutage(work, { outageOf, show: (reason) => this.showWait(reason), signal: this.#options.signal });
+  }
+
+  /** Shows why the attempt waits; undefined: it continues. */
+  showWait(reason: string | undefined): Promise<void> {
+    if (reason !== undefined) this.#options.own?.onOutput(`${reason}\n`);
+    return this.report(this.#phase, reason);
   }
 
   /** What became of work that an earlier attempt or process of this task submitted; undefined if nothing has yet. */

@@ -34,6 +34,9 @@ export type CheckOutcome =
   | { readonly kind: 'passed'; readonly output: string; readonly tests?: TestResults }
   | { readonly kind: 'failed'; readonly failure: Failure; readonly tests?: TestResults };
 
+/** Receives why a check waits for a port, and undefined when it continues. Without one, the reason is output. */
+export type WaitListener = (reason: string | undefined) => unknown;
+
 /** One run of `verify` on a commit that is, or may become, the parent of a batch. */
 export interface VerifyRun {
   readonly hasPassed: boolean;
@@ -79,6 +82,7 @@ export interface Candidate {
   verify(options: {
     readonly signal: AbortSignal;
     onOutput(text: string): void;
+    readonly onWait?: WaitListener | undefined;
     /** The value of `TASK_IDS`. Default: the stacked tasks. */
     readonly taskIds?: readonly string[];
   }): Promise<CheckOutcome>;

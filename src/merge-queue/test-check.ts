@@ -4,7 +4,7 @@ import { present } from '../protocol/present.ts';
 import type { Batch } from '../tasks/queue/merge-policy.ts';
 import type { RequestView } from '../tasks/queue/queue-view.ts';
 import type { TestCounts } from '../tasks/task/evidence.ts';
-import type { CheckOutcome, MergeWorkspace, VerifyRun } from './port.ts';
+import type { CheckOutcome, MergeWorkspace, VerifyRun, WaitListener } from './port.ts';
 import {
   asIfFixed,
   type Baseline,
@@ -29,6 +29,7 @@ interface TestCheckOptions {
   readonly batch: Batch;
   readonly signal: AbortSignal;
   onOutput(text: string): void;
+  readonly onWait?: WaitListener | undefined;
 }
 
 /** A commit that the candidate is compared with. */
@@ -163,11 +164,11 @@ export class TestCheck {
   }
 
   async #verifyAgain({ commit, runs }: Reference): Promise<Reference> {
-    const { batch, onOutput, signal, workspace } = this.#options;
+    const { batch, onOutput, onWait, signal, workspace } = this.#options;
     const { task } = batch;
     onOutput(`verifying ${commit.slice(0, 12)}, to compare its tests (its output is not shown)\n`);
     const candidate = await workspace.stack({ parent: commit, batch: { task, requests: [] }, signal });
-    const options = { onOutput: () => undefined, signal, taskIds: this.#taskIds };
+    const options = { onOutput: () => undefined, onWait, signal, taskIds: this.#taskIds };
     const run = this.#runOf(await candidate.verify(options).finally(() => candidate.release()));
     await workspace.tests.add({ commit, task }, run);
     return { commit, runs: [...runs, run] };

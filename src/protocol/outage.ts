@@ -20,7 +20,7 @@ import { clip, oneLine } from './text.ts';
 
 export interface Outage {
   /** `network`: a registry or a git remote. `setup`: it fails on inputs with which it has passed. */
-  readonly cause: 'model API' | 'network' | 'setup' | 'disk' | 'lock' | 'git';
+  readonly cause: 'model API' | 'network' | 'setup' | 'disk' | 'lock' | 'port' | 'git';
   /** The error, for the user. It must never reach an agent. */
   readonly detail: string;
 }

@@ -23,6 +23,18 @@ export function isStepTimeout(reason: string): boolean {
   return reason.includes(`failed: ${timeoutReason('')}`);
 }
 
+const PORT_ADVICE = 'derive the ports of tests from $RAFT_SLOT';
+
+/** Agents read it too, so it does not suggest stopping the holder. */
+export function heldPortReason(port: number, holder: string): string {
+  return `port ${port} is held by ${holder}; ${PORT_ADVICE}`;
+}
+
+/** True if it ends with a `heldPortReason`. */
+export function hasHeldPort(reason: string): boolean {
+  return reason.endsWith(PORT_ADVICE);
+}
+
 export function conflictReason(files: readonly string[]): string {
   return `merge conflict in ${files.join(', ')}`;
 }

@@ -31,7 +31,7 @@ export type EarlierTestsCheck =
 
 type Options = Pick<Attempt, 'confinement' | 'environment' | 'report' | 'setupKey' | 'signal' | 'spec' | 'worktree'> & {
   readonly host: Pick<Attempt['host'], 'verifyJobs'>;
-  readonly merger: Pick<Attempt['merger'], 'patiently'>;
+  readonly merger: Pick<Attempt['merger'], 'patiently' | 'showWait'>;
 };
 
 type Stored = NonNullable<WorktreeRecord['earlierTests']>;
@@ -115,7 +115,8 @@ async function runChecks(
   const { directory, setup, testReport: report } = spec;
   // The wrapper of the task's worktree would apply what its agent has configured.
   const environment = withGitWrapper(withoutGitWrapper(options.environment), checkout);
-  const step = { confinement, environment, onOutput, signal, ...present({ directory, report }) };
+  const onWait = (reason: string | undefined) => options.merger.showWait(reason);
+  const step = { confinement, environment, onOutput, onWait, signal, ...present({ directory, report }) };
   const outcome = await checkCleanUnlessOutage(checkout, { ...step, setupKey, ...check, jobs: host.verifyJobs, setup });
   return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, tests: outcome.tests };
 }

@@ -197,7 +197,8 @@ export class HeldResult {
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the result: ${lacking}`);
     const signal = AbortSignal.any([this.#options.signal, this.#queue.signal]);
     const onOutput = (text: string): void => onEvent({ type: 'verify-output', text });
-    return verifyCommit(commit, { environment, onOutput, place, signal, stateDir, task, verifyJobs });
+    const { show: onWait } = hostWaitOptions(this.#options);
+    return verifyCommit(commit, { environment, onOutput, onWait, place, signal, stateDir, task, verifyJobs });
   }
 
   /** Moves the head, and then the branches. The run keeps `notices`. */

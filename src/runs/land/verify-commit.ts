@@ -2,7 +2,7 @@
 
 import type { RunPlace } from '../../git/place.ts';
 import { GitWorkspace } from '../../merge-queue/git-workspace.ts';
-import type { CheckOutcome } from '../../merge-queue/port.ts';
+import type { CheckOutcome, WaitListener } from '../../merge-queue/port.ts';
 import { invariant, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
@@ -22,6 +22,7 @@ interface Check {
   readonly verifyJobs: number | undefined;
   readonly signal: AbortSignal;
   onOutput(text: string): void;
+  readonly onWait?: WaitListener;
 }
 
 /** Runs the commands a second time after a failure. @throws SwarmError STOPPED after `signal`; the errors of git. */
@@ -39,7 +40,7 @@ export async function verifyCommit(commit: string, check: Check): Promise<Verdic
 }
 
 async function verifyOnce(parent: string, check: Check): Promise<CheckOutcome> {
-  const { environment, onOutput, place, signal, stateDir, verifyJobs } = check;
+  const { environment, onOutput, onWait, place, signal, stateDir, verifyJobs } = check;
   const { env, envFrom, id: taskId, worktree } = check.task;
   invariant(worktree !== undefined, 'a merged task has a worktree');
   const variables = () => ({ AGENT_ID: 'landing', RAFT_MANAGER_RUN: place.run });
@@ -53,7 +54,7 @@ async function verifyOnce(parent: string, check: Check): Promise<CheckOutcome> {
   const task = { taskId, attempts: 1, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(check.task) };
   const candidate = await workspace.stack({ parent, batch: { task, requests: [] }, signal });
   try {
-    return await candidate.verify({ onOutput, signal });
+    return await candidate.verify({ onOutput, onWait, signal });
   } finally {
     candidate.release();
   }

@@ -2,6 +2,7 @@
 
 import { MAX_MERGE_BATCH } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { hasHeldPort } from '../../protocol/reasons.ts';
 import type { Rejection } from '../commands/queue-command.ts';
 import type { SandboxSpec } from '../task/sandbox.ts';
 import type { CheckedTask, QueueView, RequestView } from './queue-view.ts';
@@ -151,6 +152,8 @@ export class MergePolicy {
     if (stacked[0] === undefined) return;
     const group = groupOf(stacked[0]);
     this.#recentBases.delete(group);
+    // The base may have passed before the port was taken.
+    if (hasHeldPort(failure.reason) && this.#bases.get(group) === 'passed') this.#bases.delete(group);
     const base = this.#bases.get(group);
     const isBlameless = base !== undefined && base !== 'passed';
     this.#suspects = isBlameless ? [] : stacked.filter(isWaiting);

@@ -99,6 +99,17 @@ export async function reportSharedState({
   return withLock(store, async () => takeFindings(store, run, 'report'));
 }
 
+/** The worktrees in which something has run. `isBusy`: a command, an agent or a claimant is at work there now. */
+export function listActivities(
+  repository: string,
+): readonly (Activity & { readonly record: string; readonly isBusy: boolean })[] {
+  const worktrees = new SharedStore(gitFolder(repository)).read('activity')?.worktrees ?? {};
+  return Object.entries(worktrees).map(([record, activity]) => {
+    const isBusy = activity.kind === 'claim' || (activity.kind !== 'idle' && isRunning(record, activity));
+    return { ...activity, record, isBusy };
+  });
+}
+
 function activityOf({ path, place }: Worktree, kind: Activity['kind']): Activity {
   return { path, run: place.run, kind, pid: process.pid };
 }

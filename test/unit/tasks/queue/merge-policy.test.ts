@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { failsAlike } from '../../../../src/checks/failure-signature.ts';
+import { heldPortReason } from '../../../../src/protocol/reasons.ts';
 import { type Batch, type Failure, MergePolicy } from '../../../../src/tasks/queue/merge-policy.ts';
 import { bareId } from '../../../../src/tasks/task/task-id.ts';
 import { Chance } from '../../../support/simulation/chance.ts';
@@ -141,6 +142,20 @@ describe('the policy', () => {
     expect(holder.drain()).toBe('base fails; base fails');
     log.enqueue('a');
     expect(holder.drain()).toBe('base fails; base fails; a fails; base passes; a fails; reject a: VERIFY_FAILED');
+  });
+
+  test('verifies a base that has passed again when work fails on a port that stays held', () => {
+    const log = new MergeLog('a');
+    log.enqueue('a');
+    const policy = new MergePolicy(failsAlike);
+    policy.next(log.view, []);
+    const { requests } = log.view;
+    for (const task of requests) {
+      policy.onBase({ task, requests: [] }, undefined);
+      const reason = heldPortReason(3000, 'a server');
+      policy.onFailed({ task, requests }, requests, { code: 'VERIFY_FAILED', reason, output: '' });
+    }
+    expect(policy.next(log.view, [])).toMatchObject({ batch: { requests: [] } });
   });
 
   test('stacks a further batch on one that is running, but not after a failure', () => {
