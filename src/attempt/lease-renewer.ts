@@ -17,6 +17,8 @@ export interface HeldLease {
 interface LeaseRenewerOptions {
   readonly clock: Clock;
   held(): readonly HeldLease[];
+  /** While the log has no space, leases can neither be renewed nor expire. */
+  readonly isLogFull?: (() => boolean) | undefined;
   renew(command: RenewCommand, options: { readonly timeoutMs: Millis }): Promise<ResultValues['renew']>;
   /**
    * The swarm refused to renew the lease, or could not be reached for as long as it lasts. The lease may have ended meanwhile
@@ -81,14 +83,16 @@ export class LeaseRenewer {
   }
 
   async #renewBatch(kind: HeldLease['kind'], leases: readonly HeldLease[]): Promise<void> {
-    const { clock, onLost } = this.#options;
+    const { clock, isLogFull, onLost } = this.#options;
     const requestedAt = bootTimeOf(clock);
+    const wasLogFull = isLogFull?.();
     const refused = await this.#request(kind, leases);
     const renewedAt = new Map(this.#renewedAt);
     for (const lease of leases) {
       const why = refused?.get(lease.id);
       if (why !== undefined) onLost(lease, why);
       else if (refused !== undefined) renewedAt.set(keyOf(lease), requestedAt);
+      else if (wasLogFull || isLogFull?.()) renewedAt.set(keyOf(lease), bootTimeOf(clock));
       else if (bootTimeOf(clock) - this.#lastRenewal(lease) > lease.durationMs)
         onLost(lease, 'the swarm was unreachable for the whole lease duration');
     }

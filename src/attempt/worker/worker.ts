@@ -39,6 +39,8 @@ export interface WorkerOptions {
   readonly capabilities: readonly string[];
   /** Tasks that may be assigned to it at the same time; 0: none, it claims tasks by itself. */
   readonly capacity: number;
+  /** Whether the disk of its node's log is full. Default: never. */
+  readonly isLogFull?: (() => boolean) | undefined;
   /** Unique per start of the process. */
   readonly life: string;
   /** Names the account that its executor works with. */
@@ -103,6 +105,7 @@ export class Worker {
     this.#clock = options.clock ?? systemClock;
     this.#leases = new LeaseRenewer({
       clock: this.#clock,
+      isLogFull: options.isLogFull,
       held: () => this.#heldLeases(),
       renew: (command, limits) => options.session.execute(command, limits),
       onLost: ({ kind, id, fence }) => {

@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import type { RunEnd } from '../../integrations/notifications/message.ts';
 import { type Notifier, openNotifier } from '../../integrations/notifications/notify.ts';
 import { systemClock } from '../../node/clock.ts';
-import { hasCode, hasUsageCode, ifCode, ifSwarmError, messageOf, reworded } from '../../protocol/errors.ts';
+import { hasCode, hasKind, hasUsageCode, ifCode, ifSwarmError, messageOf, reworded } from '../../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
@@ -367,10 +367,12 @@ class HostedRun {
   async #abandon(error: unknown): Promise<unknown> {
     const { client, held } = this.#parts;
     if (client === undefined || held === undefined) return error;
+    if (this.#stopReason !== undefined) await this.#recordReason(this.#stopReason);
     await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
-    if (!hasCode(error, 'NO_QUORUM')) return error;
+    const isStopped = this.#stopReason !== undefined && (hasKind(error, 'unavailable') || hasCode(error, 'STOPPED'));
+    if (!isStopped && !hasCode(error, 'NO_QUORUM', 'DISK_FULL')) return error;
     const remedy = `progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume ${held.runId}"`;
-    return reworded(error, `${error.message}; ${remedy}`);
+    return reworded(error, `${this.#stopReason ?? error.message}; ${remedy}`);
   }
 }
 

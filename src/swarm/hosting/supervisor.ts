@@ -297,6 +297,8 @@ export class Supervisor {
     }
     if (message.type === 'room') {
       instance.shortage = message.shortage ?? undefined;
+      if (message.shortage !== null)
+        this.#options.onEvent({ type: 'warning', id: instance.id, text: message.shortage });
       return;
     }
     if (message.type === 'caught-up') {

@@ -20,6 +20,8 @@ export interface CoordinatorOptions extends LevelRaiserOptions {
   readonly budget: UsageLimits;
   /** How long each other node has been silent, as far as the leader knows. */
   silences(): readonly { readonly id: string; readonly silentMs: Millis }[];
+  /** Whether the disk of this node's log is full. Default: never. */
+  isLogFull?(): boolean;
   /** True for current members. */
   isMember(id: string): boolean;
   /** Default: that of the process. */
@@ -188,7 +190,9 @@ export class Coordinator {
 
   /** Ends leases, reservations, sessions, pauses and abandoned submissions that are over on this clock. */
   #expire(watch: IdleWatch): void {
-    for (const { command } of watch.look([...this.#limited()], this.#clock.now())) {
+    // No renewal can be written to a full log, so everything gets its whole time again afterwards.
+    const limited = this.#options.isLogFull?.() ? [] : [...this.#limited()];
+    for (const { command } of watch.look(limited, this.#clock.now())) {
       const done = this.#options.propose(command);
       if (command.kind === 'retry') void done.then(() => this.plan());
     }

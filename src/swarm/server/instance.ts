@@ -92,6 +92,7 @@ export class Instance {
   #url = '';
   #node: ReplicatedLog<ApplyResult> | undefined;
   #leading = false;
+  #isLogFull = false;
   #endSweeps: (() => void) | undefined;
 
   constructor(options: InstanceOptions) {
@@ -101,8 +102,10 @@ export class Instance {
       this.#onCaughtUp = resolve;
     });
     this.watchers = new Watchers(options.machine);
+    const isLogFull = (): boolean => this.#isLogFull;
     this.#coordinator = new Coordinator({
       ...options,
+      isLogFull,
       propose: (command, condition) => this.#proposeOnce(command, condition),
       catchUp: () => succeeds((done) => this.#required().readBarrier(done)),
       silences: () => this.status().peers.map((peer) => ({ id: peer.id, silentMs: peer.lastContactMs ?? 0 })),
@@ -115,7 +118,13 @@ export class Instance {
     this.#auditor = new Auditor(this.#auditing(configuration));
     this.#blobs = new BlobExchange({ id, store, connect, configuration });
     const node = (): ReplicatedLog<ApplyResult> => this.#required();
-    const services = { session: this.#session, blobs: this.#blobs, clock: this.#clock, onTrouble: options.onTrouble };
+    const services = {
+      isLogFull,
+      session: this.#session,
+      blobs: this.#blobs,
+      clock: this.#clock,
+      onTrouble: options.onTrouble,
+    };
     const tools = { ...options, ...services, instanceId: id, node };
     this.#worker = options.createWorker({ ...services, toolsFor: (task) => createSwarmTools(tools, task) });
     this.#plugins = (options.plugins ?? []).map((create) => create(this.#host()));
@@ -159,7 +168,10 @@ export class Instance {
       this.#clock.setTimer(this.#clock.now() + REMOVAL_GRACE_MS, leave);
     },
     onTrouble: (error) => this.#options.onTrouble(error),
-    onRoomChanged: (shortage) => this.#options.onRoomChanged?.(shortage),
+    onRoomChanged: (shortage) => {
+      this.#isLogFull = shortage !== undefined;
+      this.#options.onRoomChanged?.(shortage);
+    },
     onStopped: (error) => this.#options.onStopped(error),
   };
 

@@ -9,12 +9,13 @@ import { ManualClock } from '../../support/swarm/manual-clock.ts';
 type Refusals = readonly { readonly id: string; readonly why: string }[];
 type Renew = (command: RenewCommand) => Refusals | Promise<Refusals>;
 
-function renewerOf(held: readonly HeldLease[], refuse: Renew) {
+function renewerOf(held: readonly HeldLease[], refuse: Renew, isLogFull?: () => boolean) {
   const clock = new ManualClock();
   const commands: RenewCommand[] = [];
   const lost: string[] = [];
   const renewer = new LeaseRenewer({
     clock,
+    isLogFull,
     held: () => held,
     renew: async (command) => {
       commands.push(command);
@@ -52,6 +53,13 @@ test('reports a lease as lost once the swarm was out of reach for as long as it 
   expect(lost).toEqual([]);
   await clock.pass(250);
   expect(lost).toEqual(['task a: the swarm was unreachable for the whole lease duration']);
+});
+
+test('keeps a lease while the disk of the log is full', async () => {
+  const refuse = () => Promise.reject(new SwarmError('DISK_FULL', 'no space'));
+  const { clock, lost } = renewerOf([lease('task', 'a', 1_000)], refuse, () => true);
+  await clock.pass(5_000);
+  expect(lost).toEqual([]);
 });
 
 test('renews more leases than one command may name', async () => {

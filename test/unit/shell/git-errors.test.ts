@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { listRemote } from '../../../src/git/remote-refs.ts';
 import { git, runGit } from '../../../src/shell/git.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
@@ -36,15 +37,19 @@ test.each([
 });
 
 test.each([
-  { status: 503, kind: 'unavailable' },
-  { status: 403, kind: 'git' },
-])('HTTP $status from a remote has the kind $kind', async ({ kind, status }) => {
+  { status: 503, kind: 'unavailable', ofRun: 'unavailable' },
+  { status: 403, kind: 'git', ofRun: 'service' },
+])('HTTP $status from a remote has the kind $kind', async ({ kind, ofRun, status }) => {
   const server = createServer((_, response) => response.writeHead(status).end()).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/a.git`;
   const run = { cwd: repository(), settings: ['http.proxy='], environment: { LC_ALL: 'C' } };
   await expect(runGit(['ls-remote', url], run)).rejects.toMatchObject({ code: 'BAD_INPUT', kind });
+  git(['remote', 'add', 'origin', url], run);
+  git(['config', 'http.proxy', ''], run);
+  const place = { repository: run.cwd, root: run.cwd, run: 'r1' };
+  await expect(listRemote(place, 'refs/heads/*', { remote: 'origin' })).rejects.toMatchObject({ kind: ofRun });
 });
 
 test('a host that a filter cannot reach is no outage of the remote', async () => {

@@ -21,7 +21,7 @@ function reign(heard: number | undefined) {
   log.register('n1');
   log.submit('a');
   const proposed: TaskCommand['kind'][] = [];
-  const swarm = { heard, silentMs: 0 };
+  const swarm = { heard, isLogFull: false, silentMs: 0 };
   const coordinator = new Coordinator({
     machine: log.machine,
     leaseMs: DEFAULT_LEASE_MS,
@@ -32,6 +32,7 @@ function reign(heard: number | undefined) {
       return true;
     },
     silences: () => [{ id: 'n1', silentMs: swarm.silentMs }],
+    isLogFull: () => swarm.isLogFull,
     isMember: () => true,
     catchUp: async () => true,
     commonLevel: () => swarm.heard,
@@ -63,6 +64,18 @@ describe('the first task of a swarm', () => {
     coordinator.onApplied(log.apply({ kind: 'cancel', taskId: 'a' }).events);
     expect(proposed).toEqual(['assign', 'raise-level']);
   });
+});
+
+test('a lease has its whole time again after the disk of the log was full', async () => {
+  const { coordinator, proposed, swarm } = reign(LATEST_LEVEL);
+  coordinator.begin();
+  swarm.isLogFull = true;
+  await vi.advanceTimersByTimeAsync(DEFAULT_LEASE_MS);
+  swarm.isLogFull = false;
+  await vi.advanceTimersByTimeAsync(DEFAULT_LEASE_MS);
+  expect(proposed).not.toContain('expire');
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(proposed).toContain('expire');
 });
 
 test('an instance without contact gets no new tasks until it is back', async () => {
