@@ -14,9 +14,9 @@
  */
 import { hasKind, isCode, isTransient, messageOf } from './errors.ts';
 import type { Millis } from './ids.ts';
-import { MAX_LINE_CHARS } from './limits.ts';
 import { retryDelayMs } from './retry.ts';
-import { clip, oneLine } from './text.ts';
+
+export { isOutageReason, outageReason } from './reasons.ts';
 
 export interface Outage {
   /** `network`: a registry or a git remote. `setup`: it fails on inputs with which it has passed. */
@@ -31,7 +31,6 @@ export const DEFAULT_OUTAGE_LIMIT_MS: Millis = 8 * 3_600_000;
 const FIRST_DELAY_MS: Millis = 250;
 const DELAY_STEP_MS: Millis = 1_000;
 const MAX_DELAY_MS: Millis = 300_000;
-const REASON_START = 'waiting out an outage';
 
 /**
  * The delay after `failures` consecutive failures (at least 1); `random` is in [0, 1). It doubles at first, and then grows
@@ -49,13 +48,4 @@ export function outageOfError(error: unknown): Outage | undefined {
   if (isCode(error, 'ENOSPC', 'EDQUOT') || hasKind(error, 'disk-full')) return { cause: 'disk', detail };
   if (hasKind(error, 'unavailable') && error.details.outage === 'setup') return { cause: 'setup', detail };
   return { cause: hasKind(error, 'contention') ? 'lock' : 'network', detail };
-}
-
-/** One line for the log. Like those of `reasons.ts`, it is stored only as text, so every level and view has it. */
-export function outageReason({ cause, detail }: Outage): string {
-  return clip(`${REASON_START} (${cause}): ${oneLine(detail)}`, MAX_LINE_CHARS);
-}
-
-export function isOutageReason(reason: string | null | undefined): boolean {
-  return reason?.startsWith(`${REASON_START} (`) === true;
 }

@@ -1,4 +1,6 @@
 /** The log stores the reason of a failure only as text. Those that must be read again are written and read here alone. */
+import { MAX_LINE_CHARS } from './limits.ts';
+import { clip, oneLine } from './text.ts';
 
 export function exitReason(exitCode: number): string {
   return `exit code ${exitCode}`;
@@ -41,6 +43,17 @@ export function conflictReason(files: readonly string[]): string {
 
 export function isConflictReason(reason: string): boolean {
   return reason.startsWith(conflictReason([]));
+}
+
+const OUTAGE_START = 'waiting out an outage (';
+
+/** One line for an `Outage`. */
+export function outageReason({ cause, detail }: Record<'cause' | 'detail', string>): string {
+  return clip(`${OUTAGE_START}${cause}): ${oneLine(detail)}`, MAX_LINE_CHARS);
+}
+
+export function isOutageReason(reason: string | null | undefined): boolean {
+  return reason?.startsWith(OUTAGE_START) === true;
 }
 
 /** The last steps of remedies, which apply only to a worker. */
