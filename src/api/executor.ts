@@ -1,5 +1,5 @@
 import type { ExecutorName } from '../agents/executor-name.ts';
-import type { Execution, Executor } from '../executors/port.ts';
+import { type Execution, type Executor, SUSPENDED } from '../executors/port.ts';
 import { checkExecutor, createExecutor } from '../executors/registry.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
@@ -59,7 +59,10 @@ function executorOf(work: Work): Executor {
 function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
   const { attempt, fence, instanceId, notes, prompt, run, swarm, taskId, title } = execution;
   const { cwd, dependencies, followUp, goal, worktree: own } = execution;
-  const note = (text: string): Promise<void> => swarm.note(text);
+  const note = (text: string): Promise<void> => {
+    execution.onActivity?.({ type: 'progress' });
+    return swarm.note(text);
+  };
   const extras = present({
     goal,
     dependencies,
@@ -70,6 +73,8 @@ function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
 }
 
 function abortReason({ signal, taskId }: Execution): SwarmError {
+  if (signal.reason === SUSPENDED)
+    return new SwarmError('STOPPED', `task ${taskId} was interrupted, and continues later`);
   if (signal.reason === 'stopping') return new SwarmError('STOPPED', 'the instance is stopping');
   return new SwarmError('STALE_FENCE', `task ${taskId} was cancelled or reassigned to another worker`);
 }

@@ -28,6 +28,11 @@ interface WorkspaceKeys extends SandboxSpec {
   readonly checkChanges?: 'allow' | 'hold';
   /** Whether a reviewer agent must approve the changes before they are merged, which one, and when. Default: `false`. */
   readonly review?: boolean | ReviewSpec;
+  /**
+   * An agent without progress for this long is interrupted, and continues: seconds, a duration such as `5m`, or `off`.
+   * Default: `10m`; `off` for `exec:`, functions and scripts.
+   */
+  readonly stall?: number | string;
 }
 
 /** A task with the keys of the task file. It requires `prompt` or `run`. */

@@ -1,6 +1,8 @@
 /** Assembles an attempt in a worktree from its lease and its host. */
+
 import { randomUUID } from 'node:crypto';
 import { outlastingOutages } from '../executors/model-outage.ts';
+import { outlastingStalls } from '../executors/stall.ts';
 import type { RunPlace } from '../git/place.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
@@ -174,7 +176,8 @@ function reviewerOf(attempt: Omit<Attempt, 'reviewer'>, task: WorktreeTask): Rev
     onHold: host.claimant === undefined ? 'release' : 'escalate',
     async agent() {
       const { executor, ...agent } = await chooseReviewer(spec, { ...host, repository: worktree.place.repository });
-      return { ...agent, executor: { name: executor.name, ...outlastingOutages(executor, { show }) } };
+      const watched = outlastingStalls(executor, { stallMs: task.stallMs });
+      return { ...agent, executor: { name: executor.name, ...outlastingOutages(watched, { show }) } };
     },
     task: () => lease.task(),
     commentsUpTo: () => lease.commentsUpTo,

@@ -19,6 +19,7 @@ export const FAILED = {
   BROKEN_ANSWER: { code: 'BROKEN_ANSWER', next: 'retry' },
   /** The response was cut off at the output token limit. */
   MAX_TOKENS: { code: 'MAX_TOKENS', next: 'retry' },
+  STALLED: { code: 'STALLED', next: 'retry' },
   // Repeating these requests would give the same error.
   REFUSED: { code: 'REFUSED', next: 'final' },
   UNKNOWN_MODEL: { code: 'UNKNOWN_MODEL', next: 'final' },

@@ -1,11 +1,10 @@
 /** Waits out outages of a model API, for every executor and for agents, reviewers and planners alike. */
 import { OutageWait, type OutageWaitOptions } from '../node/outage-wait.ts';
 import type { Outage } from '../protocol/outage.ts';
-import { present } from '../protocol/present.ts';
-import { addUsage, NO_USAGE, type Usage } from '../tasks/task/usage.ts';
 import { FAILED } from './failures.ts';
+import { afterSpending, joinedResult } from './further-call.ts';
 import type { TaskHistory } from './history.ts';
-import type { Execution, ExecutionResult, Executor } from './port.ts';
+import type { ExecutionResult, Executor } from './port.ts';
 
 const OUTAGE_CODES: readonly unknown[] = [FAILED.OVERLOADED.code, FAILED.MODEL_TIMEOUT.code, FAILED.UNREACHABLE.code];
 
@@ -33,11 +32,9 @@ export function outlastingOutages(
       let result = await executor.execute(execution);
       for (let outage = outageOf(result); outage !== undefined; outage = outageOf(result)) {
         if (!(await wait.pause(outage))) return result;
-        const { denied, ungrantable, usage: before } = result;
-        const next = await executor.execute({ ...afterSpending(execution, before), history, isRepeated: true });
+        const next = await executor.execute({ ...afterSpending(execution, result.usage), history, isRepeated: true });
         await ending;
-        const usage = before === undefined ? next.usage : addUsage(before, next.usage ?? NO_USAGE);
-        result = { ...present({ denied, ungrantable }), ...next, ...present({ usage }) };
+        result = joinedResult(result, next);
       }
       await wait.end();
       return result;
@@ -53,21 +50,5 @@ function watchToolCalls(history: TaskHistory | undefined, onToolCall: () => void
     },
     keep: (state) => history?.keep(state),
     earlier: () => history?.earlier(),
-  };
-}
-
-/** The execution for a further call, whose budget and checkpoint include the usage of the calls `before` it. */
-function afterSpending(execution: Execution, before: Usage = NO_USAGE): Execution {
-  const { budget, checkpoint } = execution;
-  return {
-    ...execution,
-    budget: { ...budget, spent: addUsage(budget.spent, before) },
-    checkpoint: {
-      load: async () => {
-        const saved = await checkpoint.load();
-        return saved && { ...saved, usage: addUsage(saved.usage, before) };
-      },
-      save: (saved) => checkpoint.save({ ...saved, usage: addUsage(saved.usage, before) }),
-    },
   };
 }

@@ -96,6 +96,16 @@ export interface SwarmTools {
 
 export type JsonSchema = Readonly<Record<string, unknown>>;
 
+/** What an agent does, from which stalls are detected. */
+export type Activity =
+  /** `busy`: a command, tool or subagent is running, until the next `progress`. */
+  | { readonly type: 'progress' | 'busy' }
+  /** The client repeats a failed request to the model. */
+  | { readonly type: 'retry'; readonly notice: string };
+
+/** The reason of `Execution.signal` if the lease is still held, and the conversation will be continued. */
+export const SUSPENDED = 'suspended';
+
 export interface Execution extends PlanContext {
   readonly taskId: string;
   readonly title: string;
@@ -160,10 +170,11 @@ export interface Execution extends PlanContext {
    */
   readonly answerSchema?: JsonSchema;
   readonly timeoutMs: Millis;
-  /** Aborted when the task is cancelled or the lease is lost. The work must stop immediately. */
+  /** Aborted when the task is cancelled or the lease is lost, or with `SUSPENDED`. The work must stop immediately. */
   readonly signal: AbortSignal;
   /** Receives progress output. The output is buffered, so single tokens may be passed. */
   onOutput?(text: string): void;
+  onActivity?(activity: Activity): void;
 }
 
 export interface ExecutionResult {
@@ -216,6 +227,8 @@ export interface Executor {
   readonly account?: string;
   /** Set if it passes the messages in `Execution.inbox` to the next model request. */
   readonly steering?: true;
+  /** Set if it reports all progress on a prompt to `Execution.onActivity`. */
+  readonly streams?: true;
   /** The usage that its client reports. Absent if it uses no client. */
   readonly reports?: 'cost' | 'tokens' | 'nothing';
   /** Called before anything starts. Returns an error message if `environment` lacks a requirement. */

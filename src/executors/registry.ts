@@ -81,6 +81,7 @@ function withShell(model: Executor): Executor {
     name: model.name,
     ...(model.account === undefined ? {} : { account: model.account }),
     ...(model.reports && { reports: model.reports }),
+    ...(model.streams && { streams: true }),
     ...(model.steering && { steering: true }),
     ...(model.preflight === undefined ? {} : { preflight: model.preflight.bind(model) }),
     refuse: (task) => executorFor(task).refuse(task),

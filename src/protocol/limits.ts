@@ -450,6 +450,8 @@ export const MAX_TASK_FILE_PROBLEMS = 50;
 /** Timeout of one attempt. Longer than any single piece of work, and within the range of timers. */
 export const MAX_TIMEOUT_MS = 7 * 24 * 60 * 60 * 1000;
 export const DEFAULT_TASK_TIMEOUT_MS = 60 * 60 * 1000;
+/** How long an agent whose client streams events may show no progress. */
+export const DEFAULT_STALL_MS = 600_000;
 
 /** A larger file of a task needs approval. Several times a large lock file, and far below the 100 MiB that GitHub accepts. */
 export const DEFAULT_MAX_FILE_BYTES = 10 * MIB;

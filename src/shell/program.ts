@@ -21,6 +21,8 @@ export interface ProgramRun extends Start {
   onOutput?(text: string): void;
   /** Receives standard output only. */
   onStdout?(text: string): void;
+  /** Receives standard error only. */
+  onStderr?(text: string): void;
   /** Receives standard input after `input` is written. It then stays open until the caller ends it or the program exits. */
   onInput?(stdin: Writable): void;
 }
@@ -119,7 +121,7 @@ interface OutputReader {
   all(): Pick<ProgramResult, 'stdout' | 'stderr' | 'output'>;
 }
 
-function readOutput({ exited, stdout, stderr }: Started, run: Pick<ProgramRun, 'onOutput' | 'onStdout'>): OutputReader {
+function readOutput({ exited, stdout, stderr }: Started, run: ProgramRun): OutputReader {
   const both = new OutputTail();
   let chunks = 0;
   let isRunning = true;
@@ -152,7 +154,7 @@ function readOutput({ exited, stdout, stderr }: Started, run: Pick<ProgramRun, '
       },
     };
   };
-  const [out, err] = [readStream(stdout, (text) => run.onStdout?.(text)), readStream(stderr)];
+  const [out, err] = [readStream(stdout, run.onStdout), readStream(stderr, run.onStderr)];
   return {
     get chunks() {
       return chunks;

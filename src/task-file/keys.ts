@@ -276,6 +276,15 @@ export const SHARED = {
     flag: ['--sandbox-host <host>', 'host that confined commands may connect to (repeatable)'],
     surfaces: ['api', 'plan'],
   },
+  stall: {
+    type: types.DURATION_OR_OFF,
+    default: `\`${limits.DEFAULT_STALL_MS / 60_000}m\`; \`off\` for \`exec:\` and scripts`,
+    description:
+      'An agent or reviewer without progress for this long is interrupted, and continues. A script without output fails.',
+    page: 'reference/stalls.md',
+    field: 'stallMs',
+    surfaces: ['api', 'mcpTask'],
+  },
 } satisfies Keys;
 
 /** Keys that only a task has. */

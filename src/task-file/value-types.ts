@@ -55,6 +55,8 @@ export interface ValueType<Value = unknown, Written = Value> {
 /** The parser reads any scalar as its text, so `id: 1` and `run: true` are valid. */
 const SCALAR = ['string', 'number', 'boolean'];
 
+const DURATION_RULE = 'seconds (`90`) or a number with ms, s, m or h (`5m`), above 0 and at most 7 days';
+
 const NOT_BLANK = { type: SCALAR, pattern: '\\S' };
 
 /** An integer as `16,000`. This runs while modules load, where initializing `Intl` would delay most commands. */
@@ -194,10 +196,25 @@ export const DURATION: ValueType<number, number | string> = {
   read({ key, value }, problems) {
     const millis = value.kind === 'scalar' ? parseDuration(value.value) : undefined;
     if (millis !== undefined && millis >= 1 && millis <= limits.MAX_TIMEOUT_MS) return millis;
-    const expected = 'seconds (`90`) or a number with ms, s, m or h (`5m`), above 0 and at most 7 days';
-    return reject(value, `\`${key}\` must be ${expected}, got ${kindName(value)}`, problems);
+    return reject(value, `\`${key}\` must be ${DURATION_RULE}, got ${kindName(value)}`, problems);
   },
   write: (millis) => `${millis / 1_000}s`,
+};
+
+const OFF = ['off', false];
+
+/** `off` is read as 0. */
+export const DURATION_OR_OFF: ValueType<number, number | string> = {
+  name: `${DURATION.name}; or \`off\``,
+  schema: { anyOf: [DURATION.schema, { enum: OFF }] },
+  form: DURATION.form,
+  read(entry, problems, entries) {
+    const { key, value } = entry;
+    if (OFF.some((word) => word === scalarOf(value))) return 0;
+    const message = `\`${key}\` must be \`off\`, or ${DURATION_RULE}, got ${kindName(value)}`;
+    return DURATION.read(entry, [], entries) ?? reject(value, message, problems);
+  },
+  write: (millis) => (millis === 0 ? 'off' : `${millis / 1_000}s`),
 };
 
 /** Read as bytes. */

@@ -8,7 +8,7 @@ import { present } from '../../protocol/present.ts';
 export interface ConsultedAgent {
   /** Read-only. */
   readonly definition: AgentDefinition;
-  readonly executor: Pick<Executor, 'execute' | 'name'>;
+  readonly executor: Pick<Executor, 'execute' | 'name' | 'streams'>;
   readonly model: string | undefined;
 }
 

@@ -1,5 +1,6 @@
 import { outlastingOutages } from '../../executors/model-outage.ts';
 import type { Execution, Executor } from '../../executors/port.ts';
+import { outlastingStalls } from '../../executors/stall.ts';
 import { withGitWrapper } from '../../git/wrapper-path.ts';
 import { type HookContext, hookEnvironment, inheritedEnvironment, lackingVariable } from '../../hooks/environment.ts';
 import { type HookPhase, type HookReport, type HookRun, runHook } from '../../hooks/runner.ts';
@@ -224,7 +225,8 @@ class WorkerAttempt {
 
   get #executor(): Pick<Executor, 'execute'> {
     const { clock, session } = this.#options;
-    const executor = outlastingOutages(this.#options.executor, {
+    const watched = outlastingStalls(this.#options.executor, { clock, stallMs: this.#record.spec.stallMs });
+    const executor = outlastingOutages(watched, {
       clock,
       show: (reason) => showDelay(this.#lease, session, { phase: 'working', reason }),
     });

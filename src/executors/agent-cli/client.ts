@@ -140,6 +140,8 @@ export interface Transcript {
   readonly usage: Usage | undefined;
   /** The model that the client reports. */
   readonly model?: string | undefined;
+  /** Whether a command, tool or subagent may be running, so that silence is no stall. */
+  readonly isBusy?: boolean;
   /** The result that the client has reported. */
   readonly end: ClientEnd | undefined;
   /** The result if the client exits with code 0 without reporting one. */
@@ -162,6 +164,8 @@ export interface ParsedLine {
   readonly text: string;
   /** Whether the session can be resumed from this point. */
   readonly isTurn: boolean;
+  /** The agent is at work, even if there is nothing to show. */
+  readonly isProgress?: boolean;
   /** For the task's transcript. Default: none. */
   readonly entries?: readonly WorkEntry[];
   /** The client cannot succeed and must be stopped. The transcript's `end` has the failure. */
@@ -170,6 +174,9 @@ export interface ParsedLine {
 
 /** A line that produces no progress output and completes no turn. */
 export const IGNORED_LINE: ParsedLine = { text: '', isTurn: false };
+
+/** As `IGNORED_LINE`, but it shows that the agent is at work. */
+export const PROGRESS_LINE: ParsedLine = { ...IGNORED_LINE, isProgress: true };
 
 export type ClientEnd =
   | {

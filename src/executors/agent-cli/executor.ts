@@ -34,6 +34,7 @@ export function createClientExecutor(client: AgentClient, options: ClientOptions
   return {
     name,
     reports,
+    ...(!name.startsWith('exec:') && { streams: true }),
     ...(pauses === undefined ? {} : { account: name }),
     ...(client.isSteerable?.(options.environment) && { steering: true }),
     preflight: async (environment) =>

@@ -11,7 +11,8 @@ import { type ProgramResult, runProgram } from '../../shell/program.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../tasks/task/usage.ts';
 import { type Ending, endingOf, mayContinue } from '../agent-result.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
-import { type ExecutionResult, WORK_VARIABLE } from '../port.ts';
+import { type Activity, type ExecutionResult, SUSPENDED, WORK_VARIABLE } from '../port.ts';
+import { activityOf, retryIn } from './activity.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -85,7 +86,7 @@ export class SessionRun {
   }
 
   async run(): Promise<SessionEnd> {
-    const { call, command, program, timeoutMs } = this.#options;
+    const { call, client, command, program, timeoutMs } = this.#options;
     const { cwd, signal } = call.execution;
     const { args, environment: extraEnv, files = {}, input, notices = [] } = command;
     for (const notice of notices) this.#notify(notice);
@@ -106,6 +107,10 @@ export class SessionRun {
       environment: { ...call.environment, ...extraEnv, ...mark },
       signal: AbortSignal.any([signal, this.#stop.signal]),
       onStdout: (text) => this.#onStdout(text),
+      // Any output of a custom agent is progress. Gemini CLI reports its retries only on standard error.
+      ...(client.name.startsWith('exec:')
+        ? { onOutput: () => this.#onActivity({ type: 'progress' }) }
+        : { onStderr: (text) => this.#onActivity(retryIn(text)) }),
       ...(openInput && { onInput: (stdin) => this.#keepOpen(openInput, stdin) }),
     });
     clearTimeout(this.#linger);
@@ -116,6 +121,7 @@ export class SessionRun {
     const ending = this.#endingOf(run);
     // Saving a turn that exhausts the budget would park a task that is already finished.
     if (ending && mayContinue(ending, call.execution) && this.#exhaustion() === undefined) this.#saveTurn();
+    if (!ending && signal.reason === SUSPENDED && this.#transcript.turns > 0) this.#saveTurn();
     this.#record(textEntries('notice', run.stderr));
     this.#keepSession();
     // Clients run each command in a separate process session, and leave some running.
@@ -150,7 +156,9 @@ export class SessionRun {
 
   #onLine(line: string): void {
     if (line.trim() === '') return;
-    const { text, isFatal, isTurn, entries = [] } = this.#transcript.parseLine(line);
+    const parsed = this.#transcript.parseLine(line);
+    const { text, isFatal, isTurn, entries = [] } = parsed;
+    this.#onActivity(activityOf(parsed, this.#transcript));
     const hasResult = this.#transcript.end !== undefined;
     this.#report(text);
     this.#record(entries);
@@ -158,6 +166,10 @@ export class SessionRun {
     if (isFatal) this.#abort('fatal');
     if (!hasResult && this.#exhaustion() !== undefined) this.#abort('budget');
     if (!hasResult && this.#isOutOfTurns()) this.#abort('turns');
+  }
+
+  #onActivity(activity: Activity | undefined): void {
+    if (activity !== undefined) this.#options.call.execution.onActivity?.(activity);
   }
 
   /** After a response that was cut off, the next attempt continues the session and is told the cause. */

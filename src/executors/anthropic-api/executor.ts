@@ -45,6 +45,7 @@ export function createClaudeExecutor(options: ClaudeOptions): Executor {
     name: 'claude',
     account: 'claude',
     steering: true,
+    streams: true,
     preflight: async (environment) => missingKeyError(environment),
     refuse: ({ id, prompt }) =>
       prompt === undefined ? `task ${id} has no "prompt" field, which executor "claude" requires` : undefined,

@@ -42,7 +42,10 @@ const INTERRUPTED = {
 } as const;
 
 export interface LoopOptions {
-  readonly execution: Pick<Execution, 'taskId' | 'budget' | 'checkpoint' | 'history' | 'inbox' | 'worktree'>;
+  readonly execution: Pick<
+    Execution,
+    'taskId' | 'budget' | 'checkpoint' | 'history' | 'inbox' | 'onActivity' | 'worktree'
+  >;
   readonly client: Pick<ModelClient, 'send'>;
   readonly model: string;
   readonly system: string;
@@ -162,13 +165,14 @@ export class AgentLoop {
       const next = nextRetry(retryPolicy, { failures: ++failures, elapsedMs, requestedMs, random: Math.random() });
       if (next.kind === 'give-up') return failed(response, `${failure.reason} (${next.reason})`);
       notify(`${failure.reason}; retrying in ${durationText(next.delayMs)}`);
+      this.#options.execution.onActivity?.({ type: 'retry', notice: failure.reason });
       await delay(next.delayMs, undefined, { signal });
       elapsedMs += next.delayMs;
     }
   }
 
   #request(): Promise<ModelResponse> {
-    const { client, model, system, tools, signal, report } = this.#options;
+    const { client, execution, model, system, tools, signal, report } = this.#options;
     return client.send(
       {
         model,
@@ -177,7 +181,7 @@ export class AgentLoop {
         messages: this.#conversation.messages,
         maxTokens: this.#maxResponseTokens(),
       },
-      { signal, onText: report },
+      { signal, onText: report, onEvent: () => execution.onActivity?.({ type: 'progress' }) },
     );
   }
 
@@ -219,7 +223,9 @@ export class AgentLoop {
       const key = `${execution.taskId}/${turn}/${results.length}`;
       const { id, name, input } = call;
       execution.history?.record({ type: 'tool-call', id, name, input });
+      execution.onActivity?.({ type: 'busy' });
       const outcome = await this.#runTool(call, key);
+      execution.onActivity?.({ type: 'progress' });
       execution.history?.record({ type: 'tool-result', id, text: outcome.text, isError: outcome.kind === 'refused' });
       results.push(resultOf(call, outcome));
     }

@@ -58,7 +58,7 @@ export class ModelClient {
   /** Aborting `signal` cancels the request immediately. @throws the abort reason. */
   async send(
     request: ModelRequest,
-    { signal, onText }: { readonly signal: AbortSignal; onText(text: string): void },
+    { signal, onText, onEvent }: { readonly signal: AbortSignal; onText(text: string): void; onEvent?(): void },
   ): Promise<ModelResponse> {
     const { idleTimeoutMs } = this.#options;
     const idle = new AbortController();
@@ -73,6 +73,7 @@ export class ModelClient {
     });
     stream.on('streamEvent', (_event, message) => {
       partial = message;
+      onEvent?.();
     });
     stream.on('text', onText);
     stream.on('thinking', onText);

@@ -23,7 +23,7 @@ export type KnownWork = Pick<
   TaskDetail,
   | ('id' | 'title' | 'prompt' | 'priority' | 'requires' | 'dependsOn' | 'reason')
   | ('timeoutMs' | 'model' | 'maxTurns' | 'maxTokens' | 'maxCostUsd' | 'worktree')
-  | ('files' | 'goal' | 'sandbox' | 'sandboxHosts')
+  | ('files' | 'goal' | 'sandbox' | 'sandboxHosts' | 'stallMs')
 >;
 
 type ImportedKey = Exclude<FileKey & TaskKey, CheckKey | StepKey | 'goal' | 'retries' | 'workspace'>;

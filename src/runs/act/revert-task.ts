@@ -89,7 +89,7 @@ export function revertSpec(
   const stem = `revert-${bareId(task.id).slice(0, MAX_STEM_CHARS)}`;
   let id = stem;
   for (let number = 2; taken.has(id); number++) id = `${stem}-${number}`;
-  const { env, envFrom, maxCostMicros, maxTokens, maxTurns, model, requires, retries, timeoutMs } = spec;
+  const { env, envFrom, maxCostMicros, maxTokens, maxTurns, model, requires, retries, stallMs, timeoutMs } = spec;
   // A command may set variables that would lift the restrictions of an agent.
   const isSafe = isPrompt(spec) || ![...Object.keys(env), ...(envFrom ?? [])].some(configuresAgent);
   const command = `git revert --no-commit -m 1 ${commit}`;
@@ -100,7 +100,7 @@ export function revertSpec(
   return present({
     ...{ id, title: subject, source: sourceOf(task), priority: 'critical' as const, dependsOn: [] },
     ...{ env, envFrom, requires, retries, timeoutMs, ...sandboxSpecOf(spec) },
-    ...(hasAgent && isSafe ? { prompt, maxCostMicros, maxTokens, maxTurns, model } : { run: command }),
+    ...(hasAgent && isSafe ? { prompt, maxCostMicros, maxTokens, maxTurns, model, stallMs } : { run: command }),
     worktree: { ...spec.worktree, reverts: commit },
   });
 }

@@ -55,7 +55,7 @@ export async function planLandingTask(
   const { env = {}, envFrom, worktree } = earlier ?? {};
   if (worktree === undefined) return 'the run has no merged task';
   const { reverts: _reverts, ...place } = worktree;
-  const { maxCostMicros, maxTokens, maxTurns, requires = [], retries, timeoutMs } = model ?? {};
+  const { maxCostMicros, maxTokens, maxTurns, requires = [], retries, stallMs, timeoutMs } = model ?? {};
   const title =
     mismatch.kind === 'conflict'
       ? `Resolve conflicts with ${mismatch.into}`
@@ -73,7 +73,7 @@ export async function planLandingTask(
       { ...place, run: run.id, base: mismatch.target },
       settingsOf(context.project, run).defaults ?? {},
     ),
-    ...present({ envFrom, maxCostMicros, maxTokens, maxTurns, model: model?.model, retries, timeoutMs }),
+    ...present({ envFrom, maxCostMicros, maxTokens, maxTurns, model: model?.model, retries, stallMs, timeoutMs }),
     ...sandboxSpecOf(earlier ?? {}),
   };
   return (await whyRefused(spec, { context, run })) ?? spec;

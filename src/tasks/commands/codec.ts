@@ -58,6 +58,7 @@ const taskSpec = record<command.TaskSpec>(
     prompt: text,
     run: text,
     timeoutMs: positive,
+    stallMs: natural,
     retries: natural,
     envFrom: texts,
     gate: text,

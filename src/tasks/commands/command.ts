@@ -41,6 +41,8 @@ export interface TaskSpec extends SandboxSpec {
   readonly dependsOn: readonly string[];
   /** Enforced by the executor; the machine has no timers. */
   readonly timeoutMs?: number;
+  /** How long the work may show no progress; 0: no limit. Default: chosen by the worker. Since level 7. */
+  readonly stallMs?: number;
   /** Additional attempts after a failure. Default: the `attempts` setting. */
   readonly retries?: number;
   /** Kept in the clear in the log, snapshots and backups. */

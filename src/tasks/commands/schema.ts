@@ -92,6 +92,7 @@ const taskSpec = z
     priority: z.enum(PRIORITIES).default('normal'),
     dependsOn: z.array(taskId).max(limits.MAX_DEPENDENCIES).default([]),
     timeoutMs: z.int().positive().exactOptional(),
+    stallMs: z.int().nonnegative().max(limits.MAX_TIMEOUT_MS).exactOptional(),
     retries: z
       .int()
       .min(0)

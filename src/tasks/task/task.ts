@@ -247,7 +247,10 @@ export interface AgentSession {
 }
 
 /** A task with its complete work, for the agent that claims it. */
-export interface TaskDetail extends TaskJson, PlanContext, Pick<TaskSpec, 'files' | 'sandbox' | 'sandboxHosts'> {
+export interface TaskDetail
+  extends TaskJson,
+    PlanContext,
+    Pick<TaskSpec, 'files' | 'sandbox' | 'sandboxHosts' | 'stallMs'> {
   /** Instructions for a model. */
   readonly prompt: string | null;
   /** A shell command. */
@@ -468,7 +471,7 @@ function meterOf({ usage, progress, reviewSpending }: TaskRecord): Pick<TaskJson
 /** The flat record with its complete work, which may be long. */
 export function toDetail(record: TaskRecord): TaskDetail {
   const { prompt, run, timeoutMs, model, maxTurns, maxTokens, maxCostMicros, worktree } = record.spec;
-  const { files, goal, sandbox, sandboxHosts } = record.spec;
+  const { files, goal, sandbox, sandboxHosts, stallMs } = record.spec;
   return {
     ...toJson(record),
     prompt: prompt ?? null,
@@ -480,6 +483,6 @@ export function toDetail(record: TaskRecord): TaskDetail {
     maxCostUsd: maxCostMicros === undefined ? null : usdOf(maxCostMicros),
     worktree: worktree ?? null,
     ...present({ leaseMs: leaseOf(record)?.durationMs, approvedCommit: record.approvedCommit }),
-    ...present({ files, goal, sandbox, sandboxHosts, pendingReview: pendingReviewOf(record) }),
+    ...present({ files, goal, sandbox, sandboxHosts, stallMs, pendingReview: pendingReviewOf(record) }),
   };
 }

@@ -108,6 +108,8 @@ test.each([
   { why: 'a name in place of a list', text: withTask('dependsOn: a'), ...INVALID },
   { why: 'a quoted number', text: withTask('retries: "1"'), ...INVALID },
   { why: 'too many retries', text: withTask('retries: 100'), ...INVALID },
+  { why: 'stall: off', text: withTask('stall: off'), parser: true, schema: true },
+  { why: 'stall: true', text: withTask('stall: true'), ...INVALID },
   { why: 'a timeout in days', text: withTask('timeout: 1d'), ...INVALID },
   { why: 'a path outside the repository', text: withTask('files: [a/../../b]'), ...INVALID },
   { why: 'a URL as a host', text: withTask('sandboxHosts: ["https://example.com"]'), ...INVALID },

@@ -121,6 +121,10 @@ class ClaudeReport implements Report {
     return this.#transcript.model;
   }
 
+  get isBusy(): boolean {
+    return this.#transcript.running.size > 0;
+  }
+
   parseLine(line: string): ParsedLine {
     const event = readEvent(line);
     if (event === undefined) return IGNORED_LINE;
@@ -137,7 +141,14 @@ class ClaudeReport implements Report {
     const hasToolResult = event.type === 'tool-result' && !event.isSubagent && !this.#transcript.isEnding;
     // An interrupt can come before the first response.
     const isTurn = (hasToolResult || isSteered) && this.turns > 0;
-    return { text, isTurn, entries: entriesOf(event, text), isFatal: this.#rejections.failure !== undefined };
+    const isProgress = ['assistant', 'echo', 'thinking', 'tool-result'].includes(event.type);
+    return {
+      text,
+      isTurn,
+      isProgress,
+      entries: entriesOf(event, text),
+      isFatal: this.#rejections.failure !== undefined,
+    };
   }
 
   #onResult(result: ResultEvent): void {

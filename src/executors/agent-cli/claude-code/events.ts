@@ -8,6 +8,7 @@ import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 /** The events of the client's stream that this executor uses. */
 export type ClaudeEvent =
   | { readonly type: 'started'; readonly model: string }
+  | { readonly type: 'thinking' }
   | AssistantEvent
   | ToolResultEvent
   | { readonly type: 'retrying'; readonly attempt: number; readonly status: number | undefined }
@@ -252,6 +253,7 @@ function readLimits(value: object): ClaudeEvent | undefined {
 function readSystem(value: object): ClaudeEvent | undefined {
   const { data } = system.safeParse(value);
   if (data?.subtype === 'init') return { type: 'started', model: data.model };
+  if (data?.subtype === 'thinking_tokens') return { type: 'thinking' };
   if (data?.subtype === 'permission_denied' && data.decision_reason_type === 'rule')
     return { type: 'asked', id: data.tool_use_id };
   if (data?.subtype !== 'api_retry') return undefined;
@@ -310,6 +312,8 @@ export class Transcript {
   readonly refused = new Set<string>();
   /** Ids of calls that a rule of the user requires a prompt for. */
   readonly asked = new Set<string>();
+  /** Ids of the calls without a result, including those of subagents. */
+  readonly running = new Set<string>();
 
   constructor(earlierCostMicros = 0) {
     this.#earlierCostMicros = earlierCostMicros;
@@ -336,6 +340,7 @@ export class Transcript {
 
   /** A message has started another turn after the result. Only the usage and denials of that result remain. */
   supersedeResult(): void {
+    this.running.clear();
     // The client's count of turns includes an interrupt.
     this.#superseded = { ...this.usage, turns: this.#turns };
     this.#supersededDenials = this.end?.denied ?? this.#supersededDenials;
@@ -357,6 +362,7 @@ export class Transcript {
       case 'retrying':
         return `request failed${event.status === undefined ? '' : ` with status ${event.status}`}; retrying (attempt ${event.attempt})\n`;
       case 'tool-result':
+        for (const { tool_use_id: id } of event.results) this.running.delete(id);
         for (const id of event.refused) this.refused.add(id);
         if (event.isReminder && !event.isSubagent) [this.remindedText, this.isEnding] = [this.lastText, true];
         return '';
@@ -367,6 +373,7 @@ export class Transcript {
         this.resetsAt = event.resetsAt;
         return '';
       case 'echo':
+      case 'thinking':
         return '';
       case 'result': {
         const earlier = this.#supersededDenials.filter(({ id }) => !event.denied.some((one) => one.id === id));
@@ -378,6 +385,7 @@ export class Transcript {
 
   #addMessage(event: AssistantEvent): string {
     this.#count(event);
+    for (const { id } of event.calls) this.running.add(id);
     if (event.isSubagent) return '';
     if (event.messageId !== this.#messageId) this.#turns += 1;
     this.#messageId = event.messageId;

@@ -15,6 +15,7 @@ import {
   IGNORED_LINE,
   modelOf,
   type ParsedLine,
+  PROGRESS_LINE,
   type Transcript,
 } from '../client.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
@@ -155,6 +156,10 @@ class CodexTranscript implements Transcript {
     return withUnpriced({ ...this.#tokens, turns: this.turns });
   }
 
+  get isBusy(): boolean {
+    return this.#running.size > 0;
+  }
+
   parseLine(line: string): ParsedLine {
     const { data: event } = eventSchema.safeParse(parseJson(line));
     switch (event?.type) {
@@ -163,6 +168,8 @@ class CodexTranscript implements Transcript {
         return IGNORED_LINE;
       case 'item.started':
         return this.#start(callOf(event.item));
+      case 'item.updated':
+        return PROGRESS_LINE;
       case 'item.completed':
         return this.#parseItem(event.item);
       case 'error':
@@ -210,7 +217,7 @@ class CodexTranscript implements Transcript {
   }
 
   #parseItem(item: CodexEvent['item']): ParsedLine {
-    if (item === undefined || item.type === 'reasoning') return IGNORED_LINE;
+    if (item === undefined || item.type === 'reasoning') return PROGRESS_LINE;
     if (item.type === 'error') return notice(item.message);
     this.turns += 1;
     const isFirst = this.sessionId === undefined;
@@ -246,6 +253,8 @@ function callOf(item: CodexEvent['item']): ToolCall | undefined {
       return call('edit', { path: item.changes.map(({ path }) => path).join(', ') });
     case 'mcp_tool_call':
       return call(`${item.server}.${item.tool}`, item.arguments ?? {});
+    case 'collab_tool_call':
+      return call(`subagent.${item.tool}`, {});
     case 'web_search':
       return call('web search', { query: item.query });
     default:

@@ -115,7 +115,7 @@ class GeminiTranscript implements Transcript {
   readonly #id: string;
   readonly #telemetryFile: string | undefined;
   readonly #isUnasked: boolean;
-  /** The commands of the shell calls that have no result yet, by id. */
+  /** The calls that have no result yet, by id: the command of a shell call, otherwise empty. */
   readonly #commands = new Map<string, string>();
   readonly denials: Denials;
   #answer = '';
@@ -139,6 +139,10 @@ class GeminiTranscript implements Transcript {
     return withUnpriced({ ...this.#tokens, turns: this.turns });
   }
 
+  get isBusy(): boolean {
+    return this.#commands.size > 0;
+  }
+
   parseLine(line: string): ParsedLine {
     const { data: event } = eventSchema.safeParse(parseJson(line));
     switch (event?.type) {
@@ -155,7 +159,7 @@ class GeminiTranscript implements Transcript {
         const call = { type: 'tool-call', id: event.tool_id, name: event.tool_name, input: event.parameters } as const;
         const entries = [...textEntries('text', this.#answer), call];
         this.#answer = '';
-        if (call.name === 'run_shell_command') this.#commands.set(call.id, commandIn(call.input));
+        this.#commands.set(call.id, call.name === 'run_shell_command' ? commandIn(call.input) : '');
         return { text: `${separator}${callLine(call)}\n`, isTurn: false, entries };
       }
       case 'tool_result': {

@@ -113,6 +113,8 @@ class OpenCodeTranscript implements Transcript {
   #answer = '';
   sessionId: string | undefined;
   usage: Usage = NO_USAGE;
+  /** During a whole step, because the client reports a tool only when it has ended. */
+  isBusy = false;
   end: ClientEnd | undefined;
 
   constructor({ execution }: Pick<ClientCall, 'execution'>, isUnasked: boolean) {
@@ -128,6 +130,7 @@ class OpenCodeTranscript implements Transcript {
     const { data: event } = eventSchema.safeParse(parseJson(line));
     switch (event?.type) {
       case 'step_start':
+        this.isBusy = true;
         this.end = undefined;
         return IGNORED_LINE;
       case 'text':
@@ -143,6 +146,7 @@ class OpenCodeTranscript implements Transcript {
         return { text: `${callLine(call)}\n${refusal}`, isTurn: false, entries: [call, result] };
       }
       case 'step_finish':
+        this.isBusy = false;
         this.#endStep(event);
         return { text: '', isTurn: this.end === undefined };
       case 'error': {
