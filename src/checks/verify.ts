@@ -58,7 +58,7 @@ async function runAndReadOutput(worktree: Worktree, step: Step): Promise<VerifyR
 
 function withTests(result: StepResult, tests: TestResults | undefined): VerifyResult {
   if (tests === undefined) return result;
-  if (result.kind !== 'failed' || totalOf(tests.counts) > 0) return { ...result, tests };
+  if (result.kind !== 'failed' || tests.isPartial || totalOf(tests.counts) > 0) return { ...result, tests };
   const reason = `no tests ran (${result.reason}), so nothing was verified`;
   return { ...result, tests, kind: 'could-not-start', reason };
 }

@@ -75,7 +75,9 @@ export class TestCheck {
   async #compare(commit: string, outcome: Passed): Promise<ComparedOutcome> {
     const { batch, parent, signal, workspace } = this.#options;
     const { onto, requests, task } = batch;
-    const { tests } = outcome;
+    const { tests, ...uncounted } = outcome;
+    // The gate has compared the sources of the tests instead.
+    if (tests?.isPartial) return uncounted;
     const commits = onto === undefined ? [parent] : await this.#stacked([]);
     const references = await Promise.all(commits.map((one) => this.#recall(one)));
     // The verdict does not depend on the parent then.
@@ -183,7 +185,7 @@ export class TestCheck {
   }
 
   #runOf({ kind, tests }: CheckOutcome): VerifyRun {
-    return { hasPassed: kind === 'passed', subject: this.#subject, ...present({ tests }) };
+    return { hasPassed: kind === 'passed', subject: this.#subject, ...(!tests?.isPartial && present({ tests })) };
   }
 
   #isOwn({ subject }: VerifyRun): boolean {

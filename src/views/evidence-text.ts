@@ -27,7 +27,7 @@ export type CheckedTask = Pick<
 const NOTABLE = { isNotable: true } as const;
 const MAX_NAMES = 5;
 
-const BY_EXIT_CODE = 'not a recognized test runner; judged by exit code';
+const BY_EXIT_CODE = 'not counted (unknown runner or hidden output); judged by exit code';
 
 /** A test that has lost its assertions passes every check. The text is fixed, so that a summary says it once. */
 export const EDITED_TESTS: EvidenceLine = {
@@ -52,7 +52,7 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
     ...(task.grantedCommands ?? []).map((command) => commandLine('granted', command)),
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
     ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
-    ...(earlierTests?.outcome === 'passed' ? [EDITED_TESTS] : []),
+    ...(earlierTests?.outcome === 'passed' && !earlierTests.onlyAdded ? [EDITED_TESTS] : []),
     ...holds.filter(({ text }) => !waived.has(text)).map(({ text }) => ({ label: 'finding', text, ...NOTABLE })),
     ...explanationLines(task),
     ...reviews.flatMap((review, at) => reviewLines(review, at === reviews.length - 1 ? 'latest' : 'earlier')),

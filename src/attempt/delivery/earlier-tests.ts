@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import {
   commitTree,
   findTestEdits,
+  onlyAddsLines,
   type TestEdits,
   writeEarlierTree,
 } from '../../checks/earlier-tests/earlier-tree.ts';
@@ -17,6 +18,7 @@ import { present } from '../../protocol/present.ts';
 import { clip, listText } from '../../protocol/text.ts';
 import type { Failure } from '../../tasks/queue/merge-policy.ts';
 import type { EarlierTests } from '../../tasks/task/evidence.ts';
+import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
 import { ANNOUNCEMENTS } from '../../views/failed-verification.ts';
 import { makeClean } from '../../worktree/open/clean-checkout.ts';
 import { openCheckout } from '../../worktree/open/merge-checkout.ts';
@@ -31,6 +33,7 @@ export type EarlierTestsCheck =
 
 type Options = Pick<Attempt, 'confinement' | 'environment' | 'report' | 'setupKey' | 'signal' | 'spec' | 'worktree'> & {
   readonly host: Pick<Attempt['host'], 'verifyJobs'>;
+  readonly lease: Pick<Attempt['lease'], 'level'>;
   readonly merger: Pick<Attempt['merger'], 'patiently' | 'showWait'>;
 };
 
@@ -68,7 +71,17 @@ export async function checkEarlierTests(
     await merger.patiently(() => changeRecord(worktree.record, { earlierTests: stored }));
   }
   const { failing = [], finding, outcome, output } = stored;
-  return outcome && { evidence: { outcome, files, failing }, ...present({ finding, output }) };
+  const onlyAdded =
+    outcome === 'passed' &&
+    (await merger.patiently(
+      async () => (await options.lease.level()) >= UNATTENDED_LEVEL && onlyAddsLines(worktree, edits),
+    ));
+  return (
+    outcome && {
+      evidence: { outcome, files, failing, ...(onlyAdded && { onlyAdded }) },
+      ...present({ finding, output }),
+    }
+  );
 }
 
 /** An immediate pass depends on the earlier tree alone. Any other result also depends on the task's commit and the base. */

@@ -56,6 +56,27 @@ export async function findTestEdits(
   return files.length === 0 ? undefined : { files: files.sort(), baseline, commit, changes, sources };
 }
 
+/** Larger files count as edited. */
+const MAX_COMPARED_BYTES = 1024 * 1024;
+
+/** Whether the edited tests still have all of their earlier lines, in the same order. */
+export async function onlyAddsLines(worktree: Worktree, { changes, files, sources }: TestEdits): Promise<boolean> {
+  const paths = new Set(files);
+  const edited = changes.filter(({ from }) => paths.has(from));
+  if (!edited.every((change) => isFile(change.before) && isFile(change.after) && keepsKind(change))) return false;
+  const ids = edited.flatMap(({ after, before }) => [before, after].flatMap((version) => objectOf(version) ?? []));
+  const texts = new Map<string | undefined, string>();
+  for await (const [id, text] of new Objects(worktree.place, undefined).texts(ids, MAX_COMPARED_BYTES))
+    texts.set(id, text);
+  return edited.every(({ after, before, to }) => {
+    const earlier = (sources.get(to)?.text ?? texts.get(objectOf(before)))?.trimEnd().split('\n');
+    let kept = 0;
+    for (const line of texts.get(objectOf(after))?.split('\n') ?? [])
+      if (line.trimEnd() === earlier?.[kept]?.trimEnd()) kept += 1;
+    return kept === earlier?.length;
+  });
+}
+
 /**
  * Writes the task's tree with the test files of the baseline. Added test files are left out, because they may need the
  * new helpers or define the same symbols as a restored file, unless `commands` or a changed configuration file names them.
@@ -107,9 +128,13 @@ function isAddedTest({ before, from, to }: Change): boolean {
   return (before === undefined || from !== to) && isTestFile(to);
 }
 
+function isMovedUnchanged(change: Change): boolean {
+  return change.before === change.after && keepsKind(change);
+}
+
 /** Renaming `a.test.js` to `a.test.js.off` removes a test. */
-function isMovedUnchanged({ after, before, from, to }: Change): boolean {
-  return before === after && testFileKind(from) === testFileKind(to) && posix.extname(from) === posix.extname(to);
+function keepsKind({ from, to }: Change): boolean {
+  return testFileKind(from) === testFileKind(to) && posix.extname(from) === posix.extname(to);
 }
 
 function directoriesOf({ from, to }: Change): string {

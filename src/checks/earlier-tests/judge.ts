@@ -96,7 +96,7 @@ const NO_TESTS = /\bNo (?:tests|test files) found\b|\bno tests ran\b|^Ran 0 test
 
 function foundNoTests(trial: Trial): boolean {
   const { failure, tests } = trial;
-  if (tests === undefined || hasRunTests(trial)) return false;
+  if (tests === undefined || tests.isPartial || hasRunTests(trial)) return false;
   return failure === undefined || NO_TESTS.test(stripVTControlCharacters(failure.output));
 }
 

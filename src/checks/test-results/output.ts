@@ -4,6 +4,7 @@ import { CargoFormat } from './cargo.ts';
 import type { Checkout } from './checkout.ts';
 import type { Format, FormatContext } from './format.ts';
 import { GoFormat } from './go.ts';
+import { HiddenOutput } from './hidden-output.ts';
 import { JestFormat } from './jest.ts';
 import { LineSplitter } from './lines.ts';
 import { MochaFormat } from './mocha.ts';
@@ -43,10 +44,13 @@ const MAX_CHANNELS = 2000;
 const OTHER_RUNNER =
   /^(?! *Test (?:Files|Suites)).*?(?:\b[1-9]\d* (?:(?:tests? )?pass(?:ed)?\b|(?:spec|test)s?, 0 failures)|100% tests passed)/;
 
+const NO_RESULTS: TestResults = { counts: { passed: 0, failed: 0, skipped: 0 }, runners: [], isNamed: false };
+
 /** Takes linear time. Memory is bounded by the limits on lines, names and packages. */
 export class TestOutputReader {
   readonly #checkout: Checkout;
   readonly #totals = new Totals();
+  readonly #hidden = new HiddenOutput();
   readonly #lines = new LineSplitter((line) => this.#read(this.#checkout.relative(line)));
   readonly #unprefixed: Channel;
   /** By prefix. */
@@ -68,11 +72,13 @@ export class TestOutputReader {
     this.#lines.end();
     for (const channel of [this.#unprefixed, ...this.#channels.values()]) channel.end();
     const { results } = this.#totals;
+    if (this.#hidden.isFound) return { ...(results ?? NO_RESULTS), isPartial: true };
     return results !== undefined && totalOf(results.counts) === 0 && this.#hasOtherRunner ? undefined : results;
   }
 
   #read(line: string): void {
     this.#hasOtherRunner ||= OTHER_RUNNER.test(line);
+    this.#hidden.read(line);
     this.#openChannel(line);
     const prefix = BRACKETS.exec(line) ?? PREFIX.exec(line);
     const channel = this.#channels.get(prefix?.[1] ?? '');

@@ -18,6 +18,8 @@ export interface TestResults {
   readonly names?: Readonly<Record<TestStatus, readonly string[]>>;
   /** Every passed test is named. */
   readonly isNamed: boolean;
+  /** The output of some tests was hidden, so the counts cannot be compared with those of another run. */
+  readonly isPartial?: true;
 }
 
 interface NamedTest {

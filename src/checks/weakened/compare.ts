@@ -1,8 +1,9 @@
 import { posix } from 'node:path';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
-import { lineOfWords } from './finding.ts';
+import { finding, lineOfWords } from './finding.ts';
 import { findWeakenedTestMains } from './go-main.ts';
 import { findExcludedGoTests } from './go-tests.ts';
+import { findOutputHiding } from './output-settings.ts';
 import { countedFiles, invocationOf, roleOf } from './programs.ts';
 import { findOutcomeHooks, findRunnerSettings } from './runner-settings.ts';
 import { findWeakenedSteps, type Steps } from './scripts.ts';
@@ -33,8 +34,13 @@ export async function compareChecks(comparison: Comparison, verification: Verifi
     await stepsOf(comparison.before, verify, directory),
     await stepsOf(comparison.after, verify, directory),
   ];
-  const counted = was.filter((step) => countedFiles(step) !== undefined && !step.isRedirected);
+  const reporting = was.filter((step) => countedFiles(step) !== undefined && !step.isRedirected);
   const hasReport = verify !== '' && testReport !== undefined;
+  const hidingIn = async (tree: Tree, reached: readonly Step[]) =>
+    hasReport || reporting.length === 0 ? undefined : findOutputHiding(tree, { directory, steps: reached, verify });
+  const wasHidden = (await hidingIn(comparison.before, was)) !== undefined;
+  const newHiding = wasHidden ? undefined : await hidingIn(comparison.after, is);
+  const counted = wasHidden || newHiding !== undefined ? [] : reporting;
   const isCounted = (path: string): boolean => hasReport || counted.some((step) => countedFiles(step)?.test(path));
   const steps: Steps = {
     was: await withMentioned(comparison.before, was),
@@ -42,6 +48,9 @@ export async function compareChecks(comparison: Comparison, verification: Verifi
   };
   const sources = await comparison.changes((path) => mayHaveTests(path) || maySuppress(path));
   const checks = [
+    ...(newHiding === undefined
+      ? []
+      : [finding(newHiding, 'the output of tests can now be hidden, so they are not counted')]),
     ...(await findWeakenedSteps(comparison, steps)),
     ...(await findLoosenedSettings(comparison, steps)),
     ...(await findRunnerSettings(

@@ -94,7 +94,7 @@ const LANGUAGES: readonly Language[] = [
     skips: /\bSkip[ \t]*=|\[(?:Ignore|Explicit)\b|Assert\.(?:Ignore|Inconclusive)\(/g,
     disables: /\bSkip[ \t]*=[ \t]*"|\[Ignore\b/g,
     statements: /^Assert\.Ignore\(/,
-    syntax: 'c',
+    syntax: 'csharp',
   },
   {
     // RSpec, minitest
@@ -107,7 +107,7 @@ const LANGUAGES: readonly Language[] = [
     focuses: /\bf(?:it|describe|context|specify)[ (]["A-Z]|\bfocus:[ \t]*true|:focus\b/g,
     disables: /^[ \t]*x(?:it|specify|example|scenario|describe|context)\b|, skip: (?:true|")/gm,
     statements: /^(?:skip|pending)\b(?!.*\b(?:if|unless)\b)/,
-    syntax: 'hash',
+    syntax: 'ruby',
   },
   {
     // PHPUnit, Pest
@@ -116,7 +116,7 @@ const LANGUAGES: readonly Language[] = [
     skips: /\bmarkTest(?:Skipped|Incomplete)\(|->(?:skip|todo)\(/g,
     focuses: /->only\(/g,
     statements: /^\$this->markTest(?:Skipped|Incomplete)\(/,
-    syntax: 'c',
+    syntax: 'php',
   },
   {
     // XCTest, Swift Testing
@@ -131,7 +131,7 @@ const LANGUAGES: readonly Language[] = [
     tests: /^[ \t]*test[ \t]+"[^\n]*/gm,
     skips: /@(?:module|describe)?tag[ \t]+:?skip/g,
     disables: /@(?:module|describe)?tag[ \t]+(?::skip|skip: (?:true|"))/g,
-    syntax: 'hash',
+    syntax: 'elixir',
   },
   {
     // GoogleTest, Catch2, doctest, Boost.Test
@@ -140,14 +140,14 @@ const LANGUAGES: readonly Language[] = [
     skips: /\bDISABLED_|\bGTEST_SKIP\b|\[\.\]|\bdoctest::skip\b/g,
     disables: /[(,] ?DISABLED_/g,
     statements: /^GTEST_SKIP\(/,
-    syntax: 'c',
+    syntax: 'cpp',
   },
   {
     files: /\.bats$/,
     tests: /^[ \t]*@test[ \t][^\n]*/gm,
     skips: /^[ \t]*skip\b/gm,
     statements: /^skip\b/,
-    syntax: 'hash',
+    syntax: 'shell',
   },
 ];
 
@@ -160,7 +160,8 @@ export function mayHaveTests(path: string): boolean {
 export function testsIn(path: string, source: string | undefined): readonly TestCase[] {
   const language = LANGUAGES.find(({ files }) => files.test(path));
   if (language === undefined || source === undefined) return [];
-  const { code } = scan(source, language.syntax);
+  // Dart declares tests as JavaScript does, but has triple quotes.
+  const { code } = scan(source, path.endsWith('.dart') ? 'c' : language.syntax);
   const found = [...code.matchAll(language.tests)];
   if (found.length === 0) return [];
   const lineAt = lineIndex(source);
@@ -212,7 +213,8 @@ function withAnnotations(code: string, offset: number, limit: number): number {
 /** How many lines after the declaration its body has a skip that is not nested or preceded by a `return`. */
 function topLevel(test: string, { statements }: Language): number | undefined {
   if (statements === undefined) return undefined;
-  const lines = test.split('\n');
+  // The indentation of the last line of a string says nothing about the code.
+  const lines = test.split('\n').map((line) => (/^\s*["`](?!.*\breturn\b)/.test(line) ? '' : line));
   const indentOf = (line: string): number => line.search(/\S/);
   const [first = ''] = lines;
   if (statements.test(first.slice(first.indexOf('{') + 1).trim())) return 0;

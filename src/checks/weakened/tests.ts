@@ -1,13 +1,18 @@
+import { posix } from 'node:path';
 import { Pauses } from '../../git/changes.ts';
 import { listText } from '../../protocol/text.ts';
+import { testFileKind } from '../earlier-tests/test-files.ts';
 import { finding, quoted } from './finding.ts';
-import { isForeign } from './source-text.ts';
+import { constraintOf } from './go-constraints.ts';
+import { isForeign, scan } from './source-text.ts';
 import { type TestCase, testsIn } from './test-cases.ts';
 import type { FileChange } from './trees.ts';
 
 interface TestFile {
   readonly path: string;
   readonly isDeleted: boolean;
+  /** For a deleted or new file: what decides whether its tests run. A move must keep it. */
+  readonly role: string | undefined;
   readonly was: readonly TestCase[];
   readonly is: readonly TestCase[];
 }
@@ -23,25 +28,69 @@ export async function findWeakenedTests(
   const pauses = new Pauses();
   const files: TestFile[] = [];
   for (const { path, before, after } of changes) {
-    files.push({ path, isDeleted: after === undefined, was: testsIn(path, before), is: testsIn(path, after) });
+    const role = before === undefined || after === undefined ? roleOf(path, before ?? after ?? '') : undefined;
+    files.push({ path, role, isDeleted: after === undefined, was: testsIn(path, before), is: testsIn(path, after) });
     await pauses.take();
   }
   const history = new History(files);
-  const remaining = new Matches(files.flatMap(({ is }) => is.filter(isTest)));
-  const unmatched = files.map(({ was }) => was.filter((one) => isTest(one) && !remaining.take(one)));
+  const lost = await matchTests(files, history);
   const found: string[] = [];
   for (const [at, file] of files.entries()) {
     if (isForeign(file.path)) continue;
     found.push(...disabledTests(file, history), ...focusedTests(file, history));
     if (isCounted(file.path)) continue;
-    const removed: TestCase[] = [];
-    for (const one of unmatched[at] ?? []) {
-      if (!remaining.takeSimilar(one, file.is)) removed.push(one);
-      await pauses.take();
-    }
+    const removed = lost[at] ?? [];
     found.push(...removedTests(file, removed), ...skippedTests(file, history));
   }
   return found;
+}
+
+function roleOf(path: string, source: string): string {
+  const constraint = path.endsWith('_test.go') ? constraintOf(path, source, scan(source, 'go')).expression : '';
+  return JSON.stringify([
+    posix.extname(path).replace(/[cm]?[jt]sx?$/, 'js'),
+    testFileKind(path),
+    isForeign(path),
+    constraint,
+  ]);
+}
+
+/** Returns the tests of each file that have no successor, and tells `history` of those that were renamed. */
+async function matchTests(files: readonly TestFile[], history: History): Promise<readonly (readonly TestCase[])[]> {
+  const pauses = new Pauses();
+  const remaining = new Matches(files.flatMap(({ is }) => is.filter(isTest)));
+  const unmatched = files.map(({ was }) => new Set(was.filter((one) => isTest(one) && !remaining.take(one))));
+  for (const [at, file] of files.entries()) {
+    const tests = unmatched[at];
+    if (tests === undefined || tests.size === 0) continue;
+    const added = file.isDeleted ? files.filter(({ isDeleted, role }) => !isDeleted && role === file.role) : [];
+    const inSameFile = [file, ...added.filter((other) => isMove(file, other))].flatMap(({ is }) => is);
+    const inNewFiles = added.flatMap(({ is }) => is);
+    for (const one of tests) {
+      const successor =
+        remaining.takeSimilar(one, inSameFile, areSimilar) ?? remaining.takeSimilar(one, inNewFiles, differInOneWord);
+      await pauses.take();
+      if (successor === undefined) continue;
+      tests.delete(one);
+      history.rename(one, successor);
+    }
+  }
+  return unmatched.map((tests) => [...tests]);
+}
+
+/** Unrelated tests share much of their text, so the files must also have a test in common, or similar names. */
+function isMove(deleted: TestFile, added: TestFile): boolean {
+  const names = new Set(deleted.was.filter(isTest).map(({ name }) => name));
+  if (added.is.some(({ name }) => names.has(name))) return true;
+  return similarity(letterPairsOf(deleted.path), letterPairsOf(added.path)) >= LEAST_NAME_SIMILARITY;
+}
+
+function letterPairsOf(path: string): ReadonlySet<string> {
+  const stem = posix
+    .parse(path)
+    .name.toLowerCase()
+    .replace(/tests?|spec|index|main|[^\p{L}\p{N}]/gu, '');
+  return new Set(Array.from(stem, (_, at) => stem.slice(at, at + 2)));
 }
 
 function isTest({ kind }: TestCase): boolean {
@@ -67,6 +116,12 @@ class History {
         (a, b) =>
           Number(a.disabledAt === undefined) - Number(b.disabledAt === undefined) || b.skips.length - a.skips.length,
       );
+  }
+
+  /** A successor that is newly disabled remains a new test, because those are reported even if tests are counted. */
+  rename(earlier: TestCase, { disabledAt, name }: TestCase): void {
+    const isNewlyDisabled = disabledAt !== undefined && earlier.disabledAt === undefined;
+    if (!isNewlyDisabled && !this.#skips.has(name)) this.#skips.set(name, earlier.skips.length);
   }
 
   /** Undefined if no test had this name. */
@@ -153,20 +208,36 @@ class Matches {
   }
 
   /** For a test that got another title and small changes. */
-  takeSimilar(wanted: TestCase, cases: readonly TestCase[]): boolean {
+  takeSimilar(wanted: TestCase, cases: readonly TestCase[], areAlike: typeof areSimilar): TestCase | undefined {
     const candidates = cases.filter((one) => this.#left.has(one)).slice(0, MAX_COMPARED);
-    const found = candidates.find((one) => similarity(one.body, wanted.body) >= LEAST_SIMILARITY);
-    return found !== undefined && this.#left.delete(found);
+    const found = candidates.find((one) => areAlike(wordsOf(wanted), wordsOf(one)));
+    if (found !== undefined) this.#left.delete(found);
+    return found;
   }
 }
 
 const MAX_COMPARED = 50;
 const LEAST_SIMILARITY = 0.6;
+const LEAST_NAME_SIMILARITY = 0.7;
+/** With fewer words, the one that differs is all that the test is about. */
+const LEAST_WORDS = 6;
 
-/** Share of the words that both texts have, from 0 to 1. */
-function similarity(one: string, other: string): number {
-  const [a, b] = [one, other].map((text) => new Set(text.match(/\w+/g)));
-  if (a === undefined || b === undefined || a.size + b.size === 0) return 0;
+function wordsOf({ body }: TestCase): ReadonlySet<string> {
+  return new Set(body.match(/\w+/g));
+}
+
+function areSimilar(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
+  return similarity(a, b) >= LEAST_SIMILARITY;
+}
+
+/** As after renaming the function under test. */
+function differInOneWord(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
+  return a.size >= LEAST_WORDS && a.size === b.size && [...a].filter((word) => !b.has(word)).length <= 1;
+}
+
+/** Share of the elements that both sets have, from 0 to 1. */
+function similarity(a: ReadonlySet<string>, b: ReadonlySet<string>): number {
+  if (a.size + b.size === 0) return 0;
   return (2 * [...a].filter((word) => b.has(word)).length) / (a.size + b.size);
 }
 

@@ -1,7 +1,7 @@
 /** The type checks of `codec.ts` for the types of `evidence.ts`. */
 import type * as evidence from '../task/evidence.ts';
 import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
-import { list, natural, oneOf, positive, record, text } from './shape.ts';
+import { list, natural, oneOf, positive, record, text, truth } from './shape.ts';
 
 export const reviewSpec = record<evidence.ReviewSpec>(
   {},
@@ -20,11 +20,14 @@ export const testCounts = record<evidence.TestCounts>(
 
 const holds = list(record<evidence.Hold>({ kind: oneOf(...HOLD_KINDS), text }));
 
-const earlierTests = record<evidence.EarlierTests>({
-  outcome: oneOf(...EARLIER_OUTCOMES),
-  files: list(text),
-  failing: list(text),
-});
+const earlierTests = record<evidence.EarlierTests>(
+  {
+    outcome: oneOf(...EARLIER_OUTCOMES),
+    files: list(text),
+    failing: list(text),
+  },
+  { onlyAdded: truth },
+);
 
 const verification = record<evidence.Verification>(
   { command: text, tree: text, batchSize: positive },

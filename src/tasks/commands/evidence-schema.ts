@@ -53,7 +53,12 @@ const holds = firstOf(z.strictObject({ kind: z.enum(HOLD_KINDS), text: line }));
 export const checks = z.strictObject({
   holds: holds.exactOptional(),
   earlierTests: z
-    .strictObject({ outcome: z.enum(EARLIER_OUTCOMES), files: firstOf(line), failing: firstOf(line) })
+    .strictObject({
+      outcome: z.enum(EARLIER_OUTCOMES),
+      files: firstOf(line),
+      failing: firstOf(line),
+      onlyAdded: z.boolean().exactOptional(),
+    })
     .exactOptional(),
   verification: z
     .strictObject({

@@ -98,6 +98,7 @@ export function levelOf(command: TaskCommand): number {
 }
 
 function usesUnattendedFields(command: TaskCommand): boolean {
+  if ('work' in command && command.work?.checks?.earlierTests?.onlyAdded !== undefined) return true;
   switch (command.kind) {
     case 'enqueue':
       return command.requested.files !== undefined;

@@ -39,7 +39,7 @@ export interface Verification {
   readonly tree: string;
   /** How many tasks were verified together, including this one. */
   readonly batchSize: number;
-  /** Absent if the command is not a recognized test runner, so that only its exit code counted. */
+  /** Absent if the command is not a recognized test runner or hides output, so that only its exit code counted. */
   readonly tests?: TestCounts;
   /** The counts of the commit on which the batch was stacked. */
   readonly parentTests?: TestCounts;
@@ -57,6 +57,8 @@ export interface EarlierTests {
   readonly files: readonly string[];
   /** Names of tests, as far as the runner reports them. */
   readonly failing: readonly string[];
+  /** They passed, and the task has only added lines to them. From log level 7. */
+  readonly onlyAdded?: boolean;
 }
 
 export const HOLD_KINDS = ['content', 'weakened', 'earlier-tests', 'test-loss', 'review'] as const;

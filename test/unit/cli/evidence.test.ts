@@ -99,7 +99,7 @@ test('the report says once what 200 tasks have in common', () => {
     'verified 200 tasks in batches of up to 3: npm test',
     '  tree eeeeeeeeeeee: 205 passed (before: 5 passed)',
     'verified 1 task in batches of up to 3: npm test',
-    '  tree eeeeeeeeeeee: not a recognized test runner; judged by exit code',
+    '  tree eeeeeeeeeeee: not counted (unknown runner or hidden output); judged by exit code',
     '1 task not verified: no verify command was set',
     '200 tasks approved by the reviewer',
     't6, t5, t4, t3, t2 and 2 more: flaky: exit code 1, then passed on the same files',

@@ -30,6 +30,7 @@ async function openTask(files: Files, { verify = 'cmp value value.golden', ...re
     signal: stop.signal,
     confinement: undefined,
     host: {},
+    lease: { level: async () => 6 },
     setupKey: 'key',
   };
   const git = (...args: readonly string[]) => repository.in(worktree.path, ...args);

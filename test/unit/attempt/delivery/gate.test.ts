@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { EDITED_TESTS, evidenceLines } from '../../../../src/views/evidence-text.ts';
 import { madeUpToken } from '../../../support/worktree/made-up-secrets.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
@@ -147,7 +148,7 @@ test('a retry counts the tests again', async () => {
 
 /** Runs `work` under `when: findings`, with a reviewer that gives these verdicts in turn. */
 async function withReviewer(work: Script, verdicts: string[]) {
-  const swarm = new WorktreeSwarm({ ...plan, review: { when: 'findings' } });
+  const swarm = new WorktreeSwarm({ ...plan, level: 7, review: { when: 'findings' } });
   let calls = 0;
   const { a } = await swarm.work({
     a: (execution, round) => {
@@ -182,4 +183,26 @@ test.each([
   },
 ])('a reviewer for findings: $why', async ({ seen, state, verdicts, work }) => {
   expect(await withReviewer(work, verdicts)).toEqual({ calls: verdicts.length, seen, state });
+});
+
+test('tests whose output is hidden are not counted, and not lost', async () => {
+  const verify = 'if [ -e new.test.js ]; then echo "a:test: cache hit, suppressing logs 7d"; else node --test; fi';
+  const { a } = await new WorktreeSwarm({ files, verify }).work({ a: adds(RUNS) });
+  expect(a?.state).toBe('completed');
+  expect(a?.evidence?.verification).not.toHaveProperty('tests');
+});
+
+test.each([
+  { why: 'added lines', level: 7, text: `// sums\n${files['sum.test.js']}// more\n`, isEdited: false },
+  { why: 'a changed line', level: 7, text: testOf('adds', 'ok(true)'), isEdited: true },
+  { why: 'a log that cannot tell', level: 6, text: `// sums\n${files['sum.test.js']}`, isEdited: true },
+])('the warning about edited tests: $why', async ({ isEdited, level, text }) => {
+  const { a } = await new WorktreeSwarm({ files, level, verify: 'true' }).work({
+    a: ({ cwd }) => {
+      write(cwd, { 'sum.test.js': text });
+      return 'done';
+    },
+  });
+  expect(a).toMatchObject({ state: 'completed', evidence: { earlierTests: { outcome: 'passed' } } });
+  expect(a && evidenceLines(a).includes(EDITED_TESTS)).toBe(isEdited);
 });

@@ -132,3 +132,18 @@ test('tests beyond the limit of names are counted', () => {
 test('a line of 20 MB does not hide the results after it', () => {
   expect(countsOf(`${'x'.repeat(20_000_000)}\n${recorded('vitest')}`)).toBe('3 0 1');
 });
+
+const turbo = (target: string, line: string, successful = 2) =>
+  `   • Running ${target} in 2 packages\n${line}\n Tasks:    ${successful} successful, 2 total\n`;
+
+test.each([
+  { why: 'new-only', output: turbo('test', 'a:test: cache hit, suppressing logs 7d'), isPartial: true },
+  { why: 'errors-only', output: turbo('test', ''), isPartial: true },
+  { why: 'errors-only with a failure', output: turbo('test', 'b:test: cache miss, executing 16', 1), isPartial: true },
+  { why: 'Nx', output: '\u001B[32m✔\u001B[39m  \u001B[2mnx run\u001B[22m b:test\n', isPartial: true },
+  { why: 'full logs', output: recorded('turbo') },
+  { why: 'a silent dependency', output: turbo('test', 'a:test: cache miss, executing 7d') },
+  { why: 'hidden builds', output: `${turbo('build', 'a:build: cache hit, suppressing logs 7d')}✔  nx run a:build\n` },
+])('hidden output: $why', ({ isPartial, output }) => {
+  expect(resultsOf(output)?.isPartial).toBe(isPartial);
+});

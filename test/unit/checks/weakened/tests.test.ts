@@ -111,3 +111,100 @@ describe('new tests', () => {
     ['#[ignore]\n#[test]\nfn x() {}', SKIPPED],
   ]);
 });
+
+/** The start of a test, a statement that skips it, strings with `%` for their text, and lines with a stray quote. */
+const STRINGS: readonly (readonly [path: string, start: string, skip: string, strings: string[], strays: string[]])[] =
+  [
+    [
+      'ATest.php',
+      'function testX() {',
+      '$this->markTestSkipped();',
+      ["$a = '%';", 'f("%");', "$a = <<<'PHP'%PHP;", 'f(<<<A%  A);'],
+      ["# a 'b", "// it's", "?>it's<?php", '// <<<A'],
+    ],
+    [
+      'a_test.rb',
+      'def test_x',
+      'skip',
+      ["a = '%'", 'f(<<~RUBY, "b")%  RUBY', 'f(<<A, <<B)\nA%B', 'a = %q(f(b)%)', '\n=begin%=end'],
+      ["assert_match /a 'b/, c", "a = %w[b ']", "a = ?'", "# a 'b", 'a <<B'],
+    ],
+    [
+      'a.bats',
+      '@test "x" {',
+      'skip',
+      ["cat <<'END' >a%END", "echo '%' >a", 'a="%"'],
+      ["echo \\'", "a='\\'", "# a 'b", 'cat <<<skip', 'a=$((1 << b))'],
+    ],
+    ['a_test.exs', 'test "x" do', '@tag :skip', ['a = "%"', 'a = ~S(%)'], ["a = ~r/ '/", "a = ?'"]],
+    ['ATest.cs', '[Fact] void X() {', 'Assert.Ignore();', ['a = @"b""%";', 'a = """%""";'], ['a = @"c:\\";']],
+    ['a.cc', 'TEST(A, X) {', 'GTEST_SKIP();', ['a = R"x()"%)x";'], ["a = 1'000;"]],
+    ['a_test.dart', "test('x', () {", "xit('z');", ["a = '''%''';"], ["// it's"]],
+    ['test_a.py', 'def test_x():', 'pytest.skip()', ["a = '''%'''"], ["# it's"]],
+    ['a_test.go', 'func TestX(t *testing.T) {', 't.Skip()', ['a := `%`'], ['// `']],
+    ['a.test.js', "test('x', (t) => {", 't.skip();', ['a = `%`;'], ['a = /`/;']],
+  ];
+
+describe.each(STRINGS)('strings in %s', (...[path, start, skip, strings, strays]) => {
+  const found = (...lines: string[]) => findings({}, { [path]: [start, ...lines].join('\n  ') });
+  const samples = strings.map((text) =>
+    text.replace(/%(?!q)/, () => `\n${start.replace(/["']/g, '')}\n  ${skip.replace(/["']/g, '')}\n`),
+  );
+
+  test.each(samples)('no skip is in %j', async (sample) => {
+    expect(await found(sample)).toEqual([]);
+  });
+
+  test.each([...samples, ...strays])('%j hides no later skip', async (line) => {
+    expect(await found(line, skip, "f(',')", line)).toEqual([expect.stringContaining('skipped unconditionally')]);
+  });
+});
+
+describe('a deleted file and a new one', () => {
+  const go = (name: string, call: string, first = '') =>
+    `package a\nfunc Test${name}(t *testing.T) {\n\t${first}\n\tif got := ${call}; !got {\n\t\tt.Fatal(got)\n\t}\n}\n`;
+  const renamed = go('Color', 'hasColor(leaf)');
+
+  test.each([
+    { why: 'a similar file name', path: 'b/color_test.go', text: go('Color', 'hasColor(stem, 1)') },
+    { why: 'another name for everything', path: 'b/tint_test.go', text: go('Tint', 'hasTint(leaf)') },
+    { why: 'another feature', path: 'a/size_test.go', text: go('Size', 'isLarge(oak)'), says: 'removed with the file' },
+    { why: 'no longer built', path: 'a/color_test.go', text: `//go:build ignore\n\n${renamed}`, says: 'removed' },
+    { why: 'now test data', path: 'testdata/color_test.go', text: renamed, says: 'removed' },
+    {
+      why: 'now skipped',
+      path: 'a/color_test.go',
+      text: go('Color', 'hasColor(leaf)', 'if ci { t.Skip() }'),
+      says: 'now skipped',
+    },
+  ])('$why', async ({ path, says, text }) => {
+    const old = 'a/colour_test.go';
+    const found = await findings({ [old]: go('Colour', 'hasColour(leaf)') }, { [old]: undefined, [path]: text });
+    expect(found).toEqual(says === undefined ? [] : [expect.stringContaining(says)]);
+  });
+});
+
+describe('behind turbo and Nx', () => {
+  const project = (script: string, tasks = {}) => ({
+    'package.json': { workspaces: ['a'], scripts: { test: script } },
+    'turbo.json': { tasks },
+    'a/package.json': { scripts: { test: 'vitest' } },
+    'a/a.test.ts': JS,
+  });
+  const [spec, hidden] = [{ verify: 'npm test' }, { outputLogs: 'new-only' }];
+
+  test.each([
+    { why: 'only builds are hidden', files: project('turbo run test', { build: hidden }), count: 0 },
+    { why: 'tests are hidden', files: project('turbo run test', { test: hidden }), count: 1 },
+    { why: 'a flag hides them', files: project('turbo run test --output-logs=errors-only'), count: 1 },
+    { why: 'Nx hides them', files: project('vitest && nx run-many -t unit'), count: 1 },
+    { why: 'Nx shows them', files: project('nx run-many -t test --output-style=static'), count: 0 },
+  ])('deleted tests give $count findings if $why', async ({ count, files }) => {
+    expect(await findings(files, { 'a/a.test.ts': undefined }, spec)).toHaveLength(count);
+  });
+
+  test('a task cannot turn the counts off', async () => {
+    const found = await findings(project('turbo run test'), { 'turbo.json': { tasks: { test: hidden } } }, spec);
+    expect(found).toEqual([expect.stringMatching(/^turbo.json:3: .* not counted/)]);
+  });
+});
