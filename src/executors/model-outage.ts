@@ -4,7 +4,7 @@ import type { Outage } from '../protocol/outage.ts';
 import { FAILED } from './failures.ts';
 import { afterSpending, joinedResult } from './further-call.ts';
 import type { TaskHistory } from './history.ts';
-import type { ExecutionResult, Executor } from './port.ts';
+import type { Execution, ExecutionResult, Executor } from './port.ts';
 
 const OUTAGE_CODES: readonly unknown[] = [FAILED.OVERLOADED.code, FAILED.MODEL_TIMEOUT.code, FAILED.UNREACHABLE.code];
 
@@ -14,7 +14,7 @@ function outageOf({ code, isInterrupted, outcome, reason = outcome }: ExecutionR
 }
 
 /**
- * An executor that repeats a call until it ends in something else than an outage, or until its signal or the limit. Each
+ * An executor that repeats a call until it ends in something other than an outage, or until its signal or the limit. Each
  * try continues from the checkpoint with the same follow-up and the whole timeout. The result has the usage of all tries.
  */
 export function outlastingOutages(
@@ -29,10 +29,10 @@ export function outlastingOutages(
       const history = watchToolCalls(execution.history, () => {
         ending = Promise.all([ending, wait.end()]);
       });
-      let result = await executor.execute(execution);
+      let result = await callOnce(executor, execution);
       for (let outage = outageOf(result); outage !== undefined; outage = outageOf(result)) {
         if (!(await wait.pause(outage))) return result;
-        const next = await executor.execute({ ...afterSpending(execution, result.usage), history, isRepeated: true });
+        const next = await callOnce(executor, { ...afterSpending(execution, result.usage), history, isRepeated: true });
         await ending;
         result = joinedResult(result, next);
       }
@@ -40,6 +40,20 @@ export function outlastingOutages(
       return result;
     },
   };
+}
+
+/** A timeout during the client's own retries is the outage's doing. */
+async function callOnce(executor: Pick<Executor, 'execute'>, execution: Execution): Promise<ExecutionResult> {
+  let retryNotice: string | undefined;
+  const result = await executor.execute({
+    ...execution,
+    onActivity(activity) {
+      retryNotice = activity.type === 'retry' ? activity.notice : undefined;
+      execution.onActivity?.(activity);
+    },
+  });
+  if (result.outcome !== 'timed-out' || retryNotice === undefined) return result;
+  return { ...result, outcome: 'failed', reason: retryNotice, ...FAILED.MODEL_TIMEOUT };
 }
 
 function watchToolCalls(history: TaskHistory | undefined, onToolCall: () => void): TaskHistory {

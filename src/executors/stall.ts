@@ -93,6 +93,7 @@ async function callUntilStall(
     // A subagent may retry while a command runs.
     if (stall.signal.aborted || (activity.type === 'retry' && last.type === 'busy')) return;
     last = activity;
+    execution.onActivity?.(activity);
     if (activity.type !== 'retry') idleTicks = 0;
   };
   const onOutput = (text: string): void => {

@@ -1,6 +1,7 @@
 /** Executes the policy for outages (`protocol/outage.ts`). */
 import type { Millis } from '../protocol/ids.ts';
-import { type Outage, outageDelayMs, outageOfError, outageReason } from '../protocol/outage.ts';
+import { type Outage, outageDelayMs, outageOfError } from '../protocol/outage.ts';
+import { outageReason } from '../protocol/reasons.ts';
 import { plainLines } from '../shell/plain-text.ts';
 import { pause, systemClock } from './clock.ts';
 import type { Clock } from './port.ts';

@@ -1,6 +1,7 @@
 /**
  * The one policy for outages: failures that are not the work's fault. Whoever meets one keeps what it has, such as its
- * lease and conversation, shows an `outageReason`, and tries again after `outageDelayMs`. `node/outage-wait.ts` does that.
+ * lease and conversation, shows an `outageReason` (`reasons.ts`), and tries again after `outageDelayMs`.
+ * `node/outage-wait.ts` does that.
  *
  * | who | shows the reason with | and its end with |
  * |---|---|---|
@@ -15,8 +16,6 @@
 import { hasKind, isCode, isTransient, messageOf } from './errors.ts';
 import type { Millis } from './ids.ts';
 import { retryDelayMs } from './retry.ts';
-
-export { isOutageReason, outageReason } from './reasons.ts';
 
 export interface Outage {
   /** `network`: a registry or a git remote. `setup`: it fails on inputs with which it has passed. */

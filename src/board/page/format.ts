@@ -1,6 +1,6 @@
 /** Formats times, amounts and untrusted text for display. This module does not depend on the DOM. */
 import { durationText } from '../../protocol/duration.ts';
-import { isOutageReason } from '../../protocol/outage.ts';
+import { isOutageReason } from '../../protocol/reasons.ts';
 import { counted, listText } from '../../protocol/text.ts';
 import type { Card, Foot, MergeQueue } from '../wire.ts';
 

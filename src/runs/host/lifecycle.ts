@@ -155,10 +155,11 @@ class HostedRun {
     this.#outages = new OutageWatch({
       clock: systemClock,
       limitMs: outageLimitOf(run.settings),
-      readReturned: async () => {
+      readQueued: async () => {
         const { client, held } = this.#parts;
         const stored = client && held && (await logStore(client, held.runId).run().catch(ifSwarmError));
-        return stored?.queue?.returned ?? [];
+        const { returned = [], waiting = [] } = stored?.queue ?? {};
+        return [...returned, ...waiting];
       },
       onLimit: (reason) => this.stop(reason),
     });

@@ -2,7 +2,7 @@
 import type { Clock } from '../../node/port.ts';
 import { durationText } from '../../protocol/duration.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { isOutageReason } from '../../protocol/outage.ts';
+import { isOutageReason } from '../../protocol/reasons.ts';
 import { isActive } from '../../tasks/run/completion.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import type { RunEvent } from './events.ts';
@@ -11,8 +11,8 @@ interface OutageWatchOptions {
   readonly limitMs: Millis;
   /** Must stand still while the machine sleeps. */
   readonly clock: Pick<Clock, 'now' | 'setTimer'>;
-  /** The tasks whose rejected work waits for an agent, which the outage may occupy. They look as if they were at work. */
-  readReturned(): Promise<readonly string[]>;
+  /** The tasks that wait in the merge queue or have been returned by it. Their state is that of a task at work. */
+  readQueued(): Promise<readonly string[]>;
   /** Called at most once, with the reason for stopping the run. */
   onLimit(reason: string): void;
 }
@@ -27,7 +27,8 @@ export class OutageWatch {
   readonly #options: OutageWatchOptions;
   /** By task, the oldest first. */
   readonly #waits = new Map<string, { readonly reason: string; readonly since: Millis }>();
-  readonly #working = new Set<string>();
+  /** The reasons of the other tasks that an attempt or the merge queue has. */
+  readonly #working = new Map<string, string>();
   #hasWorkedSinceCheck = false;
   #cancelCheck: (() => void) | undefined;
   #isClosed = false;
@@ -52,7 +53,7 @@ export class OutageWatch {
     for (const { id, phase, reason, state } of tasks) {
       const isWaiting = !isSettled(state) && isOutageReason(reason);
       this.#setWait(id, isWaiting ? reason : undefined);
-      if (!isWaiting && (isActive(state) || phase != null)) this.#working.add(id);
+      if (!isWaiting && (isActive(state) || phase != null)) this.#working.set(id, reason);
       else if (this.#working.delete(id)) this.#hasWorkedSinceCheck = true;
     }
   }
@@ -69,9 +70,11 @@ export class OutageWatch {
   }
 
   async #check(): Promise<void> {
-    const { limitMs, onLimit, readReturned } = this.#options;
-    const returned = this.#overdueReason() !== undefined && this.#working.size > 0 ? await readReturned() : [];
-    const isIdle = !this.#hasWorkedSinceCheck && [...this.#working].every((id) => returned.includes(id));
+    const { limitMs, onLimit, readQueued } = this.#options;
+    const queued = this.#overdueReason() !== undefined && this.#working.size > 0 ? await readQueued() : [];
+    // With a reason, such a task waits for an agent or for another repair, which the outage may hold up.
+    const areBlocked = [...this.#working].every(([id, why]) => why !== '' && queued.includes(id));
+    const isIdle = areBlocked && !this.#hasWorkedSinceCheck;
     const reason = this.#overdueReason();
     this.#hasWorkedSinceCheck = false;
     this.#cancelCheck = undefined;

@@ -6,8 +6,8 @@ import {
   MAX_ENDED_RUNS,
   MAX_UNFINISHED_RUNS,
 } from '../../protocol/limits.ts';
-import { isOutageReason } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
+import { isOutageReason } from '../../protocol/reasons.ts';
 import type { CommandOf, Refusal, RunFence, TaskResult } from '../commands/command.ts';
 import { accept, type Change, dropQueue, forgetTask, putRun, putTask, refuse, unknownRun } from '../machine/change.ts';
 import { endHolds, limitsAfter } from '../machine/controls.ts';

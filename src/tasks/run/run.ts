@@ -1,7 +1,7 @@
 /** A run: a set of tasks with its own workers, branches and budget. */
 
-import { isOutageReason } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
+import { isOutageReason } from '../../protocol/reasons.ts';
 import type { RunResult } from '../commands/command.ts';
 import type { MachineState } from '../machine/state.ts';
 import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';

@@ -19,6 +19,19 @@ test.each([
   expect(t).toMatchObject({ state, attempts: 1 });
 });
 
+test.each([
+  { why: 'while the client retries', last: { type: 'retry', notice: 'status 529' }, state: 'completed' },
+  { why: 'after the API has responded again', last: { type: 'progress' }, state: 'failed' },
+] as const)('a task that times out $why is $state', async ({ last, state }) => {
+  const script: Script = ({ onActivity }, call) => {
+    onActivity?.({ type: 'retry', notice: 'status 529' });
+    onActivity?.(last);
+    return call === 1 ? { outcome: 'timed-out', reason: 'timed out' } : 'done';
+  };
+  const spec = { retries: 0, stallMs: 600_000, worktree: undefined };
+  expect((await new WorktreeSwarm({ level: 7 }).work({ t: script }, { t: spec })).t).toMatchObject({ state });
+});
+
 test('feedback outlasts an outage, whose reason shows until the model calls a tool', async () => {
   const swarm = new WorktreeSwarm({ verify: '! grep bad a.txt' });
   const seen: unknown[] = [];

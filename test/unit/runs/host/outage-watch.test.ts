@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { outageReason } from '../../../../src/protocol/outage.ts';
+import { outageReason } from '../../../../src/protocol/reasons.ts';
 import { OutageWatch } from '../../../../src/runs/host/outage-watch.ts';
 import type { TaskJson } from '../../../../src/tasks/task/task.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
@@ -7,11 +7,11 @@ import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 const REASON = outageReason({ cause: 'network', detail: 'no route' });
 const STOP = `reached the outage limit of 10 s while ${REASON}`;
 
-function openWatch(returned: readonly string[] = []) {
+function openWatch(queued: readonly string[] = []) {
   const clock = new ManualClock();
   const stops: string[] = [];
   const onLimit = (reason: string) => stops.push(reason);
-  const watch = new OutageWatch({ clock, limitMs: 10_000, onLimit, readReturned: async () => returned });
+  const watch = new OutageWatch({ clock, limitMs: 10_000, onLimit, readQueued: async () => queued });
   const set = (id: string, reason: string, state = 'running') =>
     watch.onEvent({ type: 'tasks', holds: [], tasks: [{ id, reason, state } as TaskJson] });
   return { set, watch, stopsAfter: (ms: number) => clock.pass(ms).then(() => stops) };
@@ -29,7 +29,7 @@ test('the time starts again when an outage is over, but not when its details cha
 });
 
 test('other work ends first, unless it waits for an agent', async () => {
-  const { set, stopsAfter } = openWatch(['c']);
+  const { set, stopsAfter } = openWatch(['b', 'c']);
   set('a', REASON);
   set('b', '');
   set('c', 'merge conflict');
