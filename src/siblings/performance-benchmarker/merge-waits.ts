@@ -29,7 +29,7 @@ export class MergeWaits {
     if (merge?.status === 'deferred')
       return {
         cause: 'merge',
-        what: reason.replace(/^waiting for /, ''),
+        what: reason,
         advice: 'order tasks that change the same code',
       };
     if (queue !== undefined && isInQueue(merge)) {
