@@ -1,6 +1,7 @@
 import type { CommanderError } from 'commander';
 import { type ErrorCode, hasCode, hasUsageCode, isSystemError, messageOf, SwarmError } from '../protocol/errors.ts';
 import { SANDBOX_VARIABLE } from '../sandbox/launch.ts';
+import { stopSignals } from '../shell/hangup.ts';
 
 /** 0 ok · 1 the work failed · 2 the input or usage is wrong · 3 no quorum, or the swarm cannot be reached. */
 export const EXIT = { ok: 0, failed: 1, usage: 2, unreachable: 3 } as const;
@@ -67,8 +68,6 @@ function isCommanderError(error: unknown): error is CommanderError {
   return error instanceof Error && 'code' in error && String(error.code).startsWith('commander.');
 }
 
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-
 /** Counts Ctrl-C: the first asks for an orderly stop, the second stops at once. */
 export class Interrupts {
   readonly first: Promise<void>;
@@ -85,7 +84,7 @@ export class Interrupts {
       this.#resolveFirst = resolve;
     });
     void this.first.then(() => this.#controller.abort());
-    for (const signal of SIGNALS) process.on(signal, this.#onSignal);
+    for (const signal of stopSignals()) process.on(signal, this.#onSignal);
   }
 
   onSecond(callback: () => void): void {
@@ -93,7 +92,7 @@ export class Interrupts {
   }
 
   close(): void {
-    for (const signal of SIGNALS) process.off(signal, this.#onSignal);
+    for (const signal of stopSignals()) process.off(signal, this.#onSignal);
   }
 
   readonly #onSignal = (): void => {

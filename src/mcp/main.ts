@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, ifSwarmError, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { ancestorTaskVariables, isInsideTask } from '../runs/act/own-work.ts';
+import { stopSignals } from '../shell/hangup.ts';
 import { processStart, starterOf } from '../shell/processes.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import { Membership } from './membership.ts';
@@ -112,7 +113,7 @@ function endOfSession(): Promise<void> {
     process.stdin.once('end', end).once('close', end);
     // The command line's own handler would exit at once, without releasing leases.
     process.stdout.removeAllListeners('error').on('error', end);
-    for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, end);
+    for (const signal of stopSignals()) process.on(signal, end);
   });
 }
 

@@ -1,14 +1,36 @@
-import { type ChildProcess, type StdioOptions, spawn, spawnSync as spawnAndWait } from 'node:child_process';
+import {
+  type ChildProcess,
+  type SpawnSyncOptions,
+  type StdioOptions,
+  spawn,
+  spawnSync as spawnAndWait,
+} from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import type { Options } from 'execa';
+import { isSystemError } from '../protocol/errors.ts';
+import { isHangupIgnored } from './hangup.ts';
 
 // Every process is started through this file; the architecture test checks that.
+
+/**
+ * A new process is in our process group until it calls setsid(2). A hangup at that moment kills it before its program has
+ * started, so it is started again, up to this many times in all.
+ */
+const MAX_STARTS = 10;
 
 /**
  * For synchronous callers, which run short queries such as `git rev-parse` and `ps`. They cannot use execa: `execaSync` 9.6
  * throws a TypeError when a real-time signal kills the process, and needs a static import, which would add some 30 ms of
  * CPU time to every command and to every hook of Claude Code. `status` is null after any signal, real-time ones included.
  */
-export const spawnSync: typeof spawnAndWait = spawnAndWait;
+export const spawnSync = ((program: string, args: readonly string[], options: SpawnSyncOptions) => {
+  if (!isHangupIgnored() || options.stdio === 'inherit') return spawnAndWait(program, args, options);
+  const inNewSession = { ...options, detached: true };
+  for (let starts = 1; ; starts += 1) {
+    const result = spawnAndWait(program, args, inNewSession);
+    if (result.signal !== 'SIGHUP' || starts === MAX_STARTS) return result;
+  }
+}) as typeof spawnAndWait;
 
 /** A file descriptor of the new process. A `pipe` is a Unix socket. A number is a descriptor of this process; bytes are input. */
 type Descriptor = 'ignore' | 'pipe' | 'ipc' | number | Uint8Array;
@@ -44,28 +66,30 @@ export type Spawned =
 export type Spawn = (command: readonly string[], options: SpawnOptions) => Spawned;
 
 /** Starts a process without execa, which costs more CPU time than a short git command. Bytes are not accepted as input. */
-export const spawnPlain: Spawn = ([program = '', ...args], { cwd, environment, session = 'new', stdio }) => {
-  const asSpawnError = ({ code = 'EINVAL', message }: NodeJS.ErrnoException): SpawnError => ({ code, message });
-  try {
-    const child = spawn(program, args, {
-      cwd,
-      env: environment,
-      stdio: stdio as StdioOptions,
-      detached: session === 'new',
-    });
-    const error = new Promise<Error>((done) => child.on('error', done)).then(asSpawnError);
-    if (child.pid === undefined) return { kind: 'failed', error };
-    return { kind: 'running', pid: child.pid, child, closed: new Promise((done) => child.once('close', done)) };
-  } catch (error) {
-    // Node emits a few errors, such as ENOENT, and throws the others.
-    return { kind: 'failed', error: Promise.resolve(asSpawnError(error as Error)) };
-  }
-};
+export const spawnPlain: Spawn = survivingHangup(
+  ([program = '', ...args], { cwd, environment, session = 'new', stdio }) => {
+    const asSpawnError = ({ code = 'EINVAL', message }: NodeJS.ErrnoException): SpawnError => ({ code, message });
+    try {
+      const child = spawn(program, args, {
+        cwd,
+        env: environment,
+        stdio: stdio as StdioOptions,
+        detached: session === 'new',
+      });
+      const error = new Promise<Error>((done) => child.on('error', done)).then(asSpawnError);
+      if (child.pid === undefined) return { kind: 'failed', error };
+      return { kind: 'running', pid: child.pid, child, closed: new Promise((done) => child.once('close', done)) };
+    } catch (error) {
+      // Node emits a few errors, such as ENOENT, and throws the others.
+      return { kind: 'failed', error: Promise.resolve(asSpawnError(error as Error)) };
+    }
+  },
+);
 
 /** Loads execa on first use, because it would delay the start of an instance more than any other module. */
 export async function loadSpawn(): Promise<Spawn> {
   const { execa } = await import('execa');
-  return ([program = '', ...args], { cwd, environment, session = 'new', stdio }) => {
+  return survivingHangup(([program = '', ...args], { cwd, environment, session = 'new', stdio }) => {
     const child = execa(program, args, {
       cwd,
       env: environment,
@@ -81,5 +105,31 @@ export async function loadSpawn(): Promise<Spawn> {
     if (pid !== undefined) return { kind: 'running', pid, child: child as ChildProcess, closed: child };
     const error = child.then(({ code = 'EINVAL', originalMessage = '' }) => ({ code, message: originalMessage }));
     return { kind: 'failed', error };
+  });
+}
+
+function survivingHangup(start: Spawn): Spawn {
+  return (command, options) => {
+    for (let starts = 1; ; starts += 1) {
+      const spawned = start(command, options);
+      const wasKilled = spawned.kind === 'running' && isHangupIgnored() && diedBeforeExec(spawned.pid);
+      if (!wasKilled || starts === MAX_STARTS) return spawned;
+    }
   };
+}
+
+/** Among the flags of proc_pid_stat(5): the process has not called exec. */
+const PF_FORKNOEXEC = 0x40;
+
+/** Node's `spawn` returns when the child has called exec or has died. False without proc(5). */
+function diedBeforeExec(pid: number): boolean {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    const [, parent, , , , , flags] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    // In a sandbox, /proc may show another PID namespace.
+    return Number(parent) === process.pid && (Number(flags) & PF_FORKNOEXEC) !== 0;
+  } catch (error) {
+    if (isSystemError(error)) return false;
+    throw error;
+  }
 }
