@@ -4,7 +4,7 @@ import { lockError } from '../shell/git-errors.ts';
 import { shellWord } from '../shell/processes.ts';
 import { checkoutsOn } from './checkouts.ts';
 import { downloadLfsObjects } from './lfs.ts';
-import { uncommittedFiles } from './marks.ts';
+import { localChanges } from './local-changes.ts';
 import { operationOn } from './operation.ts';
 import { commitOf, gitAt, idOf, isMergedInto, type RunPlace, resultBranch } from './place.ts';
 import { pathsInTheWay } from './submodule-files.ts';
@@ -75,9 +75,9 @@ export async function haveSameFiles(place: Repository, commits: readonly [string
 }
 
 /**
- * Moves a branch forward to `to`, which contains it. Where it is checked out, its files move with it, and only if none of
- * them has changes. Marks of `--write-back` are kept, in files that `to` does not change. A branch stays while a rebase, a
- * merge or a similar operation is in progress on it.
+ * Moves a branch forward to `to`, which contains it. Where it is checked out, its files move with it. Changes to
+ * other files stay as they are, staged or not. A branch stays while the user's content is in the way, or a rebase, a merge
+ * or a similar operation is in progress on it.
  *
  * @returns undefined when it has moved.
  * @throws SwarmError BAD_INPUT when another process moved it meanwhile.
@@ -96,23 +96,16 @@ export async function moveForward(
     return undefined;
   }
   const command = `git -C ${shellWord(checkout)} merge --ff-only --no-overwrite-ignore ${to}`;
-  const { edited, marked } = await uncommittedFiles(checkout);
-  if (edited.length > 0 && !(await hasFilesOf(checkout, to, marked))) {
-    return { reason: `${branch} is checked out in ${checkout} and has uncommitted changes`, command };
-  }
-  const overlap = await changedAmong(checkout, marked, { from, to });
-  if (overlap.length > 0) {
-    const names = overlap.slice(0, MAX_NAMED_PATHS).join(', ');
-    return {
-      reason: `the result changes ${names}, where --write-back has left uncommitted marks in ${checkout}`,
-      command,
-    };
+  const changes = await localChanges(checkout, { from, to });
+  if (changes.inTheWay.length > 0) {
+    const reason = `${branch} is checked out in ${checkout} and has uncommitted changes that are in the way: ${pathsText(changes.inTheWay)}`;
+    return { reason, command };
   }
   const reason = await downloadLfsObjects(place, branch, { from, to });
   if (reason !== undefined) return { reason, command };
-  const inTheWay = edited.length === 0 ? await pathsInTheWay(checkout, { from, to }) : [];
+  const inTheWay = (await pathsInTheWay(checkout, { from, to })).filter((path) => !changes.updated.has(path));
   if (inTheWay.length > 0) {
-    const advice = `the merge would replace files of a submodule or nested repository in ${checkout}; move them away first: ${inTheWay.slice(0, MAX_NAMED_PATHS).join(', ')}`;
+    const advice = `the merge would replace files of a submodule or nested repository in ${checkout}; move them away first: ${pathsText(inTheWay)}`;
     return { reason: advice, command };
   }
   // A fast-forward takes no expected commit: it would undo a reset, and move whatever is checked out by now.
@@ -124,32 +117,15 @@ export async function moveForward(
   const { exitCode, output } = await runGit(merge, {
     cwd: checkout,
     exitCodes: [1, 128],
+    // A stash would come back with its staged changes unstaged, or with conflicts.
+    settings: ['merge.autoStash=false', `branch.${branch}.mergeOptions=`],
   });
   return exitCode === 0 ? undefined : { reason: `git merge failed in ${checkout}: ${output.trim()}`, command };
 }
 
-/** Git updates the files before the branch, so a fast-forward that was killed or met a lock leaves this state. */
-async function hasFilesOf(checkout: string, commit: string, marked: readonly string[]): Promise<boolean> {
-  const unmarked = ['.', ...marked.map((path) => `:(exclude,literal)${path}`)];
-  for (const against of [
-    ['--cached', commit, '--'],
-    ['--', ...unmarked],
-  ]) {
-    const { exitCode } = await runGit(['diff', '--quiet', ...against], { cwd: checkout, exitCodes: [1] });
-    if (exitCode !== 0) return false;
-  }
-  return true;
-}
-
-/** Those of `paths` that differ between two commits. */
-async function changedAmong(
-  checkout: string,
-  paths: readonly string[],
-  { from, to }: Record<'from' | 'to', string>,
-): Promise<readonly string[]> {
-  if (paths.length === 0) return [];
-  const args = ['diff-tree', '-r', '-z', '--name-only', from, to, '--', ...paths.map((path) => `:(literal)${path}`)];
-  return (await runGit(args, { cwd: checkout })).stdout.split('\0').slice(0, -1);
+function pathsText(paths: readonly string[]): string {
+  const more = paths.length > MAX_NAMED_PATHS ? ` and ${paths.length - MAX_NAMED_PATHS} more` : '';
+  return `${paths.slice(0, MAX_NAMED_PATHS).join(', ')}${more}`;
 }
 
 /** The directory in which a branch is checked out. */

@@ -1,8 +1,9 @@
 /** Protects the files in submodules and nested repositories, which git does not check before it updates a checkout. */
 import { lstat, readdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { ifCode } from '../protocol/errors.ts';
 import { runGit } from '../shell/git.ts';
+import { parentsOf } from './local-changes.ts';
 
 const GITLINK = '160000';
 
@@ -26,12 +27,8 @@ export async function pathsInTheWay(
     const there = await statOf(path);
     if (there === undefined) continue;
     const names = there.isDirectory() ? await readdir(join(checkout, path)) : [];
-    if (names.includes('.git') || (wasSubmodule && names.length > 0) || isInside(path, submodules)) found.push(path);
+    const isInSubmodule = parentsOf(path).some((parent) => submodules.has(parent));
+    if (names.includes('.git') || (wasSubmodule && names.length > 0) || isInSubmodule) found.push(path);
   }
   return found;
-}
-
-function isInside(path: string, folders: ReadonlySet<string>): boolean {
-  const parent = dirname(path);
-  return parent !== '.' && (folders.has(parent) || isInside(parent, folders));
 }

@@ -239,7 +239,7 @@ async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise
   const text = await readTaskText(flags.out);
   const run = await planRun({ path: flags.out }, runOptionsOf(flags), notingContext);
   const plan = await readPlan({ ...drafted, text }, flags.out, notingContext);
-  const warnings = [...notes, ...(await deliveryWarnings(run))];
+  const warnings = [...notes, ...deliveryWarnings(run)];
   const overview = [
     '',
     ...taskLines(plan, tableOptions()),

@@ -1,4 +1,3 @@
-import { recordingMarks } from '../../git/marks.ts';
 import { messageOf } from '../../protocol/errors.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { rekeyedItems } from './own-tasks.ts';
@@ -15,7 +14,7 @@ export interface FollowResult {
 }
 
 interface MarkingOptions {
-  readonly source: Pick<Source, 'marksIn' | 'writeBack'>;
+  readonly source: Pick<Source, 'writeBack'>;
   /** The tasks of its open items are followed. */
   readonly parsed: ParsedSource;
   /** Ids of tasks whose items stay open, because they have changed since the task completed. */
@@ -54,15 +53,10 @@ export class ItemMarking {
     return this.#failures.has(id);
   }
 
-  /** An item that cannot be marked is listed in the result. @throws SwarmError BAD_INPUT if git fails. */
+  /** An item that cannot be marked is listed in the result. */
   async mark(tasks: readonly TaskJson[]): Promise<void> {
-    if (tasks.length === 0) return;
     for (const task of tasks) if (!this.#withheld.has(task.id)) this.#completed.add(this.#keyOf(task));
-    const markAll = async (): Promise<void> => {
-      for (const task of tasks) await this.#markOne(task);
-    };
-    const files = this.#options.source.marksIn?.();
-    await (files === undefined ? markAll() : recordingMarks(files.checkout, files.path, markAll));
+    for (const task of tasks) await this.#markOne(task);
   }
 
   /** `tasks`: all that were followed. */

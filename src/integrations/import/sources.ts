@@ -27,8 +27,6 @@ export interface Source {
    */
   read(knownIn: (origin: string) => readonly string[]): Promise<ParsedSource>;
   readonly writeBack: WriteBack;
-  /** The file or directory that `writeBack` may change, relative to the root of its checkout. */
-  marksIn?(): { readonly checkout: string; readonly path: string };
 }
 
 /**
@@ -53,13 +51,12 @@ export function markdownSource({ cwd, file, ...options }: NamedFile & Omit<ListO
   const source = { cwd, file, maxBytes: MAX_CHECKLIST_BYTES, remedy: 'split it' };
   let marker: Marker | undefined;
   const mark: Marker = (text, item) => {
-    marker ??= checklistMarker(locate(source).path);
+    marker ??= checklistMarker(pathInCheckout(source));
     return marker(text, item);
   };
   return {
     read: () => parseNamedFile(source, (text, origin) => itemsOfChecklist(text, { ...options, origin })),
     writeBack: fileWriter(source, mark, 'checked off'),
-    marksIn: () => locate(source),
   };
 }
 
@@ -79,7 +76,6 @@ export function taskMasterSource(options: Parameters<typeof locateTaskMaster>[0]
   return {
     read: () => parseNamedFile(source, (text, origin) => itemsOfTaskMaster(text, { ...choice, file, origin })),
     writeBack: withLockFile(source, fileWriter(source, taskMasterMarker(choice), 'set to done')),
-    marksIn: () => locate(source),
   };
 }
 
@@ -95,7 +91,6 @@ export function beadsSource(
   return {
     read: () => parseFile(source, (text) => itemsOfBeads(text, Date.now(), customStatusesOf(options))),
     writeBack: beadCloser(toolNamed('bd', cwd)),
-    marksIn: () => ({ checkout: repositoryRoot(cwd), path: '.beads' }),
   };
 }
 
@@ -107,7 +102,7 @@ async function parseNamedFile(
   parse: (text: string, origin: string) => Parsed,
 ): Promise<ParsedSource> {
   const { cwd, file } = source;
-  const parsed = await parseFile(source, (text) => parse(text, locate(source).path));
+  const parsed = await parseFile(source, (text) => parse(text, pathInCheckout(source)));
   if (statSync(resolve(cwd, file), { throwIfNoEntry: false })?.isFile() !== false) return parsed;
   const warning = `${file} is not a regular file, so a repeated import may add its items again, and they cannot be marked as done`;
   return { ...parsed, warnings: [...parsed.warnings, warning] };
@@ -120,10 +115,10 @@ async function parseFile(source: SourceFile, parse: (text: string) => Parsed): P
   return { ...parsed, file: source.file };
 }
 
-/** The checkout around `cwd`, and the path that the file has in every worktree of its repository. */
-function locate({ cwd, file }: NamedFile): { readonly checkout: string; readonly path: string } {
+/** The path that the file has in every worktree of the repository around `cwd`. */
+function pathInCheckout({ cwd, file }: NamedFile): string {
   const checkout = realpathSync(repositoryRoot(cwd));
   const given = resolve(cwd, file);
   const real = orElse(() => realpathSync(given), ifMissing) ?? given;
-  return { checkout, path: relative(checkout, real).split(sep).join('/') };
+  return relative(checkout, real).split(sep).join('/');
 }

@@ -39,7 +39,7 @@ export function landInto(result: HeldResult, into: string): Promise<Blocker | un
     const outcome = await advanceBranch(result.place, into, { from: target, to: head });
     if (outcome === 'stale') return outcome;
     if (outcome !== 'moved') {
-      const advice = `commit or move these files, then run: ${result.retryCommand}`;
+      const advice = `commit, stash or move these files, then run: ${result.retryCommand}`;
       return (await whileBusy(result, into)) ?? { kind: 'obstacle', reason: outcome.reason, advice };
     }
     if (included !== undefined) result.notify(`included ${included.text}`);

@@ -11,19 +11,17 @@ export class User {
   /** The checkout in which the user works on `main`. */
   readonly #top: string;
   #isInOperation = false;
-  #hasChanges: boolean;
 
   constructor(repository: UserRepository, ledger: Ledger, steps: readonly UserStep[]) {
     this.#repository = repository;
     this.#ledger = ledger;
     this.#steps = [...steps];
     this.#top = repository.targetCheckout() ?? repository.top;
-    this.#hasChanges = repository.has('uncommitted-changes');
   }
 
   /** True while `main` must not move. */
   get isBusy(): boolean {
-    return this.#isInOperation || (this.#hasChanges && this.#repository.targetCheckout() === this.#repository.top);
+    return this.#isInOperation;
   }
 
   isWaitingFor(point: Point): boolean {
@@ -35,12 +33,9 @@ export class User {
     this.#take(this.#steps.findLastIndex((step) => isAt(step, point)) + 1);
   }
 
-  /** Takes the remaining steps and discards uncommitted changes, so that `main` can move. */
+  /** Takes the remaining steps, so that `main` can move. */
   finish(): void {
     this.#take(this.#steps.length);
-    if (!this.isBusy) return;
-    this.#record('discard changes', () => this.#git('checkout', 'HEAD', '--', 'README.txt', 'notes.txt'));
-    this.#hasChanges = false;
   }
 
   /** Moves `main` back to where the user had left it. */
@@ -48,7 +43,7 @@ export class User {
     const { tip } = this.#repository;
     this.#record('undo the landing', () => {
       if (this.#repository.targetCheckout() === undefined) this.#git('branch', '--force', 'main', tip);
-      else this.#git('reset', '--hard', tip);
+      else this.#git('reset', '--keep', tip);
     });
   }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../support/process/harness.ts';
 import { LandingProject } from '../../support/runs/landing.ts';
-import { read } from '../../support/worktree/repository.ts';
+import { read, write } from '../../support/worktree/repository.ts';
 
 const INTO = ['--into', 'main'];
 const MOVES = 'commit_on_main user.txt user';
@@ -233,7 +233,7 @@ describe('a landing that is stopped', () => {
 });
 
 test.each([
-  { why: 'an uncommitted change', file: 'base.txt', during: 'echo mine > "$top/base.txt"' },
+  { why: 'an untracked file', file: 'a.txt', during: 'echo mine > "$top/a.txt"' },
   {
     why: 'an ignored file',
     file: 'a.txt',
@@ -244,8 +244,9 @@ test.each([
   const { exitCode, into, run } = await story.run(...INTO);
   expect([exitCode, into, read(story.repository.top, file)]).toEqual([1, null, 'mine\n']);
   rmSync(join(story.repository.top, file));
-  story.git('checkout', '--', '.');
+  write(story.repository.top, { 'base.txt': 'unrelated\n' });
   expect(await story.command('runs', 'land', run)).toMatchObject({ exitCode: 0 });
+  expect(read(story.repository.top, 'base.txt')).toBe('unrelated\n');
   expect([story.history(), story.verifies]).toEqual([['work', 'a', 'b'], 0]);
 });
 

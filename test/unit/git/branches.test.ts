@@ -1,6 +1,7 @@
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { advanceBranch } from '../../../src/git/branches.ts';
-import { recordingMarks } from '../../../src/git/marks.ts';
 import { read, TestRepository, write } from '../../support/worktree/repository.ts';
 
 /** `main` is checked out at `from`, and `to` follows it. */
@@ -39,28 +40,40 @@ test('a branch is created or moved only from the expected commit', async () => {
   expect(git('rev-parse', 'new/branch')).toBe(to);
 });
 
-const mark = (top: string, path: string, text: string) =>
-  recordingMarks(top, path, async () => write(top, { [path]: text }));
-
-test('a branch moves past the marks of write-back, which stay uncommitted', async () => {
+test.each([
+  ['merge.autoStash', 'true'],
+  ['branch.main.mergeOptions', '--squash'],
+])('changes to other files stay staged, unstaged and untracked, despite %s', async (name, value) => {
   const { from, git, place, to, top } = open();
-  await mark(top, 'my list.md', '[x]\n[ ]\n');
-  await mark(top, 'my list.md', '[x]\n[x]\n');
+  git('config', name, value);
+  write(top, { 'my list.md': 'staged\n', added: 'staged\n' });
+  git('add', '.');
+  write(top, { 'my list.md': 'unstaged\n', untracked: 'mine\n' });
+  const changes = () => [git('status', '--porcelain=v2'), git('diff'), git('stash', 'list')];
+  const before = changes();
   expect(await advanceBranch(place, 'main', { from, to })).toBe('moved');
-  expect([read(top, 'my list.md'), git('diff', '--name-only')]).toEqual(['[x]\n[x]\n', 'my list.md']);
+  expect([git('rev-parse', 'main'), read(top, 'a.txt'), changes()]).toEqual([to, 'b\n', before]);
 });
 
-test('a marked file is protected if the user has edited it too, or the result changes it', async () => {
-  const { from, git, place, to, top } = open();
-  const advance = () => advanceBranch(place, 'main', { from, to });
-  const edited = { reason: expect.stringContaining('has uncommitted changes') };
-  await mark(top, 'my list.md', '[x]\n[ ]\n');
-  write(top, { 'my list.md': '[x]\n[ ]\nmine\n' });
-  expect(await advance()).toMatchObject(edited);
-  await mark(top, 'my list.md', '[x]\n[x]\nmine\n');
-  expect(await advance()).toMatchObject(edited);
-  git('checkout', '--quiet', '.');
-  await mark(top, 'a.txt', 'marked\n');
-  expect(await advance()).toMatchObject({ reason: expect.stringContaining('the result changes a.txt, where') });
-  expect(read(top, 'a.txt')).toBe('marked\n');
+test.each([
+  { why: 'a staged file where a directory comes', named: 'dir', script: 'echo mine >dir; git add dir' },
+  { why: 'a staged directory where a file comes', named: 'new/x', script: 'mkdir new; echo mine >new/x; git add new' },
+  { why: 'an untracked file where a directory comes', named: 'dir', script: 'echo mine >dir' },
+  { why: 'an ignored file where a directory comes', named: 'dir', script: 'echo dir >.gitignore; echo mine >dir' },
+  { why: 'a rename', named: 'a.txt', script: 'git mv a.txt b.txt' },
+  { why: 'a deletion', named: 'a.txt', script: 'rm a.txt' },
+  { why: 'a hidden edit', named: 'a.txt', script: 'git update-index --assume-unchanged a.txt; echo mine >a.txt' },
+])('$why is named and kept, in the worktree that has the branch', async ({ named, script }) => {
+  const { folder, from, git, place, repository } = open();
+  git('checkout', '--quiet', '--detach');
+  const to = repository.commit({ 'a.txt': 'b\n', 'dir/file': 'theirs\n', new: 'theirs\n' });
+  const cwd = join(folder, 'linked');
+  git('worktree', 'add', '--quiet', cwd, 'main');
+  const shell = (line: string) => execFileSync('sh', ['-ec', line], { cwd, encoding: 'utf8' });
+  shell(`${script}; echo unrelated >'my list.md'`);
+  const state = () => shell('git status --porcelain=v2 --branch; grep -r . . | sort');
+  const before = state();
+  const reason = expect.stringMatching(new RegExp(`\\s${named}$`, 'm'));
+  expect(await advanceBranch(place, 'main', { from, to })).toMatchObject({ reason });
+  expect(state()).toBe(before);
 });

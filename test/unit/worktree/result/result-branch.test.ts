@@ -110,7 +110,8 @@ describe('followHead', () => {
   test.each(['uncommitted changes', 'switch -c'])('leaves a checkout alone and says "%s"', async (advice) => {
     const { base, git, one, place, repository, there, two } = await setUp();
     git('checkout', '--quiet', RESULT);
-    write(repository.top, { 'a.txt': 'mine' });
+    write(repository.top, { one: 'mine' });
+    git('add', 'one');
     if (advice === 'switch -c') git('commit', '--quiet', '--all', '-m', 'mine');
     const before = repository.state();
     expect(await followHead(place, { head: one, remote, confirm })).toContain(advice);
