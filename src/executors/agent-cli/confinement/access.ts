@@ -12,7 +12,7 @@ export interface ClientAccess {
   readonly login: readonly string[];
   /** The login and the sessions. Files that the client creates elsewhere in its directories are discarded. */
   readonly writable: readonly string[];
-  /** A login that the client gets as a symbolic link to a copy. */
+  /** A login that the client gets as a copy. */
   readonly copied?: CopiedLogin;
   /** Exceptions within `writable`. */
   readonly readOnly?: readonly string[];
@@ -26,6 +26,11 @@ type Accounts = Readonly<Record<string, unknown>>;
 /** A JSON file with a login. */
 export interface CopiedLogin {
   readonly path: string;
+  /**
+   * For a client that refreshes its login under a lock in the same directory, which its confined processes must share.
+   * `variable` moves that directory, and with it the subdirectories `readOnly`. Default: a link leads to a private copy.
+   */
+  readonly shared?: { readonly variable: string; readonly readOnly: readonly string[] };
   /** Whether a change that was made in the sandbox is saved. Default: always. */
   accepts?(before: Accounts, after: Accounts): boolean;
 }

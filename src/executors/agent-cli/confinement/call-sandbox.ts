@@ -55,14 +55,14 @@ export class CallSandbox {
       access,
       tempDir,
       user,
-      copy: this.#login,
+      copy: this.#login?.access,
       client: this.#client.name,
     });
     const nesting = this.#client.name === 'codex' ? await wrapBubblewrap(tempDir, user) : '';
     return this.#confine(policy, {
       program: '/bin/sh',
       args: ['-c', `${prelude}\n${nesting}\nexec "$@"`, 'sh', program, ...args],
-      environment: { ...environment, ...access?.environment },
+      environment: { ...environment, ...access?.environment, ...this.#login?.access.environment },
     });
   }
 

@@ -44,6 +44,11 @@ export const claudeCodeHome: ClientHome = {
         join(user.CLAUDE_CONFIG_DIR || homeOf(user), '.claude.json'),
         ...(settings.CLAUDE_CODE_USE_VERTEX ? googleKeyFile(user) : []),
       ],
+      copied: {
+        path: join(directory, LOGIN),
+        shared: { variable: 'CLAUDE_SECURESTORAGE_CONFIG_DIR', readOnly: ['plugins'] },
+      },
+      // Versions without that variable write to the original.
       writable: [own, join(directory, LOGIN)],
       hosts: apiHosts(settings),
       environment: { DISABLE_AUTOUPDATER: '1' },

@@ -10,7 +10,7 @@ import type { ClientAccess, ClientHome } from './access.ts';
 import { claudeCodeHome } from './claude-code.ts';
 import { codexHome } from './codex.ts';
 import { geminiHome } from './gemini.ts';
-import type { LoginCopy } from './login-copy.ts';
+import type { CopyAccess } from './login-copy.ts';
 import { openCodeHome } from './opencode.ts';
 
 /** By executor. Custom agents have none. */
@@ -25,7 +25,7 @@ interface ClientNeeds {
   readonly client: string;
   readonly access: ClientAccess | undefined;
   /** Of `access.copied`. */
-  readonly copy: Pick<LoginCopy, 'directory' | 'path'> | undefined;
+  readonly copy: CopyAccess | undefined;
   readonly tempDir: string;
   readonly user: Environment;
 }
@@ -51,7 +51,7 @@ export function clientPolicy(
   const secrets = [...base.unreadable, ...others].filter((path) => ![...login, ...copied].includes(path));
   const isAllowed = (path: string): boolean =>
     !secrets.some((secret) => isWithin(secret, path) && !own.some((one) => isWithin(secret, one)));
-  const writable = real([...(access?.writable ?? []), ...(copy === undefined ? [] : [copy.directory])]);
+  const writable = real([...(access?.writable ?? []), ...(copy?.writable ?? [])]);
   const readable = [...real(access?.readable).filter(isAllowed), ...login].filter((path) => !writable.includes(path));
   const kept = [...(access?.readable ?? []), ...(access?.login ?? []), ...(access?.writable ?? [])];
   return {
@@ -63,6 +63,7 @@ export function clientPolicy(
         ...base.readOnly,
         tempDir,
         ...real(access?.readOnly),
+        ...(copy?.readOnly ?? []),
         ...readable.filter((path) => base.writable.some((folder) => isWithin(folder, path))),
       ],
       unreadable: [...new Set([...secrets, ...own.filter((path) => !login.includes(path))])],
@@ -71,7 +72,7 @@ export function clientPolicy(
     },
     prelude: [
       ...new Set(kept.flatMap(restoreLink)),
-      ...(copy && access?.copied ? [linkLine(access.copied.path, copy.path)] : []),
+      ...Object.entries(copy?.links ?? {}).map(([path, target]) => linkLine(path, target)),
     ].join('\n'),
   };
 }

@@ -1,76 +1,152 @@
 import { randomUUID } from 'node:crypto';
-import { closeSync, constants, fstatSync, readFileSync } from 'node:fs';
+import { closeSync, constants, fstatSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { hasCode, isSystemError, orElse } from '../../../protocol/errors.ts';
+import { setTimeout as delay } from 'node:timers/promises';
+import { hasCode, ifCode, isSystemError, orElse } from '../../../protocol/errors.ts';
 import { parseJson } from '../../../protocol/stored-format.ts';
-import { openSync, renameSync, rm, writeFileSync } from '../../../shell/files.ts';
+import { sha256Of } from '../../../shell/digest.ts';
+import { mkdirSync, openSync, renameSync, rmSync, writeFileSync } from '../../../shell/files.ts';
 import { processStart } from '../../../shell/processes.ts';
-import { filesIn, realPathOf, table } from '../settings-files.ts';
+import { lockFolder } from '../../../storage/folder-lock.ts';
+import { realPathOf, table } from '../settings-files.ts';
 import { type CopiedLogin, privateDirectory } from './access.ts';
 
 const SYNC_MS = 200;
+const LOCK_POLL_MS = 10;
+/** A process that is paused for longer loses the lock. */
+const LOCK_TTL_MS = 10_000;
 const MAX_LOGIN_BYTES = 1024 * 1024;
+
+/** What leads a confined client to the copy. */
+export interface CopyAccess {
+  readonly writable: readonly string[];
+  readonly readOnly?: readonly string[];
+  /** The targets of symbolic links to create in the sandbox, by path. */
+  readonly links?: Readonly<Record<string, string>>;
+  readonly environment?: Readonly<Record<string, string>>;
+}
 
 /**
  * A copy of a login file that a confined client may replace. A file that is mounted into a sandbox cannot be replaced
  * by renaming, and a refresh token can be used only once, so a client that fails to save it logs the user out. Changes
- * are copied in both directions until `close`.
+ * are copied in both directions until `close`. A shared copy lasts until the last process has closed it.
  */
 export class LoginCopy {
-  /** Contains only the copy, and must be writable in the sandbox. */
-  readonly directory: string;
   readonly path: string;
   readonly #login: CopiedLogin;
   readonly #original: string;
-  readonly #timer: NodeJS.Timeout;
-  /** The text that both files had last. */
-  #agreed: string | undefined;
+  /** Has the directories of this login. It is locked while they change. */
+  readonly #root: string;
+  readonly #directory: string;
+  /** The directory of a private copy. For a shared one, it shows other processes that the copy is in use. */
+  readonly #ownDirectory: string;
+  /** Has the text that both files had last. No sandbox sees it. */
+  readonly #agreedFile: string;
+  #timer: NodeJS.Timeout | undefined;
 
   /** `parent` must be hidden in all sandboxes. Copies that ended processes have left there are removed. */
   static async open(login: CopiedLogin, parent: string): Promise<LoginCopy> {
-    for (const path of await filesIn(parent)) {
-      const pid = Number.parseInt(basename(path), 10);
-      if (pid > 0 && processStart(pid) === undefined) await rm(path, { recursive: true, force: true });
-    }
-    return new LoginCopy(login, realPathOf(await privateDirectory(join(parent, `${process.pid}-${randomUUID()}`))));
+    const root = await privateDirectory(join(parent, `login-${sha256Of(realPathOf(login.path)).slice(0, 16)}`));
+    removeAbandoned(parent);
+    const copy = new LoginCopy(login, realPathOf(root));
+    await copy.#withLock(() => copy.#create());
+    copy.#timer = setInterval(() => copy.#poll(), SYNC_MS).unref();
+    return copy;
   }
 
-  private constructor(login: CopiedLogin, directory: string) {
-    this.directory = directory;
-    this.path = join(directory, basename(login.path));
+  private constructor(login: CopiedLogin, root: string) {
     this.#login = login;
     this.#original = realPathOf(login.path);
-    this.#sync();
-    // `close` reports an error that persists.
-    this.#timer = setInterval(() => orElse(() => this.#sync(), ignoreSystemError), SYNC_MS).unref();
+    this.#root = root;
+    this.#ownDirectory = join(root, `${process.pid}-${randomUUID()}`);
+    this.#directory = login.shared === undefined ? this.#ownDirectory : join(root, 'shared');
+    this.path = join(this.#directory, basename(login.path));
+    this.#agreedFile = agreedFileOf(this.#directory);
   }
 
-  /** Saves the last change and removes the copy. Call this after the client has exited. */
+  get access(): CopyAccess {
+    const { path, shared } = this.#login;
+    const writable = [this.#directory];
+    if (shared === undefined) return { writable, links: { [path]: this.path } };
+    const readOnly = shared.readOnly.map((name) => join(this.#directory, name));
+    return { writable, readOnly, environment: { [shared.variable]: this.#directory } };
+  }
+
+  /** Saves the last change, and removes what no other client uses. Call this after the client has exited. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
-    try {
-      const changed = this.#change();
-      if (changed !== undefined) replace(this.#original, changed);
-    } finally {
-      await rm(this.directory, { recursive: true, force: true });
+    this.#timer = undefined;
+    await this.#withLock(() => this.#saveAndRemove());
+  }
+
+  #create(): void {
+    // A process that was killed may have left the only valid token.
+    this.#saveAndRemove();
+    for (const path of [this.#ownDirectory, this.#directory, ...(this.access.readOnly ?? [])]) {
+      mkdirSync(path, { recursive: true, mode: 0o700 });
     }
+    // Another client may have damaged the copy.
+    if (readLogin(this.path) === undefined) rmSync(this.#agreedFile, { force: true });
+    this.#sync();
+  }
+
+  #saveAndRemove(): void {
+    if (this.#update()?.target === this.#original) this.#sync();
+    removeCopy(this.#ownDirectory);
+    removeAbandoned(this.#root);
+    if (!readdirSync(this.#root).some((name) => ownerOf(name) > 0)) removeCopy(this.#directory);
+  }
+
+  /** Takes the lock only if there is a change. `close` reports an error that persists. */
+  #poll(): void {
+    if (this.#update() === undefined) return;
+    this.#withLock(() => {
+      if (this.#timer !== undefined) this.#sync();
+    }).catch(ignoreSystemError);
   }
 
   #sync(): void {
-    const changed = this.#change();
-    const text = changed ?? readLogin(this.#original);
-    if (text === undefined || text === this.#agreed) return;
-    replace(changed === undefined ? this.path : this.#original, text);
-    this.#agreed = text;
+    const update = this.#update();
+    if (update === undefined) return;
+    replace(update.target, update.text);
+    replace(this.#agreedFile, update.text);
   }
 
-  /** The new text of the copy. Undefined if it is not acceptable, or the user has logged in or out meanwhile. */
-  #change(): string | undefined {
-    const [agreed, text] = [this.#agreed, readLogin(this.path)];
-    if (agreed === undefined || text === undefined || text === agreed) return undefined;
-    if (readLogin(this.#original) !== agreed) return undefined;
-    const isAccepted = this.#login.accepts?.(table.parse(parseJson(agreed)), table.parse(parseJson(text))) ?? true;
-    return isAccepted ? text : undefined;
+  /** The file that is behind. A change of the copy counts only if the user has not logged in or out meanwhile. */
+  #update(): { readonly target: string; readonly text: string } | undefined {
+    const [agreed, original, copy] = [this.#agreedFile, this.#original, this.path].map(readLogin);
+    if (original === undefined) return undefined;
+    if (original !== agreed) return { target: this.path, text: original };
+    if (copy === undefined || copy === agreed) return undefined;
+    const isAccepted = this.#login.accepts?.(table.parse(parseJson(agreed)), table.parse(parseJson(copy))) ?? true;
+    return isAccepted ? { target: this.#original, text: copy } : undefined;
+  }
+
+  async #withLock(work: () => void): Promise<void> {
+    for (; ; await delay(LOCK_POLL_MS)) {
+      const unlock = orElse(() => lockFolder(this.#root, LOCK_TTL_MS), ifCode('DATA_LOCKED'));
+      if (unlock === undefined) continue;
+      try {
+        return work();
+      } finally {
+        unlock();
+      }
+    }
+  }
+}
+
+const agreedFileOf = (directory: string): string => `${directory}.agreed`;
+
+/** The pid at the start of a file name; NaN if it has none. */
+const ownerOf = (name: string): number => Number.parseInt(name, 10);
+
+function removeCopy(directory: string): void {
+  for (const path of [agreedFileOf(directory), directory]) rmSync(path, { recursive: true, force: true });
+}
+
+function removeAbandoned(parent: string): void {
+  for (const name of readdirSync(parent)) {
+    if (ownerOf(name) > 0 && processStart(ownerOf(name)) === undefined) removeCopy(join(parent, name));
   }
 }
 

@@ -7,6 +7,7 @@ import { LoginCopy } from '../../../../src/executors/agent-cli/confinement/login
 import { receiverOf, shellScript } from '../../../../src/executors/agent-cli/confinement/shell-script.ts';
 import { gemini } from '../../../../src/executors/agent-cli/gemini/client.ts';
 import { mayRead, mayWrite, type SandboxPolicy, sandboxPolicy } from '../../../../src/sandbox/policy.ts';
+import { trustFolder } from '../../../../src/shell/user-folder.ts';
 import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import { writeFiles } from '../../../support/executors/agent-cli/files.ts';
 import { agentWith } from '../../../support/executors/execution.ts';
@@ -117,6 +118,9 @@ describe('the policy of a confined client', () => {
 describe('the copy of a login', () => {
   const account = (type: string, token: string): string => JSON.stringify({ one: { type, token } });
 
+  const leftIn = (parent: string): readonly string[] =>
+    readdirSync(parent, { recursive: true, encoding: 'utf8' }).filter((name) => !/^login-\w+(\/lock-\d+)?$/.test(name));
+
   async function open() {
     const home = ownFolder();
     const [path, parent] = [join(home, '.local/share/opencode/auth.json'), join(home, 'copies')];
@@ -136,7 +140,33 @@ describe('the copy of a login', () => {
     writeFileSync(copy.path, account('oauth', 'last'));
     await copy.close();
     expect(readFileSync(path, 'utf8')).toBe(account('oauth', 'last'));
-    expect(readdirSync(parent)).toEqual([]);
+    expect(leftIn(parent)).toEqual([]);
+  });
+
+  test('of Claude Code is shared until its last user closes it, and opens no other path', async () => {
+    const [home, cwd] = [ownFolder(), ownFolder()];
+    const user = { HOME: home };
+    const [path, parent] = [join(home, '.claude/.credentials.json'), join(trustFolder(user), 'logins')];
+    writeFiles(home, { '.claude/.credentials.json': account('oauth', 'old') });
+    const access = await HOMES['claude-code']?.access({ cwd, session, user });
+    const openCopy = () => LoginCopy.open({ ...access?.copied, path }, parent);
+    const first = await openCopy();
+    writeFileSync(first.path, account('oauth', 'new'));
+    const second = await openCopy();
+    await first.close();
+    expect([second.path, readFileSync(second.path, 'utf8')]).toEqual([first.path, account('oauth', 'new')]);
+
+    const base = sandboxPolicy({ environment: user, mode: 'strict', root: cwd });
+    const needs = { access, user, client: 'claude-code', copy: second.access, tempDir: ownFolder() };
+    const { policy } = clientPolicy(base, needs);
+    const paths = ['.oauth_refresh.lock', 'plugins/new', '../shared.agreed'].map((name) =>
+      join(second.path, '..', name),
+    );
+    expect(paths.map((one) => mayWrite(policy, one))).toEqual([true, false, false]);
+    expect(mayRead(base, second.path)).toBe(false);
+
+    await second.close();
+    expect([readFileSync(path, 'utf8'), leftIn(parent)]).toEqual([account('oauth', 'new'), []]);
   });
 
   test.each<[string, (path: string, home: string) => unknown]>([
