@@ -43,7 +43,7 @@ export class User {
     const { tip } = this.#repository;
     this.#record('undo the landing', () => {
       if (this.#repository.targetCheckout() === undefined) this.#git('branch', '--force', 'main', tip);
-      else this.#git('reset', '--keep', tip);
+      else this.#git('reset', '--hard', tip);
     });
   }
 

@@ -134,13 +134,13 @@ test('a run with a target is marked once it has landed, also if an agent was all
   await eventually('the first task', () => existsSync(join(project.folder, 'started')));
   const following = start(...importing, '--write-back');
   await eventually('the import', () => following.stdout().includes('has landed on main'));
-  write(top, { 'a.txt': 'mine\n' });
+  write(top, { 'T001.txt': 'mine\n' });
   project.write('go', '');
   const [ran, { exitCode, stderr }] = await Promise.all([running.ended, following.ended]);
   expect(ran).toMatchObject({ exitCode: 1 });
   const run = /T001, T002: .* has not landed on main; run "raft-manager runs land (\S+)"/.exec(stderr)?.[1] ?? stderr;
-  expect([exitCode, git('diff', '--name-only')]).toEqual([1, 'a.txt']);
-  git('checkout', '--', 'a.txt');
+  expect([exitCode, git('diff', '--name-only')]).toEqual([1, '']);
+  git('clean', '--force', 'T001.txt');
   expect(await start('runs', 'land', run).ended).toMatchObject({ exitCode: 0 });
   expect(await start(...importing, '--write-back', '--run', run).ended).toMatchObject({ exitCode: 0 });
   expect(read(top, 'tasks.md')).toBe('# Work\n- [x] T001 One\n- [x] T002 Two\n');
