@@ -16,6 +16,7 @@ import type { RunJson } from '../tasks/run/run.ts';
 import type { Decision } from '../tasks/task/decision.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import { bareId } from '../tasks/task/task-id.ts';
+import { resumeArguments } from '../views/interruption.ts';
 import type { Hosting } from './run-hosting.ts';
 import { checkOptions, limitsFrom } from './run-options.ts';
 import type {
@@ -41,6 +42,7 @@ export function summaryOf(run: RunJson): RunSummary {
     id,
     state,
     ...present({ reason: run.reason }),
+    ...(state === 'interrupted' && { resumeCommand: `raft-manager ${resumeArguments(run)}` }),
     file,
     counts,
     usage,

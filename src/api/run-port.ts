@@ -83,7 +83,10 @@ export type RunSummary = Pick<
   | 'result'
   | 'state'
   | 'usage'
->;
+> & {
+  /** Present if it is `interrupted`: the command line for the user. A program calls `Run.resume`. */
+  readonly resumeCommand?: string;
+};
 
 export interface RunStatus extends RunSummary {
   /** In order of submission, with their ids as in the plan. */

@@ -34,6 +34,7 @@ export type CachedTask = Omit<TaskJson, 'output' | 'hooks' | 'notes' | 'history'
 export function columnOf(task: CachedTask, { hasMergeLock, kind }: Pick<CardContext, 'hasMergeLock' | 'kind'>): Column {
   if (waitsForPerson(task, kind)) return 'needs-you';
   if (isFinished(task.state)) return 'done';
+  if (task.interrupted) return 'ready';
   if (isMerging(task)) return 'merging';
   if (task.state === 'assigned' || task.state === 'running') return hasMergeLock ? 'merging' : 'at-work';
   return 'ready';

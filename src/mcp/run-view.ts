@@ -1,11 +1,13 @@
 /** Renders runs for a model. Some clients show it only the data and others only the text, so both say what to do next. */
+
 import { present } from '../protocol/present.ts';
 import { asData, clip, shortened } from '../protocol/text.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import { choicesOf, waitsForPerson } from '../tasks/task/decision.ts';
-import { countsText, type TaskJson } from '../tasks/task/task.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
 import { costText, isNothing } from '../tasks/task/usage.ts';
 import { evidenceLines } from '../views/evidence-text.ts';
+import { interruptionLines, runCountsText } from '../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../views/queue-text.ts';
 import { queueRow, queueText } from './queue-view.ts';
 import type { Answer } from './tool.ts';
@@ -31,7 +33,8 @@ export function listAnswer(runs: readonly RunJson[]) {
   const next = runs.length === 0 ? 'Call run_start to start a run.' : 'Call run_status with a run to see its tasks.';
   const more = runs.length > shown.length ? [`and ${runs.length - shown.length} earlier runs`] : [];
   const lines = runs.length === 0 ? ['no runs'] : [...shown.map(headOf), ...more];
-  return { data: { runs: shown.map(rowOf), total: runs.length, next }, text: [...lines, `Next: ${next}`].join('\n') };
+  const data = { runs: shown.map(rowOf), total: runs.length, next };
+  return withInterruptions({ data, text: [...lines, `Next: ${next}`].join('\n') }, shown);
 }
 
 export function runAnswer({ cursor, run, tasks }: RunSnapshot, warnings: readonly string[]) {
@@ -44,7 +47,8 @@ export function runAnswer({ cursor, run, tasks }: RunSnapshot, warnings: readonl
     headOf(run),
     ...(queue === undefined ? [] : [queueText(queue)]),
     ...rows.map(
-      ({ taskId, state, phase = null, ...rest }) => `${taskId} ${stateAndPhase({ state, phase })}: ${asData(rest)}`,
+      ({ taskId, state, phase = null, interrupted, ...rest }) =>
+        `${taskId} ${stateAndPhase({ state, phase, ...present({ interrupted }) })}: ${asData(rest)}`,
     ),
     ...(tasks.length > rows.length ? [`and ${tasks.length - rows.length} more tasks; see task_list`] : []),
     `Next: ${next}`,
@@ -59,9 +63,25 @@ export function withWarnings<Data>({ data, text }: Answer<Data>, warnings: reado
   return { data: { ...data, warnings }, text: [text, ...lines].join('\n') };
 }
 
+/** Adds how to resume those of `runs` that are interrupted. */
+export function withInterruptions<Data>({ data, text }: Answer<Data>, runs: readonly RunJson[]): Answer<Data> {
+  const interruptions = interruptionLines(runs);
+  if (interruptions.length === 0) return { data, text };
+  return { data: { ...data, interruptions }, text: [text, ...interruptions].join('\n') };
+}
+
 function rowOf({ branch, counts, file, id, reason, result, state, usage }: RunJson) {
   const cost = isNothing(usage) ? null : costText(usage);
-  return { run: id, state, ...present({ reason }), file, counts: countsText(counts), cost, branch, result };
+  return {
+    run: id,
+    state,
+    ...present({ reason }),
+    file,
+    counts: runCountsText({ counts, state }),
+    cost,
+    branch,
+    result,
+  };
 }
 
 function headOf(run: RunJson): string {
@@ -84,7 +104,7 @@ function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
   return {
     taskId: `${run.id}/${id}`,
     state,
-    ...present({ phase: task.phase ?? undefined, archived: task.archived }),
+    ...present({ phase: task.phase ?? undefined, interrupted: task.interrupted, archived: task.archived }),
     ...details,
     ...present({ evidence: evidenceRow(task) }),
     choices: undefined,

@@ -21,6 +21,8 @@ import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
 import { compareNodes, type Verdict } from '../swarm/server/auditor.ts';
 import type { InlineTask } from '../task-file/inline-tasks.ts';
 import type { ResultValues, TaskCommand } from '../tasks/commands/command.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
 import type { LinkedSwarm, SwarmEvent, SwarmLink } from './swarm-link.ts';
 
 /** The client that started this server. */
@@ -133,6 +135,11 @@ export class Session {
   /** The run that calls without one are about: the caller's own, or that of a separate swarm. */
   async currentRun(): Promise<Run> {
     return (await this.#projectOf(await this.#options.link.linked()).current()).run;
+  }
+
+  /** See `Project.interruptedRuns`. */
+  interruptedRuns(tasks?: readonly TaskJson[]): Promise<readonly RunJson[]> {
+    return new Project(this.#context()).interruptedRuns(tasks);
   }
 
   /** Runs can be read after an operator has stopped the swarm. */

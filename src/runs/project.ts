@@ -1,10 +1,12 @@
 /** Finds the runs and tasks of a project by the names that users give them. */
-import { hasCode } from '../protocol/errors.ts';
+import { hasCode, ifSwarmError } from '../protocol/errors.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import { expectRunning } from '../swarm/client/client.ts';
 import { chooseScope, findRun, type Scope } from '../swarm/client/run-scope.ts';
 import { type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
-import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
+import { findSwarmOrJoined, isUp, runFolders } from '../swarm/data-dir/discovery.ts';
+import { isResumable } from '../swarm/data-dir/run-folder.ts';
+import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import { bareId, qualifiedId, splitTaskId } from '../tasks/task/task-id.ts';
 import type { StartContext } from './host/detach.ts';
@@ -62,6 +64,14 @@ export class Project {
     return (await this.#catalog.runs()).map(({ log, run }) => new Run(this.context, log, run));
   }
 
+  /** The interrupted runs, or those that have one of `tasks`. Logs that cannot be read are left out without a warning. */
+  async interruptedRuns(tasks?: readonly TaskJson[]): Promise<readonly RunJson[]> {
+    if (!runFolders(this.context.project).some(isResumable)) return [];
+    const entries = await new Catalog({ ...this.context, warn: () => undefined }).runs().catch(ifSwarmError);
+    const runs = (entries ?? []).map(({ run }) => run).filter(({ state }) => state === 'interrupted');
+    return runs.filter(({ id }) => tasks?.some(({ runId }) => runId === id) ?? true);
+  }
+
   /** `name`: an id, a key or the start of an id. @throws SwarmError UNKNOWN_RUN with the candidates. */
   async run(name: string): Promise<NamedRun> {
     // The caller may be a task that cannot see the files of its swarm.
@@ -105,7 +115,8 @@ export class Project {
   async tasks({ run, view }: TaskLookup = {}): Promise<readonly TaskJson[]> {
     if (run !== undefined) return (await this.run(run)).tasks();
     const { catalog, current } = await this.#open(view);
-    return current !== undefined && hidesOtherLogs(current) ? current.query({ kind: 'tasks' }) : catalog.tasks();
+    if (current === undefined || !hidesOtherLogs(current)) return catalog.tasks();
+    return current.markInterrupted(await current.query({ kind: 'tasks' }));
   }
 
   /**

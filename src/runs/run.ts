@@ -98,6 +98,11 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
     return this.id === null ? task : withBareIds(this.id, task);
   }
 
+  /** Sets `interrupted` in the result of a `query`, as `tasks` and `task` do. */
+  markInterrupted<T extends TaskJson>(tasks: readonly T[]): Promise<readonly T[]> {
+    return this.log.markInterrupted(tasks);
+  }
+
   /** As in the log, so with full ids. */
   spec(id: string): Promise<TaskSpec | null> {
     return this.log.spec(this.fullId(id));

@@ -11,8 +11,13 @@ export function isMerging({ phase }: Pick<TaskJson, 'phase'>): boolean {
   return phase === 'queued-for-merge' || phase === 'verifying';
 }
 
-/** `running`, or `running (verifying)` if the phase says more than the state. */
-export function stateAndPhase({ phase, state }: Pick<TaskJson, 'phase' | 'state'>): string {
+/** `running`, or `running (verifying)` if the phase says more than the state; `interrupted` if its run has stopped. */
+export function stateAndPhase({
+  interrupted,
+  phase,
+  state,
+}: Pick<TaskJson, 'interrupted' | 'phase' | 'state'>): string {
+  if (interrupted) return 'interrupted';
   return phase == null || phase === 'working' ? state : `${state} (${phase})`;
 }
 

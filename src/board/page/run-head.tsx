@@ -175,10 +175,11 @@ function PullRequest({ url }: { url: string }): JSX.Element {
   );
 }
 
-const NEXT_STEPS: Readonly<Record<string, string>> = {
-  'needs-review': 'The run has stopped. A decision on a task resumes it.',
-  interrupted: 'The run was interrupted, and can be resumed.',
-};
+function nextStep({ id, state }: RunEntry): string | undefined {
+  if (state === 'interrupted')
+    return `The run was interrupted. Resume it here, or with: raft-manager runs resume ${id}`;
+  return state === 'needs-review' ? 'The run has stopped. A decision on a task resumes it.' : undefined;
+}
 
 /** What holds up the displayed run. */
 export function RunBanners(): JSX.Element {
@@ -189,7 +190,7 @@ export function RunBanners(): JSX.Element {
   );
   const isOver = state === 'finished' || state === 'cancelled';
   const banners = [
-    ['waiting', NEXT_STEPS[state]],
+    ['waiting', currentRun.value && nextStep(currentRun.value)],
     ['waiting', paused === null || isOver ? undefined : `Scheduling is paused: ${paused}`],
     ['waiting', reason && `Reason: ${reason}`],
     ['failed', result?.error == null ? undefined : `Landing failed: ${result.error}`],

@@ -38,6 +38,7 @@ export function statusOf(card: Card, now: number): Status {
 }
 
 function queuedStatusOf({ state, waitsFor, waitsUntil }: Card, now: number): Status {
+  if (state === 'assigned' || state === 'running') return { kind: 'waiting', label: 'Interrupted' };
   if (state === 'blocked') return { kind: 'waiting', label: 'Blocked' };
   if (waitsFor.length > 0) return { kind: 'waiting', label: 'Waiting' };
   return (waitsUntil ?? 0) > now ? { kind: 'waiting', label: 'Delayed' } : { kind: 'ready', label: 'Ready' };

@@ -1,3 +1,4 @@
+import { SwarmError } from '../../protocol/errors.ts';
 import { DATA_NOTICE } from '../../protocol/text.ts';
 import { releaseLeases } from '../../runs/act/leases.ts';
 import { appendFileSync } from '../../shell/files.ts';
@@ -9,16 +10,31 @@ import {
   readSeen,
   type Subagent,
 } from '../../swarm/data-dir/claude-session.ts';
+import { runFolders } from '../../swarm/data-dir/discovery.ts';
+import { hasLostHost, keyOfRun } from '../../swarm/data-dir/run-folder.ts';
+import { interruptionLine } from '../../views/interruption.ts';
 import { changesLine, coordinatorLine, countsLine, heldLine, readyLine, reservedLine } from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, textOf } from '../hook-format.ts';
 import type { LinkTimeout, NodeLink } from '../node-link.ts';
 import { allNames, briefFor, ownNames, READ_TIMEOUT, type Session } from '../session.ts';
 
-/** Tells a new or resumed session its name, what it holds, and what changed since. */
+/** Tells a new or resumed session its name, what it holds, what changed since, and which runs have lost their host. */
 export async function onSessionStart(input: HookInput, session: Session): Promise<Answer> {
   nameShells(session);
   // Subagents end with the process that ran them, but continue while a conversation is compacted.
   if (textOf(input.fields, 'source') !== 'compact') forgetSession(session.folder);
+  const interruptions = runFolders(session.project)
+    .filter(hasLostHost)
+    .map((folder) => `Tell the user: ${interruptionLine({ id: keyOfRun(folder) })}.`);
+  const lines = await swarmLines(session).catch((error: unknown) => {
+    // After a reboot the swarm is down too.
+    if (interruptions.length > 0 && error instanceof SwarmError && error.code !== 'DATA_FOREIGN') return [];
+    throw error;
+  });
+  return { kind: 'context', event: 'SessionStart', text: [...lines, ...interruptions].join('\n') };
+}
+
+async function swarmLines(session: Session): Promise<readonly string[]> {
   const names = ownNames(session);
   const since = readSeen(session.folder);
   const [swarm, brief] = await session.withNode(READ_TIMEOUT, async (node) => [
@@ -36,11 +52,7 @@ export async function onSessionStart(input: HookInput, session: Session): Promis
     reservedLine(brief, names),
     changesLine(brief),
   ];
-  return {
-    kind: 'context',
-    event: 'SessionStart',
-    text: lines.filter((line) => line !== undefined).join('\n'),
-  };
+  return lines.filter((line) => line !== undefined);
 }
 
 /** Shells of the session claim and reserve under its name. */

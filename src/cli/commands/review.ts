@@ -8,6 +8,7 @@ import type { TaskDetail } from '../../tasks/task/task.ts';
 import { visibleCommand } from '../../tasks/task/visible-command.ts';
 import { pageChanges, readChanges } from '../../worktree/diff/task-diff.ts';
 import { reportError } from '../exit.ts';
+import { warnOfInterruptions } from '../interrupted-runs.ts';
 import { detachOption, type RunChoice, runOption, TASK_NAME, withReach } from '../options.ts';
 import { printJson, printLine, printLines, tableOptions } from '../reach.ts';
 import { ownTerminal, type ReviewEnd, reviewTasks } from '../review-dialogue.ts';
@@ -110,6 +111,7 @@ function commandsToGrant(task: TaskDetail, given: readonly string[], { all }: Gr
 const NOTHING_TO_REVIEW = 'no tasks need review';
 
 async function reviewAll(options: ReviewOptions): Promise<void> {
+  if (!options.json) await warnOfInterruptions(readProject(options));
   if (options.json || !process.stdin.isTTY || !process.stdout.isTTY) return listAll(options);
   const queue = await openReviewQueue(readProject(options), options.run);
   const end = await reviewInteractively(queue);

@@ -8,6 +8,7 @@ import type { NamedRun } from '../../runs/run.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { publicRun, RUN_STATES, type RunJson, type RunState } from '../../tasks/run/run.ts';
 import { describeRun } from '../../views/history.ts';
+import { interruptionLines } from '../../views/interruption.ts';
 import { compactOption } from '../compact-etcd.ts';
 import { Interrupts, warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';
@@ -92,6 +93,7 @@ async function listRuns(options: ListOptions): Promise<void> {
   printResult(options, runs.map(publicRun), () =>
     runs.length === 0 ? [none] : runTable(runs, { now: Date.now(), ...tableOptions() }),
   );
+  if (!options.json) for (const line of interruptionLines(runs, ownCommand())) warn(line);
 }
 
 async function showRun(name: string | undefined, options: ReachOptions): Promise<void> {

@@ -12,8 +12,10 @@ import type { Overview } from '../../swarm/port.ts';
 import { hasEnded, publicRun, type RunJson } from '../../tasks/run/run.ts';
 import { noTasks } from '../../tasks/task/task.ts';
 import { NO_USAGE } from '../../tasks/task/usage.ts';
+import { interruptionLines } from '../../views/interruption.ts';
 import { EXIT } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
+import { ownCommand } from '../own-package.ts';
 import {
   clusterStatusOf,
   folderOfSwarm,
@@ -166,7 +168,9 @@ function screenLines(look: Look, { verbose }: ShowOptions): readonly string[] {
 }
 
 function runLines(runs: readonly RunJson[]): readonly string[] {
-  return runs.length === 0 ? [] : ['', ...runTable(runs, { now: Date.now(), ...tableOptions() })];
+  if (runs.length === 0) return [];
+  const hints = interruptionLines(runs, ownCommand());
+  return ['', ...runTable(runs, { now: Date.now(), ...tableOptions() }), ...(hints.length === 0 ? [] : ['', ...hints])];
 }
 
 function showOnce(look: Look, options: ShowOptions): void {

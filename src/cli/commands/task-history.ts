@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import { Project } from '../../runs/project.ts';
 import { EXIT, warn } from '../exit.ts';
+import { warnOfInterruptions } from '../interrupted-runs.ts';
 import { type ReachOptions, type RunChoice, runOption } from '../options.ts';
 import { printResult } from '../reach.ts';
 import { readProject, runContext } from '../run-context.ts';
@@ -37,8 +38,11 @@ export function historyCommands(): Command[] {
 
 async function showLogs(id: string, options: ReachOptions): Promise<void> {
   const { readTranscript } = await import('../../runs/read/transcript.ts');
-  const transcript = readTranscript(await readProject(options).task(id));
-  printResult(options, transcript, () => transcriptLines(transcript));
+  const project = readProject(options);
+  const found = await project.task(id);
+  const transcript = readTranscript(found);
+  printResult(options, transcript, () => transcriptLines(transcript, found.task));
+  if (!options.json) await warnOfInterruptions(project, [found.task]);
 }
 
 async function followUpAction(

@@ -2,6 +2,7 @@ import { Command, Option } from 'commander';
 import { readFailedOutput } from '../../runs/read/transcript.ts';
 import { TASK_STATES, type TaskJson } from '../../tasks/task/task.ts';
 import { stateAndPhase } from '../../views/queue-text.ts';
+import { warnOfInterruptions } from '../interrupted-runs.ts';
 import { collect, type RunChoice, runOption, TASK_NAME } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
 import { readProject } from '../run-context.ts';
@@ -51,18 +52,22 @@ const COLUMNS: readonly Column<TaskJson>[] = [
 const REASON: Column<TaskJson> = { title: 'REASON', value: ({ reason }) => reason, least: 12 };
 
 async function printTasks(options: RunChoice & { readonly state?: readonly string[] }): Promise<void> {
-  const tasks = await readProject(options).tasks({ run: options.run, view: 'caller' });
+  const project = readProject(options);
+  const tasks = await project.tasks({ run: options.run, view: 'caller' });
   const wanted = tasks.filter(({ state }) => options.state?.includes(state) ?? true);
   const isDelayed = wanted.some(({ phase, reason }) => phase != null && reason !== '');
   printResult(options, wanted, () => tableLines(wanted, isDelayed ? [...COLUMNS, REASON] : COLUMNS));
+  if (!options.json) await warnOfInterruptions(project, wanted);
 }
 
 /** Limit for each output when printing to a terminal. */
 const MAX_SHOWN_LINES = 100;
 
 async function showTask(id: string, options: RunChoice): Promise<void> {
-  const found = await readProject(options).task(id, { run: options.run, view: 'caller' });
+  const project = readProject(options);
+  const found = await project.task(id, { run: options.run, view: 'caller' });
   const { shown: task } = found;
   const failure = options.json ? undefined : readFailedOutput(found);
   printResult(options, task, () => recordLines(task, process.stdout.isTTY ? MAX_SHOWN_LINES : undefined, failure));
+  if (!options.json) await warnOfInterruptions(project, [task]);
 }

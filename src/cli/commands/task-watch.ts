@@ -6,7 +6,9 @@ import type { Run } from '../../runs/run.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { allCompleted } from '../../tasks/run/completion.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
+import { interruptionLines } from '../../views/interruption.ts';
 import { EXIT, warn } from '../exit.ts';
+import { warnOfInterruptions } from '../interrupted-runs.ts';
 import type { RunChoice } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
 import { printLine, printResult, reachableFolder } from '../reach.ts';
@@ -18,7 +20,9 @@ import { endEvents, type ProgressEvent, RunProgress } from '../view/run-progress
 export async function watchTasks(name: string | undefined, options: RunChoice): Promise<void> {
   if (name !== undefined) return watchTask(name, options);
   if (options.run !== undefined) return watchRun(options.run, options);
-  const { run } = await readProject(options).current();
+  const project = readProject(options);
+  if (!options.json) await warnOfInterruptions(project);
+  const { run } = await project.current();
   await printChanges(run.watch(interruptSignal(), 'swarm-silent'), options);
 }
 
@@ -40,7 +44,8 @@ async function watchTask(name: string, options: RunChoice): Promise<void> {
   }
   if (!isSettled(last.state)) {
     const resume = `resume it with "${ownCommand()} runs resume ${runId}"`;
-    throw new SwarmError('NOT_RUNNING', `${name} is ${last.state}, but its run has stopped; ${resume}`);
+    const state = last.interrupted ? 'interrupted, because' : `${last.state}, but`;
+    throw new SwarmError('NOT_RUNNING', `${name} is ${state} its run has stopped; ${resume}`);
   }
   if (printed === undefined) printEnd({ ...last, id }, options);
   if (last.state !== 'completed') process.exitCode = EXIT.failed;
@@ -63,6 +68,7 @@ async function watchRun(name: string, options: RunChoice): Promise<void> {
   if (!options.json) printLine(`run ${run.id}: ${state}`);
   if (result?.error != null) warn(plain(result.error));
   if (state === 'needs-review' && !options.json) warn(`to continue, run "${ownCommand()} review --run ${run.id}"`);
+  if (!options.json) for (const line of interruptionLines([stopped.record], ownCommand())) warn(line);
   if (state !== 'finished' || !allCompleted(tasks)) process.exitCode = EXIT.failed;
 }
 

@@ -1,4 +1,5 @@
 /** The output of `runs`, `run --detach` and `run --dry-run`. */
+
 import { basename } from 'node:path';
 import { durationText, elapsed } from '../../protocol/duration.ts';
 import { counted } from '../../protocol/text.ts';
@@ -7,9 +8,9 @@ import { finalState } from '../../runs/host/report.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { hasEnded, type RunJson, type RunState } from '../../tasks/run/run.ts';
-import { countsText } from '../../tasks/task/task.ts';
 import { costText, tokensOf } from '../../tasks/task/usage.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../views/history.ts';
+import { resumeArguments, runCountsText } from '../../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../../views/queue-text.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { queueLines } from './queue.ts';
@@ -84,7 +85,7 @@ function factsOf(run: RunJson, now: number): readonly (readonly [string, string 
     ['reason', run.reason ?? null],
     ['file', file],
     ['started', `${new Date(createdAt).toISOString()}${runningTime(run, now)}`],
-    ['tasks', countsText(state === 'running' ? counts : stoppedCounts(counts)) || 'none'],
+    ['tasks', runCountsText({ counts, state }) || 'none'],
     ['usage', isUsed(run) ? usageWords(usage) : null],
     ['budget', limits === '' ? null : `${limits}${budget.exhausted === null ? '' : ', exhausted'}`],
     ['branch', branch === null || base === null ? null : `${branch}, from ${base.slice(0, 12)}`],
@@ -97,10 +98,6 @@ function factsOf(run: RunJson, now: number): readonly (readonly [string, string 
 function runningTime({ createdAt, endedAt, state }: RunJson, now: number): string {
   if (endedAt !== null) return `, stopped after ${elapsed(endedAt - createdAt)}`;
   return state === 'running' ? `, running for ${elapsed(now - createdAt)}` : '';
-}
-
-function stoppedCounts({ assigned, running, ...counts }: RunJson['counts']): Readonly<Record<string, number>> {
-  return { ...counts, interrupted: assigned + running };
 }
 
 function taskColumns({ branch, state: runState }: RunJson): readonly Column<TaskHistoryJson>[] {
@@ -135,8 +132,7 @@ function nextSteps({ budget, counts, id, paused, result, state }: RunJson, hasWo
   if (hasEnded(state)) {
     return hasWork && result?.into == null && result?.pullRequest == null ? [['land', `runs land ${id}`]] : [];
   }
-  const limit = budget.maxCostUsd === null ? ' --budget-tokens N' : ' --budget-usd AMOUNT';
-  return [...review, ['resume', `runs resume ${id}${budget.exhausted === null ? '' : limit}`], cancel];
+  return [...review, ['resume', resumeArguments({ budget, id })], cancel];
 }
 
 function nextLines(steps: readonly Step[], { command }: Pick<RunViewOptions, 'command'>): readonly string[] {

@@ -229,7 +229,10 @@ function noteLines({ notes }: BlackboardJson): readonly string[] {
 }
 
 /** Formats a task's state: `queued: exit code 1; next attempt in 40 s`. `now` is the wall-clock time in ms. */
-export function stateWords(task: Pick<TaskJson, 'notBefore' | 'phase' | 'reason' | 'state'>, now: number): string {
+export function stateWords(
+  task: Pick<TaskJson, 'interrupted' | 'notBefore' | 'phase' | 'reason' | 'state'>,
+  now: number,
+): string {
   const { notBefore, reason } = task;
   const state = stateAndPhase(task);
   const waitMs = (notBefore ?? 0) - now;

@@ -93,11 +93,15 @@ function attemptsText({ attempts, failures, history = [], losses }: TaskDetail):
 }
 
 /** Nothing for a single one, which the facts describe. */
-function attemptLines({ history = [] }: TaskDetail): readonly string[] {
+function attemptLines({ history = [], interrupted }: TaskDetail): readonly string[] {
   if (history.length < 2) return [];
   return history.map(({ agent, code, endedAt, outcome, startedAt, usage }) => {
     const time = startedAt === null || endedAt === null ? [] : [elapsed(endedAt - startedAt)];
-    const words = [shownOutcome({ code, outcome }) ?? 'running', ...(code === null ? [] : [code]), ...time];
+    const words = [
+      shownOutcome({ code, outcome }) ?? (interrupted ? 'interrupted' : 'running'),
+      ...(code === null ? [] : [code]),
+      ...time,
+    ];
     return [plain(agent), ...words, ...(usage === null ? [] : [costText(usage)])].join(', ');
   });
 }

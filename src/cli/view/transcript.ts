@@ -2,6 +2,7 @@ import { elapsed } from '../../protocol/duration.ts';
 import type { AttemptTranscript, TaskTranscript } from '../../runs/read/transcript.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shownOutcome } from '../../tasks/task/attempt-outcome.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
 import { costText } from '../../tasks/task/usage.ts';
 
 type Entry = AttemptTranscript['entries'][number];
@@ -18,16 +19,21 @@ const LABELS = {
 } as const;
 
 /** The output of `task logs`. Untrusted text is indented, so that it cannot pass for a heading. */
-export function transcriptLines({ attempts, state, taskId }: TaskTranscript): readonly string[] {
+export function transcriptLines(
+  { attempts, state, taskId }: TaskTranscript,
+  { interrupted }: Pick<TaskJson, 'interrupted'> = {},
+): readonly string[] {
   if (attempts.length === 0) return [`${taskId} is ${state} and has no attempts`];
-  return attempts.flatMap((attempt, index) => [...(index === 0 ? [] : ['']), ...attemptLines(attempt)]);
+  const openState = interrupted ? 'interrupted' : 'running';
+  return attempts.flatMap((attempt, index) => [...(index === 0 ? [] : ['']), ...attemptLines(attempt, openState)]);
 }
 
-function attemptLines(attempt: AttemptTranscript): readonly string[] {
+/** `openState` is shown for an attempt without an outcome. */
+function attemptLines(attempt: AttemptTranscript, openState: string): readonly string[] {
   const { agent, code, endedAt, entries, startedAt, usage } = attempt;
   const facts = [
     plain(agent),
-    shownOutcome(attempt) ?? 'running',
+    shownOutcome(attempt) ?? openState,
     ...(code === null ? [] : [plain(code)]),
     ...(startedAt === null || endedAt === null ? [] : [elapsed(endedAt - startedAt)]),
     ...(usage === null ? [] : [costText(usage)]),

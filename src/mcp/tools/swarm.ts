@@ -6,6 +6,7 @@ import { STRATEGIES } from '../../siblings/quorum-manager/policy.ts';
 import { createJoinToken, revoke } from '../../siblings/security-manager/manager.ts';
 import { securityState } from '../../siblings/security-manager/status.ts';
 import { logLines } from '../log-lines.ts';
+import { withInterruptions } from '../run-view.ts';
 import { statusOf } from '../status.ts';
 import { defineTool, type Tool } from '../tool.ts';
 
@@ -24,7 +25,7 @@ export const swarmTools: readonly Tool[] = [
     }),
     async run(_input, { session }) {
       const { text, ...data } = await statusOf(session);
-      return { data, text };
+      return withInterruptions({ data, text }, data.quorum ? await session.interruptedRuns() : []);
     },
   }),
   defineTool({

@@ -10,6 +10,7 @@ import { lastPlainLine } from '../../shell/plain-text.ts';
 import type { TaskFence } from '../../tasks/commands/command.ts';
 import { TASK_STATES, type TaskDetail, type TaskJson } from '../../tasks/task/task.ts';
 import { stateAndPhase } from '../../views/queue-text.ts';
+import { withInterruptions } from '../run-view.ts';
 import { LEASE_MS } from '../session.ts';
 import { type Call, defineTool, fenceSchema, type Tool, taskIdSchema } from '../tool.ts';
 import { claimWhenReady, NOT_ASKED, tryClaim } from './waiting.ts';
@@ -92,18 +93,22 @@ export const taskTools: readonly Tool[] = [
       total: z.int(),
     }),
     async run({ limit, state, taskId: id }, { session }) {
+      const run = await session.currentRun();
       if (id !== undefined) {
         // A run with a separate swarm has its tasks in another log.
-        const task =
-          (await session.query({ kind: 'task', id })) ?? (await (await session.runs()).project.task(id)).task;
-        return { data: { tasks: [detailOf(task)], total: 1 }, text: detailText(task) };
+        const logged = await session.query({ kind: 'task', id });
+        const [marked] = await run.markInterrupted(logged === null ? [] : [logged]);
+        const task = marked ?? (await (await session.runs()).project.task(id)).task;
+        const data = { tasks: [detailOf(task)], total: 1 };
+        return withInterruptions({ data, text: detailText(task) }, await session.interruptedRuns([task]));
       }
-      const all = await (await session.currentRun()).query({ kind: 'tasks' });
+      const all = await run.markInterrupted(await run.query({ kind: 'tasks' }));
       const wanted = state === undefined ? all : all.filter((task) => state.includes(task.state));
       const shown = wanted.slice(-limit);
       const lines = shown.map(lineOf).join('; ') || 'no tasks';
       const more = wanted.length > shown.length ? `; and ${wanted.length - shown.length} earlier tasks` : '';
-      return { data: { tasks: shown.map(rowOf), total: wanted.length }, text: lines + more };
+      const data = { tasks: shown.map(rowOf), total: wanted.length };
+      return withInterruptions({ data, text: lines + more }, await session.interruptedRuns(shown));
     },
   }),
 ];
@@ -111,8 +116,17 @@ export const taskTools: readonly Tool[] = [
 /** Only the end of the output is returned. The resource swarm://tasks/ID contains all of it. */
 const MAX_OUTPUT_SHOWN = 8_000;
 
-function rowOf({ id, title, state, phase, agent, fence, attempts, reason }: TaskJson) {
-  return { taskId: id, title, state, ...present({ phase: phase ?? undefined }), agent, fence, attempts, reason };
+function rowOf({ id, title, state, phase, interrupted, agent, fence, attempts, reason }: TaskJson) {
+  return {
+    taskId: id,
+    title,
+    state,
+    ...present({ phase: phase ?? undefined, interrupted }),
+    agent,
+    fence,
+    attempts,
+    reason,
+  };
 }
 
 function lineOf(task: TaskJson): string {

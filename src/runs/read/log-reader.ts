@@ -1,4 +1,5 @@
 /** Reads runs and tasks from one log: through its swarm while that is up, and from disk otherwise. */
+
 import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
@@ -7,9 +8,10 @@ import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { ClusterClient, expectRunning } from '../../swarm/client/client.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
 import { isUp, runFolders } from '../../swarm/data-dir/discovery.ts';
-import { hasUnfinishedSwarm, hostOf, keyOfRun } from '../../swarm/data-dir/run-folder.ts';
+import { hasUnfinishedSwarm, hostOf, isResumable, keyOfRun } from '../../swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { isActive } from '../../tasks/run/completion.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../../tasks/task/task.ts';
 import { NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
@@ -67,17 +69,30 @@ export class SwarmLog implements LogReader {
     return runs.map((run) => {
       if (run.state !== 'running' || before.get(run.key) === 'alive' || after.get(run.key) === 'alive') return run;
       const isElsewhere = !after.has(run.key) && isUp(this.folder);
-      const { reason: _outdated, ...abandoned } = run;
-      return isElsewhere ? run : { ...abandoned, state: 'interrupted' };
+      return isElsewhere ? run : asInterrupted(run);
     });
   }
 
-  tasks(runId?: string): Promise<readonly TaskJson[]> {
-    return this.#read((log) => log.tasks(runId));
+  async tasks(runId?: string): Promise<readonly TaskJson[]> {
+    return this.markInterrupted(await this.#read((log) => log.tasks(runId)));
   }
 
-  task(name: string): Promise<TaskDetail | null> {
-    return this.#read((log) => log.task(name));
+  async task(name: string): Promise<TaskDetail | null> {
+    const task = await this.#read((log) => log.task(name));
+    return task && ((await this.markInterrupted([task]))[0] ?? task);
+  }
+
+  /** Sets `interrupted` in tasks of this log. Their leases stay in it until a running swarm lets them expire. */
+  async markInterrupted<T extends TaskJson>(tasks: readonly T[]): Promise<readonly T[]> {
+    if (!tasks.some(({ state }) => isActive(state))) return tasks;
+    const mark = (task: T): T => (isActive(task.state) ? { ...task, interrupted: true } : task);
+    const isDown = !isUp(this.folder);
+    // The caller cannot see the processes of the swarm, nor those of hosts.
+    if (isDown && this.isLive) return tasks;
+    const keys = runFolders(this.#context.project).filter(isResumable).map(keyOfRun);
+    const runs = keys.length === 0 ? [] : await this.#read((log) => log.runs());
+    const stopped = new Set(runs.filter(({ key }) => keys.includes(key)).map(({ id }) => id));
+    return tasks.map((task) => ((task.runId == null ? isDown : stopped.has(task.runId)) ? mark(task) : task));
   }
 
   spec(id: string): Promise<TaskSpec | null> {
@@ -143,6 +158,14 @@ export class SwarmLog implements LogReader {
     const { readStoppedLog } = await import('./stopped-log.ts');
     return readStoppedLog(this.#context.project, this.folder);
   }
+}
+
+/** A run whose host has died no longer waits out an outage, and nothing runs its merge queue. */
+function asInterrupted({ reason: _outdated, ...run }: RunJson): RunJson {
+  const { queue } = run;
+  if (queue == null) return { ...run, state: 'interrupted' };
+  const waiting = [...queue.verifying, ...queue.waiting];
+  return { ...run, state: 'interrupted', queue: { ...queue, holder: null, verifying: [], waiting, waitsFor: null } };
 }
 
 /** By key, for the runs that have a directory on this machine. */

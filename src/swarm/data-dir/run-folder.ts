@@ -5,7 +5,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { mkdirSync, rmSync } from '../../shell/files.ts';
 import { type ProjectPlace, type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
-import { holderOf, lockFolder } from '../../storage/folder-lock.ts';
+import { holderOf, holdOf, lockFolder } from '../../storage/folder-lock.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
@@ -114,6 +114,16 @@ export function lockRun({ root }: SwarmFolder): () => void {
 /** The pid of the run's host on this machine. */
 export function hostOf({ root }: SwarmFolder): number | undefined {
   return holderOf(join(root, HOST));
+}
+
+/** Whether the run is unfinished and has no host. */
+export function isResumable(folder: SwarmFolder): boolean {
+  return isUnfinished(folder) && hostOf(folder) === undefined;
+}
+
+/** Whether the run is unfinished and its host has died, as in a reboot. This needs neither a swarm nor its log. */
+export function hasLostHost(folder: SwarmFolder): boolean {
+  return isUnfinished(folder) && holdOf(join(folder.root, HOST)) === 'abandoned';
 }
 
 export function saveRunOrder({ root }: SwarmFolder, order: RunOrder): void {

@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, lstatSync, readdirSync, type Stats } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { ifSwarmError, isCode, orElse, SwarmError } from '../../protocol/errors.ts';
+import { ifSwarmError, isCode, isSystemError, orElse, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { majority } from '../../protocol/state.ts';
 import { isWithin } from '../../shell/files.ts';
@@ -8,9 +8,11 @@ import { shellWord } from '../../shell/processes.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { abandonedBy, holderOf } from '../../storage/folder-lock.ts';
 import { spaceAt } from '../../storage/offline-log.ts';
-import { swarmFolders } from '../data-dir/discovery.ts';
+import { resumeArguments } from '../../views/interruption.ts';
+import { runFolders, swarmFolders } from '../data-dir/discovery.ts';
 import { standingOf } from '../data-dir/identity.ts';
 import { loadRoster, loadToken, type Roster } from '../data-dir/roster.ts';
+import { hasLostHost, keyOfRun } from '../data-dir/run-folder.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
 import { checkEngine } from './doctor-etcd.ts';
 import { checkInstance, type Finding, note, refusal, wrong } from './doctor-instance.ts';
@@ -59,6 +61,7 @@ export async function examine(project: ProjectFolder, runtime: Runtime): Promise
       findings.push(...(await checkInstance({ folder, roster, member })));
     }
   }
+  findings.push(...checkHosts(project));
   // Several swarms may share an etcd.
   const ofEngines = new Map((await Promise.all(engines)).flat().map((finding) => [finding.what, finding]));
   findings.push(...ofEngines.values());
@@ -101,6 +104,21 @@ function checkSupervision({ hostRun, supervisor: path }: SwarmFolder): readonly 
   const command = existsSync(hostRun) ? 'run --resume' : 'up';
   const advice = `run "raft-manager ${command}" to take over the lock; the instances keep their state`;
   return [note({ about: 'stale-lock', path, what, advice })];
+}
+
+function checkHosts(project: ProjectFolder): readonly Finding[] {
+  // A directory that cannot be read has its own finding.
+  const unreadable = (error: unknown): undefined => (isSystemError(error) ? undefined : ifSwarmError(error));
+  const folders = orElse(() => runFolders(project).filter(hasLostHost), unreadable) ?? [];
+  return folders.map((folder) => {
+    const advice = `resume it with "raft-manager ${resumeArguments({ id: keyOfRun(folder) })}"`;
+    return note({
+      about: 'stale-lock',
+      path: folder.root,
+      what: 'the run is interrupted: its process was killed',
+      advice,
+    });
+  });
 }
 
 function checkPlaces({ workspace, beside }: Roster): readonly Finding[] {

@@ -178,6 +178,8 @@ export interface TaskJson {
   readonly state: TaskState;
   /** Null unless an attempt or the merge queue has it. Absent in responses of releases before log level 6. */
   readonly phase?: WorkPhase | null;
+  /** Present if the log has it as assigned or running, but its run or swarm has stopped. */
+  readonly interrupted?: true;
   readonly agent: string | null;
   readonly attempts: number;
   readonly failures: number;

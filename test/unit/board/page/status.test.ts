@@ -7,6 +7,7 @@ test.each<{ why: string; task: Partial<Card>; label: string }>([
   { why: 'can start', task: {}, label: 'Ready' },
   { why: 'has an unfinished dependency', task: { waitsFor: ['a'] }, label: 'Waiting' },
   { why: 'has a failed dependency', task: { waitsFor: ['a'], state: 'blocked' }, label: 'Blocked' },
+  { why: 'has a lease in a stopped run', task: { state: 'running' }, label: 'Interrupted' },
   { why: 'is in a backoff', task: { waitsUntil: 11 }, label: 'Delayed' },
   { why: 'is past its backoff', task: { waitsUntil: 9 }, label: 'Ready' },
   { why: 'is being reviewed', task: { column: 'at-work', phase: 'review' }, label: 'In review' },

@@ -1,0 +1,29 @@
+/** How all surfaces say that a run is interrupted, and how it is resumed. */
+
+import type { RunJson } from '../tasks/run/run.ts';
+import { countsText } from '../tasks/task/task.ts';
+
+/** `id` may also be the key of the run. */
+type StoppedRun = Pick<RunJson, 'id'> & Partial<Pick<RunJson, 'budget'>>;
+
+/** The arguments of the command that resumes a run. They have a placeholder for a new limit if its budget is exhausted. */
+export function resumeArguments({ budget, id }: StoppedRun): string {
+  if (budget?.exhausted == null) return `runs resume ${id}`;
+  return `runs resume ${id} ${budget.maxCostUsd === null ? '--budget-tokens N' : '--budget-usd AMOUNT'}`;
+}
+
+/** `command`: how the user invokes this program. */
+export function interruptionLine(run: StoppedRun, command = 'raft-manager'): string {
+  return `run ${run.id} is interrupted; resume it with "${command} ${resumeArguments(run)}"`;
+}
+
+/** One line for each of `runs` that is interrupted. */
+export function interruptionLines(runs: readonly RunJson[], command?: string): readonly string[] {
+  return runs.filter(({ state }) => state === 'interrupted').map((run) => interruptionLine(run, command));
+}
+
+/** `1 queued, 2 interrupted`: no task of a stopped run counts as running. Empty without tasks. */
+export function runCountsText({ counts, state }: Pick<RunJson, 'counts' | 'state'>): string {
+  const { assigned, running, ...others } = counts;
+  return countsText(state === 'running' ? counts : { ...others, interrupted: assigned + running });
+}
