@@ -6,7 +6,7 @@ import { type RunChange, subscribe } from '../runs/read/watch.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import type { ClientIdentity, ClusterClient } from '../swarm/client/client.ts';
 import { runOfTask } from '../swarm/client/run-scope.ts';
-import { findSwarm, isUp, standingSwarm } from '../swarm/data-dir/discovery.ts';
+import { findSwarm, hasLiveNode, isUp, standingSwarm } from '../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import { keeperOf } from '../swarm/hosting/background-swarm.ts';
@@ -128,6 +128,8 @@ export class SwarmLink {
       if (linked !== undefined && liveSwarmIn(linked.folder) === linked.clusterId) return linked;
       void this.#unlink();
       const folder = findSwarm(project);
+      // The start replaces a stopped swarm that a run has left, which looks up meanwhile because it is locked.
+      if (this.#starting !== undefined && existsSync(folder.implicit) && !hasLiveNode(folder)) return undefined;
       return isUp(folder) ? this.#link(project, folder) : undefined;
     } catch (error) {
       void this.#unlink();
