@@ -7,7 +7,7 @@ import { choicesOf, waitsForPerson } from '../tasks/task/decision.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
 import { costText, isNothing } from '../tasks/task/usage.ts';
 import { evidenceLines } from '../views/evidence-text.ts';
-import { interruptionLines, runCountsText } from '../views/interruption.ts';
+import { interruptionLines, runCountsText, shownQueue } from '../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../views/queue-text.ts';
 import { queueRow, queueText } from './queue-view.ts';
 import type { Answer } from './tool.ts';
@@ -42,7 +42,7 @@ export function runAnswer({ cursor, run, tasks }: RunSnapshot, warnings: readonl
   const shown = tasks.toSorted((a, b) => Number(needsReview(b)) - Number(needsReview(a))).slice(0, MAX_TASKS);
   const rows = shown.map((task) => taskRow(run, task, needsReview(task) ? choicesOf(task) : []));
   const next = nextStep(run, { cursor, pending: rows.find(({ choices }) => choices !== undefined)?.taskId });
-  const queue = isQueueNotable(run.queue) ? run.queue : undefined;
+  const queue = [shownQueue(run)].find(isQueueNotable);
   const lines = [
     headOf(run),
     ...(queue === undefined ? [] : [queueText(queue)]),

@@ -1,5 +1,6 @@
 /** How all surfaces say that a run is interrupted, and how it is resumed. */
 
+import type { QueueJson } from '../tasks/queue/queue-view.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import { countsText } from '../tasks/task/task.ts';
 
@@ -26,4 +27,10 @@ export function interruptionLines(runs: readonly RunJson[], command?: string): r
 export function runCountsText({ counts, state }: Pick<RunJson, 'counts' | 'state'>): string {
   const { assigned, running, ...others } = counts;
   return countsText(state === 'running' ? counts : { ...others, interrupted: assigned + running });
+}
+
+/** The merge queue of a run for display. The log may still have a holder for an interrupted run, but nothing runs it. */
+export function shownQueue({ queue = null, state }: RunJson): QueueJson | null {
+  if (queue === null || state !== 'interrupted') return queue;
+  return { ...queue, holder: null, verifying: [], waiting: [...queue.verifying, ...queue.waiting] };
 }

@@ -12,7 +12,7 @@ import type { Overview } from '../../swarm/port.ts';
 import { hasEnded, publicRun, type RunJson } from '../../tasks/run/run.ts';
 import { noTasks } from '../../tasks/task/task.ts';
 import { NO_USAGE } from '../../tasks/task/usage.ts';
-import { interruptionLines } from '../../views/interruption.ts';
+import { interruptionLines, shownQueue } from '../../views/interruption.ts';
 import { EXIT } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
@@ -161,7 +161,8 @@ interface ShowOptions extends Pick<ReachOptions, 'json'> {
 
 function screenLines(look: Look, { verbose }: ShowOptions): readonly string[] {
   const { blackboard, clusterStatus, isIdle, overview, runId, runs = [] } = look;
-  const queues = queuesOf(look).flatMap((queue) => queueLines(queue, MAX_NOTICES_SHOWN));
+  const shown = runs.map((run) => ({ ...run, queue: shownQueue(run) }));
+  const queues = queuesOf({ overview, runs: shown }).flatMap((queue) => queueLines(queue, MAX_NOTICES_SHOWN));
   if (isIdle && !verbose) return ['no swarm is running', ...runLines(runs), ...queues];
   const lines = statusLines(clusterStatus, overview, { runId, verbose, ...tableOptions() });
   return [...lines, ...runLines(runs), ...queues, ...wordLines(blackboard)];

@@ -10,7 +10,7 @@ import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { hasEnded, type RunJson, type RunState } from '../../tasks/run/run.ts';
 import { costText, tokensOf } from '../../tasks/task/usage.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../views/history.ts';
-import { resumeArguments, runCountsText } from '../../views/interruption.ts';
+import { resumeArguments, runCountsText, shownQueue } from '../../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../../views/queue-text.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { queueLines } from './queue.ts';
@@ -65,12 +65,13 @@ export function historyLines({ run, tasks }: RunHistory, options: RunViewOptions
   const facts = factsOf(run, options.now).flatMap(([name, value]) =>
     value === null ? [] : `${name.padEnd(10)}${plain(value)}`,
   );
+  const queue = shownQueue(run);
   const hasWork = tasks.some(({ merged }) => merged);
   return [
     ...facts,
     ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
     ...section('evidence', evidenceSummaryLines(tasks)),
-    ...(isQueueNotable(run.queue) ? queueLines(run.queue) : []),
+    ...(isQueueNotable(queue) ? queueLines(queue) : []),
     ...nextLines(nextSteps(run, hasWork), options),
   ];
 }

@@ -69,7 +69,8 @@ export class SwarmLog implements LogReader {
     return runs.map((run) => {
       if (run.state !== 'running' || before.get(run.key) === 'alive' || after.get(run.key) === 'alive') return run;
       const isElsewhere = !after.has(run.key) && isUp(this.folder);
-      return isElsewhere ? run : asInterrupted(run);
+      const { reason: _outdated, ...abandoned } = run;
+      return isElsewhere ? run : { ...abandoned, state: 'interrupted' };
     });
   }
 
@@ -158,14 +159,6 @@ export class SwarmLog implements LogReader {
     const { readStoppedLog } = await import('./stopped-log.ts');
     return readStoppedLog(this.#context.project, this.folder);
   }
-}
-
-/** A run whose host has died no longer waits out an outage, and nothing runs its merge queue. */
-function asInterrupted({ reason: _outdated, ...run }: RunJson): RunJson {
-  const { queue } = run;
-  if (queue == null) return { ...run, state: 'interrupted' };
-  const waiting = [...queue.verifying, ...queue.waiting];
-  return { ...run, state: 'interrupted', queue: { ...queue, holder: null, verifying: [], waiting, waitsFor: null } };
 }
 
 /** By key, for the runs that have a directory on this machine. */
