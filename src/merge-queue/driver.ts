@@ -64,6 +64,8 @@ class Driver {
   readonly #outage: OutageWait;
   /** The outage has kept a build from reaching `verify`, so it is over when one does. */
   #endsWithSetup = false;
+  /** As of the latest reading. An earlier holder may have reported it. */
+  #isOutageShown = false;
   readonly #showWait = (waitsFor = '') => this.#hold.report({ waitsFor }).catch(ifSwarmError);
 
   constructor(hold: QueueHold, options: DriverOptions) {
@@ -95,6 +97,7 @@ class Driver {
     const { isDone, workspace } = this.#options;
     const reading = await log.read();
     const { view } = reading;
+    this.#isOutageShown = isOutageReason(view?.waitsFor);
     if (view !== undefined && view.lease?.fence !== fence.fence) return 'stop';
     if (view?.decision !== undefined) {
       await finishDecision(this.#hold, workspace, view);
@@ -116,6 +119,7 @@ class Driver {
     const [first] = this.#builds;
     if (first?.end !== undefined) {
       if (view.reservedBy === undefined || first.stacked.length === 0) return this.#conclude(first, view);
+      await this.#outage.end();
       await this.#explain(view, `waiting for ${view.reservedBy}, who has reserved "merge"`);
       return this.#wait(reading);
     }
@@ -238,8 +242,10 @@ class Driver {
     if (outage !== undefined) return (await this.#outage.pause(outage)) ? undefined : 'stop';
     this.#errors += 1;
     const waitsFor = lineOf(`retrying after an error: ${messageOf(error)}`);
+    // A slow log does not end an outage, and the host would time it anew after another reason.
+    const keepsReason = this.#isOutageShown && isRetriable(error);
     // The log rejects a decision for work that has just left the queue, which is no delay.
-    if (!hasCode(error, 'WRONG_STATE')) await report({ waitsFor }).catch(() => undefined);
+    if (!keepsReason && !hasCode(error, 'WRONG_STATE')) await report({ waitsFor }).catch(() => undefined);
     await pause(clock, outageDelayMs(this.#errors, 0), signal);
     // No other worker can take the queue while the log does not answer.
     return this.#errors < MAX_ERRORS || isRetriable(error) ? undefined : 'stop';
