@@ -1,6 +1,6 @@
 /** An attempt's side of the merge queue: it learns the head, submits its commit and waits for the verdict. */
 import type { RunPlace } from '../git/place.ts';
-import { waitOutOutage } from '../node/outage-wait.ts';
+import { type OutageWaitOptions, waitOutOutage } from '../node/outage-wait.ts';
 import { retry } from '../node/retry.ts';
 import { ifCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import type { Outage } from '../protocol/outage.ts';
@@ -24,7 +24,7 @@ export type MergeVerdict =
   | { readonly kind: 'merged'; readonly work: WorktreeResult; readonly output: string }
   | { readonly kind: 'rejected'; readonly work: WorktreeResult; readonly rejection: Rejection };
 
-export interface MergerOptions {
+export interface MergerOptions extends Pick<OutageWaitOptions, 'clock' | 'random'> {
   readonly log: QueueLog;
   readonly claim: TaskFence;
   readonly spec: WorktreeSpec;
@@ -96,7 +96,8 @@ export class Merger {
 
   /** As `waitOutOutage`, with the reason on the task. */
   patiently<T>(work: () => Promise<T>, outageOf?: (result: T) => Outage | undefined): Promise<T> {
-    return waitOutOutage(work, { outageOf, show: (reason) => this.showWait(reason), signal: this.#options.signal });
+    const { clock, random, signal } = this.#options;
+    return waitOutOutage(work, { clock, outageOf, random, signal, show: (reason) => this.showWait(reason) });
   }
 
   /** Shows why the attempt waits; undefined: it continues. */

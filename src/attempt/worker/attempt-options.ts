@@ -32,6 +32,8 @@ export interface AttemptOptions
 export interface InstanceServices extends Omit<TaskCheckpointOptions, 'machine'> {
   /** Default: that of the process. */
   readonly clock?: Clock | undefined;
+  /** In [0, 1). Default: `Math.random`. */
+  readonly random?: (() => number) | undefined;
   /** The swarm operations that the executor of a task may use. */
   toolsFor(task: TaskFence): SwarmTools;
 }

@@ -224,10 +224,11 @@ class WorkerAttempt {
   }
 
   get #executor(): Pick<Executor, 'execute'> {
-    const { clock, session } = this.#options;
+    const { clock, random, session } = this.#options;
     const watched = outlastingStalls(this.#options.executor, { clock, stallMs: this.#record.spec.stallMs });
     const executor = outlastingOutages(watched, {
       clock,
+      random,
       show: (reason) => showDelay(this.#lease, session, { phase: 'working', reason }),
     });
     const { confinement, transcript } = this.#host;

@@ -1,6 +1,7 @@
 import { MERGE_QUEUE_MUTANTS } from './merge-queue.ts';
 import type { Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node.ts';
+import { OUTAGE_MUTANTS } from './outages.ts';
 import { RAFT_MUTANTS } from './raft.ts';
 import { SIBLING_MUTANTS } from './siblings.ts';
 import { STORAGE_MUTANTS } from './storage.ts';
@@ -15,4 +16,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SWARM_MUTANTS,
   ...MERGE_QUEUE_MUTANTS,
   ...SIBLING_MUTANTS,
+  ...OUTAGE_MUTANTS,
 ];

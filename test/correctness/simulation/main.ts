@@ -7,7 +7,7 @@ import { simulateQueue } from './merge-queue/simulation.ts';
 import { type SimulationReport, simulate } from './simulation.ts';
 import { SteeringStats } from './steering-stats.ts';
 
-const USAGE = `usage: npm run test:sim -- [--instances | --quorum | --queue] [--seeds N] [--start S] [--minutes M] | --seed X [--trace]
+const USAGE = `usage: npm run test:sim -- [--instances | --quorum | --queue | --outages] [--seeds N] [--start S] [--minutes M] | --seed X [--trace]
 
   --seeds N     how many seeds to live through (default 1000)
   --start S     the first of them (default: TEST_SEED, or 1)
@@ -16,7 +16,10 @@ const USAGE = `usage: npm run test:sim -- [--instances | --quorum | --queue] [--
   --trace       print its whole story
   --instances   whole instances with tasks, users and siblings, instead of bare nodes
   --quorum      bare nodes whose voters the quorum manager chooses, and machines that fail for good
-  --queue       the merge queue on a model of git`;
+  --queue       the merge queue on a model of git
+  --outages     the same, with outages of the model API, registries, remotes and disks`;
+
+const MODES = ['instances', 'quorum', 'queue', 'outages'] as const;
 
 type Options = NonNullable<ReturnType<typeof parse>>;
 
@@ -47,13 +50,13 @@ async function main(args: readonly string[]): Promise<number> {
 
 /** Lives through every `workers`-th seed, up to the first failure. */
 async function live(options: Options, onLived: (lived: Lived) => void): Promise<void> {
-  const { instances, minutes, queue, quorum, seeds, start, trace, worker, workers } = options;
+  const { instances, minutes, outages, queue, quorum, seeds, start, trace, worker, workers } = options;
   const deadline = performance.now() + 60_000 * minutes;
   const before = process.cpuUsage();
   for (let seed = start + worker; seed < start + seeds && performance.now() < deadline; seed += workers) {
     const print = trace ? { print: (line: string) => console.log(line) } : {};
-    const report = await (queue
-      ? simulateQueue({ seed, ...print })
+    const report = await (queue || outages
+      ? simulateQueue({ seed, hasOutages: outages, ...print })
       : simulate({ seed, instances, steered: quorum, ...print }));
     const { system, user } = process.cpuUsage(before);
     onLived({ report, cpuMs: (system + user) / 1000 });
@@ -105,11 +108,11 @@ class Totals {
     this.#events += report.events;
     if (report.failure === undefined) return;
     this.failures += 1;
-    const { instances, queue, quorum, trace } = this.#options;
+    const { trace } = this.#options;
     const { failure, seed } = report;
     // The trace has already shown the failure.
     if (!trace) console.log(failure.tail.join('\n'));
-    const mode = instances ? '--instances ' : quorum ? '--quorum ' : queue ? '--queue ' : '';
+    const mode = MODES.map((name) => (this.#options[name] ? `--${name} ` : '')).join('');
     console.log(`\nseed ${seed} violated a property\n${failure.message}`);
     console.log(`reproduce: npm run test:sim -- ${mode}--seed ${seed} --trace`);
   }
@@ -139,21 +142,22 @@ function parse(args: readonly string[]) {
         trace: { type: 'boolean', default: false },
         quorum: { type: 'boolean', default: false },
         queue: { type: 'boolean', default: false },
+        outages: { type: 'boolean', default: false },
         instances: { type: 'boolean', default: false },
         // Set for the processes that this one starts.
         worker: { type: 'string', default: '0' },
         workers: { type: 'string' },
       },
     });
-    const { instances, queue, quorum, trace } = values;
+    const { instances, outages, queue, quorum, trace } = values;
     const start = Number(values.seed ?? values.start);
     const minutes = Number(values.minutes ?? Number.POSITIVE_INFINITY);
     const usual = values.minutes === undefined ? 1_000 : Number.MAX_SAFE_INTEGER - start;
     const seeds = values.seed === undefined ? Number(values.seeds ?? usual) : 1;
     if (!Number.isSafeInteger(start) || !Number.isSafeInteger(seeds) || seeds < 1) return undefined;
-    if (!(minutes > 0) || [instances, queue, quorum].filter(Boolean).length > 1) return undefined;
+    if (!(minutes > 0) || MODES.filter((name) => values[name]).length > 1) return undefined;
     const workers = Number(values.workers ?? Math.min(seeds, availableParallelism()));
-    return { start, seeds, minutes, trace, queue, quorum, instances, worker: Number(values.worker), workers };
+    return { start, seeds, minutes, trace, outages, queue, quorum, instances, worker: Number(values.worker), workers };
   } catch (error) {
     console.error(error instanceof Error ? error.message : error);
     return undefined;

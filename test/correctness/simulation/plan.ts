@@ -7,6 +7,7 @@ import type { Policy } from '../../../src/siblings/quorum-manager/policy.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { Skew } from '../../support/simulation/virtual-time.ts';
 import type { NetworkConditions } from './network.ts';
+import type { PlannedOutage } from './outages.ts';
 
 const FAULT_KINDS = [
   'partition',
@@ -96,6 +97,7 @@ export interface InstancePlan {
   readonly hosts: number;
   /** Some tasks run in worktrees, and go through a merge queue. */
   readonly hasMerges: boolean;
+  readonly outages: readonly PlannedOutage[];
 }
 
 export interface SteeringPlan {

@@ -7,6 +7,7 @@ import type { Millis } from '../../../../src/protocol/ids.ts';
 import { MAX_TURN_STATE_BYTES } from '../../../../src/protocol/limits.ts';
 import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import type { Count } from '../clients.ts';
+import { mentionsOutage, type Outages, type Waiter } from '../outages.ts';
 import { Violation } from '../violation.ts';
 
 /** What the attempts at a simulated task do: the JSON in its `run`. */
@@ -34,12 +35,14 @@ export const AGENT = {
 export class Attempts {
   readonly #count: Count;
   readonly #onViolation: (violation: Violation) => void;
+  readonly #outages: Outages | undefined;
   /** Who made each attempt, by task and fence. */
-  readonly #begun = new Map<string, string>();
+  readonly #begun = new Map<string, Waiter & { readonly life: string }>();
   readonly #completed = new Set<string>();
 
   /** `onViolation`: an exception would only fail the attempt. */
-  constructor(count: Count, onViolation: (violation: Violation) => void) {
+  constructor(count: Count, onViolation: (violation: Violation) => void, outages?: Outages) {
+    this.#outages = outages;
     this.#count = count;
     this.#onViolation = onViolation;
   }
@@ -76,25 +79,15 @@ export class Attempts {
   async #execute(execution: Execution, life: string, clock: Clock): Promise<ExecutionResult> {
     const { attempt, checkpoint, fence, onOutput, run = '{}', signal, swarm, taskId } = execution;
     const key = `${taskId} ${fence}`;
-    const other = this.#begun.get(key);
-    if (other !== undefined) {
-      const message = `${other} and ${life} both work on ${taskId} under fence ${fence}`;
-      this.#onViolation(new Violation('One attempt a lease', message));
-    }
-    this.#begun.set(key, life);
-    this.#count('attempts', 1);
+    const waiter = this.#admit(execution, life);
     const script = JSON.parse(run) as Script;
-    const saved = await checkpoint.load();
-    const text = saved === undefined ? '' : Buffer.from(saved.state).toString('latin1', 0, 100).trimEnd();
-    if (saved !== undefined && text !== `${taskId} ${saved.turn}`) {
-      const message = `${taskId} continues from [${text}], and turn ${saved.turn} was saved`;
-      this.#onViolation(new Violation('Saved turns', message));
-    }
-    const [first, usage] = [saved?.turn ?? 0, { ...NO_USAGE, turns: 0, inputTokens: 0 }];
+    const [first, usage] = [await this.#savedTurn(execution), { ...NO_USAGE, turns: 0, inputTokens: 0 }];
     if (first > 0) this.#count('attempts that continue', 1);
     for (let turn = 1; turn <= script.turns; turn += 1) {
       await pause(clock, script.turnMs, signal);
       if (signal.aborted) return over('cancelled', 'told to stop');
+      const failure = this.#outages?.tryModel(waiter);
+      if (failure !== undefined) return { ...failure, usage };
       onOutput?.(`turn ${turn}\n`);
       usage.turns = turn;
       usage.inputTokens += script.tokensPerTurn ?? 0;
@@ -106,6 +99,34 @@ export class Attempts {
     if (attempt <= script.failures) return over('failed', 'as its script says');
     this.#completed.add(key);
     return { ...over('completed', undefined), exitCode: 0, output: key };
+  }
+
+  /** 0 if none was saved. */
+  async #savedTurn({ checkpoint, taskId }: Execution): Promise<number> {
+    const saved = await checkpoint.load();
+    const text = saved === undefined ? '' : Buffer.from(saved.state).toString('latin1', 0, 100).trimEnd();
+    if (saved !== undefined && text !== `${taskId} ${saved.turn}`) {
+      const message = `${taskId} continues from [${text}], and turn ${saved.turn} was saved`;
+      this.#onViolation(new Violation('Saved turns', message));
+    }
+    return saved?.turn ?? 0;
+  }
+
+  /** Checks a call of the executor, and returns its attempt. */
+  #admit({ fence, followUp, isRepeated, notes, prompt, taskId }: Execution, life: string): Waiter {
+    const key = `${taskId} ${fence}`;
+    const begun = this.#begun.get(key);
+    if (begun !== undefined && !(isRepeated && begun.life === life)) {
+      const message = `${begun.life} and ${life} both work on ${taskId} under fence ${fence}`;
+      this.#onViolation(new Violation('One attempt a lease', message));
+    }
+    if (mentionsOutage([followUp, notes, prompt])) {
+      this.#onViolation(new Violation('An outage reaches no agent', `the agent of ${taskId} is told of one`));
+    }
+    const waiter = begun ?? { life, role: 'attempt', jobs: 1 };
+    this.#begun.set(key, waiter);
+    this.#count(isRepeated ? 'calls repeated after an outage' : 'attempts', 1);
+    return waiter;
   }
 
   async #reserve(swarm: Execution['swarm'], path: string): Promise<void> {

@@ -1,5 +1,7 @@
+import type { Millis } from '../../../../src/protocol/ids.ts';
 import { raftConfig } from '../../../../src/raft/config.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
+import { drawOutages, type PlannedOutage } from '../outages.ts';
 import { drawPlan, type Plan } from '../plan.ts';
 
 /** Machines that run whole instances. They have the timing of the product, which its siblings rely on. */
@@ -49,6 +51,13 @@ export function drawInstancePlan(chance: Chance): Plan {
       clockJumpEveryMs: chance.happens(0.3) ? 4_000 : undefined,
       hosts: chance.pick([0, 0, 0, 2, 3]),
       hasMerges: chance.stream('merges').happens(0.3),
+      outages: outagesOf(chance.stream('outages'), pace.phaseMs),
     },
   };
+}
+
+/** The first is one of the model API, because the other kinds delay only tasks in worktrees. */
+function outagesOf(chance: Chance, phaseMs: Millis): readonly PlannedOutage[] {
+  const outages = chance.happens(0.4) ? drawOutages(chance, { latestStart: phaseMs, maxMs: phaseMs }) : [];
+  return outages.map((outage, at) => (at === 0 ? { ...outage, kind: 'model' } : outage));
 }

@@ -12,6 +12,7 @@ import type { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { runMicrotasks } from '../microtasks.ts';
+import { Outages } from '../outages.ts';
 import type { Station } from '../swarm.ts';
 import { Violation } from '../violation.ts';
 import type { Workload } from '../workload.ts';
@@ -47,8 +48,11 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   constructor(options: InstanceWorkloadOptions) {
     const { chance, count, instances, onAlarm, swarm, time } = options;
     this.#options = options;
-    this.#attempts = new Attempts(count, onAlarm);
-    this.#merges = instances.hasMerges ? new Merges({ ...options, chance: chance.stream('merges') }) : undefined;
+    const outages = new Outages(instances.outages, { time, note: (event) => count(event, 1), fail: onAlarm });
+    this.#attempts = new Attempts(count, onAlarm, outages);
+    this.#merges = instances.hasMerges
+      ? new Merges({ ...options, outages, chance: chance.stream('merges') })
+      : undefined;
     this.#ledger = new Ledger({ time, attempts: this.#attempts, merges: this.#merges });
     this.#book = new Book(this.#ledger);
     this.#crews = new Crews({ time, swarm, chance: chance.stream('crews') });

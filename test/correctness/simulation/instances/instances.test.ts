@@ -20,7 +20,7 @@ describe('whole instances under random faults', () => {
 });
 
 describe('a busy swarm whose last member is upgraded reaches the new level between operations', () => {
-  const users = { hosts: 0, hasMerges: false, users: 4, userPauseMs: { min: 1, max: 50 } };
+  const users = { hosts: 0, hasMerges: false, outages: [], users: 4, userPauseMs: { min: 1, max: 50 } };
   const adjust = (plan: Plan): Plan => ({
     ...plan,
     faultPhaseMs: 3_000,
@@ -46,10 +46,10 @@ describe('seeds that found a bug', () => {
   test.each([
     { seed: 100_025, why: 'an instance that got the level of the log from a snapshot did not publish its URL' },
   ])('$seed: $why', async ({ seed }) => {
-    // They were found without runs and merges, which give a seed another history.
+    // They were found without runs, merges and outages, which give a seed another history.
     const adjust = (plan: Plan): Plan => ({
       ...plan,
-      instances: plan.instances && { ...plan.instances, hosts: 0, hasMerges: false },
+      instances: plan.instances && { ...plan.instances, hosts: 0, hasMerges: false, outages: [] },
     });
     await expectProperties({ seed, instances: true, adjust });
   });

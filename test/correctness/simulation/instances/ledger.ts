@@ -7,6 +7,7 @@ import type { ApplyResult, TaskMachine } from '../../../../src/tasks/machine/mac
 import type { Reservation } from '../../../../src/tasks/machine/state.ts';
 import { leaseOf } from '../../../../src/tasks/task/task.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
+import { checkNotBlamed } from '../outages.ts';
 import { Violation } from '../violation.ts';
 import type { Attempts } from './attempts.ts';
 import type { Merges } from './merges.ts';
@@ -77,6 +78,7 @@ export class Ledger {
     // A command above the log's level has no effect, and no answer that is kept: its client repeats it later.
     if (envelope === undefined || (!result.ok && result.code === 'MALFORMED')) return;
     if (this.#isRepeated(index, envelope, events)) return;
+    checkNotBlamed(envelope.body);
     for (const event of events) this.#onEvent(event, { index, body: envelope.body, machine });
     this.#runs.onApplied(envelope.body, { events, result }, machine);
     if (result.ok) this.#options.merges?.onAccepted(envelope.body, events, machine);

@@ -1,4 +1,5 @@
 /** Tasks in worktrees for whole instances, on the model of git of the merge queue's simulation. */
+
 import type { AttemptRunner } from '../../../../src/attempt/worker/worker-attempt.ts';
 import type { MergeSettings } from '../../../../src/merge-queue/keeper.ts';
 import { pause } from '../../../../src/node/clock.ts';
@@ -18,11 +19,13 @@ import { type Effect, MAIN_VERIFY, type PlannedTask, planOf, QUEUE } from '../me
 import { Repository } from '../merge-queue/repository.ts';
 import { ModelWorkspace } from '../merge-queue/workspace.ts';
 import type { Host, World } from '../merge-queue/world.ts';
+import type { Outages } from '../outages.ts';
 import { Violation } from '../violation.ts';
 
 interface MergesOptions {
   readonly time: VirtualTime;
   readonly chance: Chance;
+  readonly outages: Outages;
   readonly count: Count;
   readonly note: (who: string, what: string) => void;
   readonly onAlarm: (error: unknown) => void;
@@ -46,7 +49,7 @@ export class Merges {
   /** That of the node that was the first to apply the latest command. */
   #machine = new TaskMachine();
 
-  constructor({ chance, count, note, onAlarm, time }: MergesOptions) {
+  constructor({ chance, count, note, onAlarm, outages, time }: MergesOptions) {
     const drawn = planOf(chance);
     // The operator retries parked tasks until all have ended.
     const tasks = drawn.tasks.map((task) => ({
@@ -60,6 +63,7 @@ export class Merges {
     this.#world = {
       time,
       chance,
+      outages,
       plan: { ...drawn, tasks, failing: [], batch: BATCH, capacities: [Number.POSITIVE_INFINITY] },
       repository: new Repository([]),
       note: (who, event, details) => {

@@ -1,4 +1,5 @@
 /** An attempt whose agent is a model: it commits, waits for the verdict of the queue, and revises rejected work. */
+
 import type { AttemptOutcome } from '../../../../src/attempt/outcome.ts';
 import type { AttemptRunner } from '../../../../src/attempt/worker/worker-attempt.ts';
 import type { QueueLog } from '../../../../src/merge-queue/port.ts';
@@ -12,6 +13,8 @@ import type { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import type { RequestView } from '../../../../src/tasks/queue/queue-view.ts';
 import { isUndelivered } from '../../../../src/tasks/task/note.ts';
 import { bareId } from '../../../../src/tasks/task/task-id.ts';
+import { AttemptSteps, MAX_AGENT_MS } from './attempt-steps.ts';
+import type { DelayChecks } from './delay-checks.ts';
 import type { QueueLedger } from './ledger.ts';
 import { type Effect, type PlannedTask, QUEUE } from './plan.ts';
 import type { Host, World } from './world.ts';
@@ -20,11 +23,11 @@ interface Setting {
   readonly world: World;
   readonly host: Host;
   readonly ledger: Pick<QueueLedger, 'onAgent'>;
+  readonly delays?: DelayChecks;
   /** The replica of the worker. */
   readonly machine: Pick<TaskMachine, 'tasks'>;
 }
 
-const MAX_AGENT_MS = 3_000;
 const RETRY_MS = 300;
 
 export function modelAttempts(setting: Setting): AttemptRunner {
@@ -42,7 +45,9 @@ class ModelAttempt {
   readonly #base: string;
   readonly #signal: AbortSignal;
   readonly #log: QueueLog;
+  readonly #steps: AttemptSteps;
   #effect: Effect;
+  #feedback: string | undefined;
   #commentsUpTo = 0;
   #rounds = 0;
 
@@ -56,6 +61,7 @@ class ModelAttempt {
     this.#base = record.spec.worktree?.base ?? repository.base;
     this.#signal = signal;
     this.#log = queues.logOf(QUEUE);
+    this.#steps = new AttemptSteps({ ...setting, claim: this.#task, log: this.#log, signal });
     this.#effect = planned.effect;
   }
 
@@ -80,6 +86,7 @@ class ModelAttempt {
         return { kind: 'failed', work, code, reason, next: 'park' };
       }
       told.add(code);
+      this.#feedback = reason;
       const { breaks: _fixed, clashes: _resolved, ...harmless } = this.#effect;
       if (code === 'VERIFY_FAILED' && !this.#planned.isStubborn) this.#effect = harmless;
       const { alters: _restored, ...lossless } = this.#effect;
@@ -89,15 +96,18 @@ class ModelAttempt {
 
   /** One round of the agent, on the current head. */
   async #work(): Promise<RequestedWork> {
-    const { host, ledger, machine, world } = this.#setting;
+    const { ledger, machine, world } = this.#setting;
     const { repository } = world;
     const { fence, taskId } = this.#task;
+    await this.#steps.run('git');
+    await this.#steps.run('setup');
     const head = (await this.#log.read()).view?.head ?? repository.base;
     const name = `${bareId(taskId)}@${fence}.${this.#rounds++}`;
     this.#commentsUpTo = machine.tasks.get(taskId)?.notes.at(-1)?.index ?? 0;
     const end = ledger.onAgent(this.#task, { name, commentsUpTo: this.#commentsUpTo });
-    await host.step(MAX_AGENT_MS, this.#signal);
+    await this.#steps.callAgent(this.#feedback);
     end();
+    await this.#steps.run('git');
     const { notes = [] } = machine.tasks.get(taskId) ?? {};
     if (notes.some(isUndelivered)) {
       const delivery = { kind: 'record-delivery', ...this.#task, commentsUpTo: this.#commentsUpTo } as const;

@@ -1,6 +1,8 @@
 /** What must hold when the faults have stopped and no task can progress. */
+
 import { isInQueue } from '../../../../src/tasks/queue/queue-record.ts';
 import { bareId } from '../../../../src/tasks/task/task-id.ts';
+import { mentionsOutage } from '../outages.ts';
 import { Violation } from '../violation.ts';
 import { QUEUE } from './plan.ts';
 import type { QueueSwarm } from './swarm.ts';
@@ -9,6 +11,7 @@ import type { World } from './world.ts';
 export function checkOutcome(world: World, swarm: QueueSwarm): void {
   checkTasks(world, swarm);
   checkQueue(world, swarm);
+  checkOutagesAreOver(world, swarm);
   swarm.log.checkReplay();
 }
 
@@ -26,6 +29,14 @@ function checkTasks({ note, plan, repository }: World, { log, unfinished }: Queu
     if (merge?.status === 'standby') note('end', 'left on standby');
   }
   if (plan.failing.length > 1 && !isFixCancelled) note('end', 'base fixed by several tasks');
+}
+
+function checkOutagesAreOver({ plan }: World, { log: { machine } }: QueueSwarm): void {
+  const tasks = [...machine.tasks.values()];
+  const marked = [...tasks, ...machine.runs.values(), ...machine.queues.values()].find(mentionsOutage);
+  if (marked !== undefined) throw new Violation('A reason ends', `an outage remains in ${JSON.stringify(marked)}`);
+  const lost = plan.faultRate === 0 ? tasks.find(({ losses }) => losses > 0) : undefined;
+  if (lost !== undefined) throw new Violation('An outage is not blamed', `${lost.id} has lost a lease without a fault`);
 }
 
 function checkQueue({ repository }: World, { log, processes }: QueueSwarm): void {

@@ -1,7 +1,9 @@
 /** The tasks, workers and fault rates that a seed stands for. */
+
 import type { Millis } from '../../../../src/protocol/ids.ts';
 import type { RequestedWork } from '../../../../src/tasks/commands/queue-command.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
+import { drawOutages, OUTAGE_KINDS, type PlannedOutage } from '../outages.ts';
 
 /** What a change does to the files and to the tests of its task's `verify`. */
 export interface Effect {
@@ -54,10 +56,14 @@ export interface QueuePlan {
   readonly faultRate: number;
   /** No faults start after this time. */
   readonly faultsUntil: Millis;
+  readonly outages: readonly PlannedOutage[];
 }
 
 export const QUEUE = 'plan';
 export const LEASE_MS: Millis = 4_000;
+/** Longer than a holder waits before it leaves the queue to another. */
+export const OUTAGE_LIMIT_MS: Millis = 150_000;
+export const LOST_RESPONSE = 'the response was lost';
 export const MAIN_VERIFY = 'npm test';
 /** Needs a variable that only the first worker has. */
 export const SECRET_VERIFY = 'npm run test:cloud';
@@ -90,7 +96,19 @@ export function planOf(chance: Chance): QueuePlan {
     hasRandomName: testChance.happens(0.2),
     faultRate: chance.pick([0, 0.01, 0.03, 0.08]),
     faultsUntil: chance.integer(10_000, 60_000),
+    outages: [],
   };
+}
+
+/** Adds outages to a plan. In one of three, one outlasts the limit, and the other faults may continue during it. */
+export function withOutages(drawn: QueuePlan, chance: Chance): QueuePlan {
+  const plan = { ...drawn, hasRepairTurns: true } as const;
+  const outages = drawOutages(chance, { latestStart: 15_000, maxMs: 50_000 });
+  if (!chance.happens(1 / 3)) return { ...plan, outages };
+  const from = chance.integer(0, 8_000);
+  const until = from + chance.integer(OUTAGE_LIMIT_MS, 3 * OUTAGE_LIMIT_MS);
+  const faultsUntil = chance.pick([plan.faultsUntil, until]);
+  return { ...plan, faultsUntil, outages: [...outages, { kind: chance.pick(OUTAGE_KINDS), from, until }] };
 }
 
 const PLAIN = { verify: MAIN_VERIFY, dependsOn: [], effect: {}, isStubborn: false, isLate: false } as const;

@@ -1,4 +1,5 @@
 /** The replicated log without its consensus: one list of entries, the state machine of the leader, and its coordinator. */
+
 import { logIndex, type Millis, nodeId, term } from '../../../../src/protocol/ids.ts';
 import type { Entry } from '../../../../src/protocol/state.ts';
 import { Coordinator } from '../../../../src/swarm/server/coordinator.ts';
@@ -6,16 +7,19 @@ import { decodeEnvelope, encodeEnvelope } from '../../../../src/tasks/commands/c
 import type { TaskCommand, TaskResult } from '../../../../src/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
+import type { TaskEvent } from '../../../../src/tasks/machine/change.ts';
 import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { bytesOf, iterated, type Log, replay } from '../../../support/tasks/log.ts';
+import { checkNotBlamed } from '../outages.ts';
 import { Violation } from '../violation.ts';
+import { DelayChecks } from './delay-checks.ts';
 import { QueueLedger } from './ledger.ts';
 import { LEASE_MS } from './plan.ts';
 import type { World } from './world.ts';
 
 export interface Followers {
-  onAppended(): void;
+  onAppended(events: readonly TaskEvent[]): void;
   silences(): readonly { readonly id: string; readonly silentMs: Millis }[];
 }
 
@@ -23,6 +27,7 @@ export class SharedLog {
   readonly machine = new TaskMachine();
   readonly entries: Entry[] = [];
   readonly ledger: QueueLedger;
+  readonly delays: DelayChecks;
   readonly #world: World;
   readonly #followers: Followers;
   readonly #coordinator: Coordinator;
@@ -34,6 +39,7 @@ export class SharedLog {
     this.#world = world;
     this.#followers = followers;
     this.ledger = new QueueLedger(world, () => this.machine);
+    this.delays = new DelayChecks(world, this.machine);
     this.#coordinator = new Coordinator({
       machine: this.machine,
       leaseMs: LEASE_MS,
@@ -72,11 +78,13 @@ export class SharedLog {
     if (!this.#stamps.has(stamp)) {
       this.#stamps.add(stamp);
       this.#describe(body, result);
+      checkNotBlamed(body);
+      if (result.ok) this.delays.onAccepted(body, events);
       if (result.ok) this.ledger.onAccepted(body, events);
       else this.ledger.onRefused(body, result.message);
     }
     this.#coordinator.onApplied(events);
-    this.#followers.onAppended();
+    this.#followers.onAppended(events);
     return result;
   }
 
@@ -103,6 +111,7 @@ export class SharedLog {
 
   /** A new leader starts from a snapshot, and gives every lease its full time again. */
   elect(): void {
+    this.delays.onElection();
     this.install(this.machine);
     this.#coordinator.begin();
   }

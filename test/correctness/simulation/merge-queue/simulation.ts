@@ -1,19 +1,23 @@
 /** A seeded simulation of one merge queue in virtual time. */
+
 import type { Millis } from '../../../../src/protocol/ids.ts';
 import { Chance } from '../../../support/simulation/chance.ts';
 import { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import { runMicrotasks } from '../microtasks.ts';
+import { Outages } from '../outages.ts';
 import type { SimulationReport } from '../simulation.ts';
 import { EventHash, Trace } from '../trace.ts';
 import { Violation } from '../violation.ts';
 import { checkOutcome } from './outcome.ts';
-import { planOf, type QueuePlan } from './plan.ts';
+import { planOf, type QueuePlan, withOutages } from './plan.ts';
 import { Repository } from './repository.ts';
 import { MAX_FAULT_MS, QueueSwarm } from './swarm.ts';
 import type { World } from './world.ts';
 
 export interface QueueSimulationOptions {
   readonly seed: number;
+  /** Adds outages to the seed's plan. */
+  readonly hasOutages?: boolean;
   /** Receives the trace. */
   readonly print?: (line: string) => void;
   /** Replaces parts of the seed's plan. */
@@ -49,9 +53,10 @@ class QueueRun {
   readonly #errors: unknown[] = [];
   #events = 0;
 
-  constructor({ plan: replaced, print, seed }: QueueSimulationOptions) {
+  constructor({ hasOutages, plan: replaced, print, seed }: QueueSimulationOptions) {
     const chance = new Chance(seed);
-    const plan = { ...planOf(chance.stream('plan')), ...replaced };
+    const drawn = planOf(chance.stream('plan'));
+    const plan = { ...(hasOutages ? withOutages(drawn, chance.stream('outages')) : drawn), ...replaced };
     const time = new VirtualTime();
     this.#seed = seed;
     this.#trace = print && new Trace(print);
@@ -61,6 +66,11 @@ class QueueRun {
       time,
       chance: chance.stream('events'),
       repository: new Repository(plan.failing),
+      outages: new Outages(plan.outages, {
+        time,
+        note: (event) => this.#world.note('world', event),
+        fail: (violation) => this.#world.fail(violation),
+      }),
       note: (who, event, details) => {
         this.#counts.set(event, (this.#counts.get(event) ?? 0) + 1);
         this.#trace?.note(time.now, who, `${event} ${details?.() ?? ''}`);
@@ -89,8 +99,8 @@ class QueueRun {
     this.#swarm.start();
     // A worker that stops gracefully may first be paused, and is restarted after a delay.
     this.#runFor(plan.faultsUntil + (plan.faultRate === 0 ? 0 : 3 * MAX_FAULT_MS));
-    const deadline = time.now + SETTLE_MS;
-    for (this.#swarm.retryLost(); log.machine.hasWork; this.#runFor(1_000)) {
+    const deadline = Math.max(time.now, ...plan.outages.map(({ until }) => until)) + SETTLE_MS;
+    for (this.#swarm.retryLost(); this.#swarm.isBusy; this.#runFor(1_000)) {
       const open = this.#swarm.unfinished.map(({ id, merge, phase }) => `${id} ${phase.state} ${merge?.status ?? ''}`);
       if (time.now > deadline) throw new Violation('Liveness', `no end in sight: ${open.join(', ')}`);
     }
@@ -103,7 +113,7 @@ class QueueRun {
 
   #runFor(ms: Millis): void {
     const { time } = this.#world;
-    const { entries, ledger } = this.#swarm.log;
+    const { delays, entries, ledger } = this.#swarm.log;
     let second = { endsAt: 0, entries: 0 };
     for (const end = time.now + ms; time.now < end; this.#events++) {
       const event = time.step();
@@ -112,7 +122,10 @@ class QueueRun {
       runMicrotasks();
       if (this.#errors.length > 0) throw this.#errors[0];
       ledger.checkRefs();
-      if (time.now >= second.endsAt) second = { endsAt: time.now + 1_000, entries: entries.length };
+      if (time.now >= second.endsAt) {
+        second = { endsAt: time.now + 1_000, entries: entries.length };
+        delays.checkStandstill();
+      }
       if (entries.length - second.entries > MAX_ENTRIES_PER_SECOND) {
         throw new Violation('No busy loop', `over ${MAX_ENTRIES_PER_SECOND} entries within a second`);
       }

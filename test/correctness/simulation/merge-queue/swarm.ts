@@ -1,9 +1,11 @@
 /** The workers and the user of one merge queue, and the faults that they meet. */
+
 import type { Millis } from '../../../../src/protocol/ids.ts';
 import { present } from '../../../../src/protocol/present.ts';
 import { isFinished, type TaskRecord } from '../../../../src/tasks/task/task.ts';
 import { qualifiedId } from '../../../../src/tasks/task/task-id.ts';
 import { LEASE_MS, type PlannedTask, QUEUE, SECRET_VERIFY } from './plan.ts';
+import { RunHost } from './run-host.ts';
 import { SharedLog } from './shared-log.ts';
 import { type Surroundings, WorkerProcess } from './worker-process.ts';
 import type { World } from './world.ts';
@@ -14,6 +16,7 @@ export const MAX_FAULT_MS: Millis = 3 * LEASE_MS;
 export class QueueSwarm {
   readonly log: SharedLog;
   readonly #world: World;
+  readonly #host: RunHost;
   readonly #surroundings: Surroundings;
   readonly #processes = new Map<string, WorkerProcess>();
   #gitDownUntil: Millis = 0;
@@ -22,14 +25,22 @@ export class QueueSwarm {
 
   constructor(world: World) {
     const { chance, plan, time } = world;
-    const isFaultDue = (): boolean => time.now < plan.faultsUntil && chance.happens(plan.faultRate);
+    const isFaultDue = (): boolean => {
+      const isDue = time.now < plan.faultsUntil && chance.happens(plan.faultRate);
+      if (isDue) this.log.delays.onFault(3 * MAX_FAULT_MS);
+      return isDue;
+    };
     this.#world = world;
     this.#userCommit = world.repository.base;
     this.log = new SharedLog(world, {
-      onAppended: () => {
+      onAppended: (events) => {
+        this.#host.onApplied(events);
         for (const process of this.processes) process.onAppended();
       },
       silences: () => this.processes.map((process) => ({ id: process.id, silentMs: process.silentMs() })),
+    });
+    this.#host = new RunHost(world, this.log, () => {
+      for (const process of this.processes) this.#stop(process);
     });
     this.#surroundings = {
       world,
@@ -50,7 +61,7 @@ export class QueueSwarm {
   start(): void {
     const { chance, plan, repository } = this.#world;
     this.log.start();
-    if (plan.hasRun) this.log.execute({ kind: 'start-run', key: QUEUE, name: QUEUE, plan: { settings: '{}' } });
+    if (plan.hasRun) this.#host.start();
     const early = plan.tasks.filter(({ isLate }) => !isLate);
     if (early.length > 0) this.#submit(early, repository.base);
     for (const task of plan.tasks.filter(({ isLate }) => isLate)) {
@@ -80,17 +91,23 @@ export class QueueSwarm {
     this.#processes.set(id, new WorkerProcess(this.#surroundings, { id, capacity }));
   }
 
+  /** It is restarted after a delay. */
+  #kill(process: WorkerProcess): void {
+    if (!process.isAlive) return;
+    process.kill();
+    this.#after(this.#world.chance.integer(1, MAX_FAULT_MS), () => this.#launch(process.id));
+  }
+
+  #stop(process: WorkerProcess): void {
+    process.leave().then(() => this.#kill(process), this.#world.fail);
+  }
+
   #disturb(process: WorkerProcess): void {
     const { chance, note, time } = this.#world;
     const durationMs = chance.integer(100, MAX_FAULT_MS);
-    const restart = (): void => {
-      if (!process.isAlive) return;
-      process.kill();
-      this.#after(chance.integer(1, MAX_FAULT_MS), () => this.#launch(process.id));
-    };
     const faults: Readonly<Record<string, () => void>> = {
-      kill: restart,
-      stop: () => void process.leave().then(restart, this.#world.fail),
+      kill: () => this.#kill(process),
+      stop: () => this.#stop(process),
       pause: () => {
         time.pause(process.id);
         this.#after(durationMs, () => time.resume(process.id));
@@ -150,6 +167,13 @@ export class QueueSwarm {
     for (const { id: taskId, phase } of [...this.log.machine.tasks.values()]) {
       if (phase.state === 'parked' && phase.cause === 'losses') this.log.execute({ kind: 'retry', taskId });
     }
+  }
+
+  /** A stopped run is resumed, and the decision of a cancelled one may still wait for git. */
+  get isBusy(): boolean {
+    const { hasWork, instances, queues, runs } = this.log.machine;
+    const isRestarting = runs.get(QUEUE)?.phase === 'stopped' || this.processes.some(({ isAlive }) => !isAlive);
+    return hasWork || isRestarting || instances.size < this.processes.length || queues.get(QUEUE)?.lease !== undefined;
   }
 
   get unfinished(): readonly TaskRecord[] {

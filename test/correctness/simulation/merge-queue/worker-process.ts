@@ -12,7 +12,7 @@ import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/tasks/task/task.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { modelAttempts } from './attempt.ts';
-import { QUEUE } from './plan.ts';
+import { LOST_RESPONSE, QUEUE } from './plan.ts';
 import type { SharedLog } from './shared-log.ts';
 import { ModelWorkspace } from './workspace.ts';
 import type { Host, World } from './world.ts';
@@ -65,7 +65,7 @@ export class WorkerProcess implements Host {
       runKey: world.plan.hasRun ? QUEUE : undefined,
       machine: this.#machine,
       session: this,
-      runAttempt: modelAttempts({ world, host: this, ledger: log.ledger, machine: this.#machine }),
+      runAttempt: modelAttempts({ world, host: this, delays: log.delays, ledger: log.ledger, machine: this.#machine }),
       onTrouble: (error: unknown) => {
         if (!(error instanceof SwarmError) || error.code === 'BAD_INPUT') world.fail(error);
       },
@@ -101,7 +101,7 @@ export class WorkerProcess implements Host {
     world.note(this.id, 'response lost', () => command.kind);
     response.catch(ifSwarmError);
     await pause(this.clock, world.chance.integer(1, 2 * MAX_LATENCY_MS));
-    throw new SwarmError('OUTCOME_UNKNOWN', 'the response was lost');
+    throw new SwarmError('OUTCOME_UNKNOWN', LOST_RESPONSE);
   };
 
   step(maxMs: Millis, signal?: AbortSignal): Promise<void> {

@@ -1,9 +1,11 @@
 /** The `MergeWorkspace` of one process on the model of git. */
+import { verifyHeading } from '../../../../src/merge-queue/output.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from '../../../../src/merge-queue/port.ts';
-import { hasCode, SwarmError } from '../../../../src/protocol/errors.ts';
+import { isTransient, SwarmError } from '../../../../src/protocol/errors.ts';
 import { present } from '../../../../src/protocol/present.ts';
 import type { Batch } from '../../../../src/tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '../../../../src/tasks/queue/queue-view.ts';
+import type { Waiter } from '../outages.ts';
 import type { Applied } from './repository.ts';
 import { ModelTests } from './tests.ts';
 import type { Host, World } from './world.ts';
@@ -12,12 +14,15 @@ type Options<Name extends 'pin' | 'follow'> = Parameters<MergeWorkspace[Name]>[1
 
 /** The only worker with the variables that `envFrom` names. */
 const PRIVILEGED_WORKER = 'w1';
+const MAX_SETUP_MS = 500;
 const MAX_VERIFY_MS = 2_500;
 
 export class ModelWorkspace implements MergeWorkspace {
   /** Candidates that are not released. */
   readonly open = new Set<Candidate>();
   readonly tests: ModelTests;
+  readonly isTransient = isTransient;
+  readonly #waiter: Waiter;
   readonly #world: World;
   readonly #host: Host;
   readonly #tried: Set<string>;
@@ -27,6 +32,7 @@ export class ModelWorkspace implements MergeWorkspace {
     this.#world = world;
     this.#host = host;
     this.#tried = tried;
+    this.#waiter = { role: 'queue', jobs: world.plan.jobs };
     this.tests = new ModelTests(world);
   }
 
@@ -34,13 +40,14 @@ export class ModelWorkspace implements MergeWorkspace {
     return envFrom === undefined || this.#host.id === PRIVILEGED_WORKER ? undefined : `${envFrom} is not set`;
   }
 
-  isTransient(error: unknown): boolean {
-    return hasCode(error, 'TIMEOUT');
+  async #git(signal: AbortSignal): Promise<void> {
+    await this.#host.git(signal);
+    this.#world.outages.tryStep('git', this.#waiter);
   }
 
   async stack({ batch, parent, signal }: Parameters<MergeWorkspace['stack']>[0]): Promise<Candidate> {
     const { repository } = this.#world;
-    await this.#host.git(signal);
+    await this.#git(signal);
     const moved = this.#moveOnto(parent, batch);
     let { commit } = moved;
     const stacked: Candidate['stacked'][number][] = [];
@@ -75,13 +82,17 @@ export class ModelWorkspace implements MergeWorkspace {
     task: CheckedTask,
     { onOutput, signal }: Parameters<Candidate['verify']>[0],
   ): Promise<CheckOutcome> {
-    const { chance, note, plan, repository } = this.#world;
+    const { chance, note, outages, plan, repository } = this.#world;
     const { verify } = task.worktree;
     if (verify === undefined) return { kind: 'passed', output: '' };
     if (this.whyUnable(task) !== undefined) throw new Error(`${this.#host.id} cannot run ${verify}`);
-    onOutput('running\n');
+    if (plan.outages.length > 0) await this.#host.step(MAX_SETUP_MS, signal);
+    if (signal.aborted) throw new SwarmError('STOPPED', 'setup was interrupted');
+    outages.tryStep('setup', this.#waiter);
+    onOutput(verifyHeading(verify));
     await this.#host.step(MAX_VERIFY_MS, signal);
     if (signal.aborted) throw new SwarmError('STOPPED', 'verify was interrupted');
+    outages.tryStep('verify', this.#waiter);
     const changes = repository.changesOf(commit);
     const files = `${verify}: ${changes.map(({ name }) => name).sort()}`;
     const isFlaky = !this.#tried.has(files) && chance.happens(plan.flakiness);
@@ -106,24 +117,24 @@ export class ModelWorkspace implements MergeWorkspace {
   }
 
   async pin(commit: string, { fence, signal }: Options<'pin'>): Promise<void> {
-    await this.#host.git(signal);
+    await this.#git(signal);
     this.#world.repository.staging.set(fence, commit);
-    await this.#host.git(signal);
+    await this.#git(signal);
   }
 
   /** As `followHead`: a fast-forward needs no fence, and any other move is confirmed between the read and the swap. */
   async follow({ head, replaced }: QueueView, { confirm, signal }: Options<'follow'>): Promise<string | undefined> {
     const { repository } = this.#world;
     for (;;) {
-      await this.#host.git(signal);
+      await this.#git(signal);
       const { branch, pinnedHead } = repository;
       const isForward = repository.contains(head, branch);
       if (!isForward || !repository.contains(head, pinnedHead)) await confirm();
-      await this.#host.git(signal);
+      await this.#git(signal);
       if (repository.branch !== branch || repository.pinnedHead !== pinnedHead) continue;
       repository.branch = head;
       repository.pinnedHead = head;
-      await this.#host.git(signal);
+      await this.#git(signal);
       return isForward || repository.contains(replaced ?? head, branch) ? undefined : 'foreign commits were moved';
     }
   }

@@ -1,8 +1,10 @@
 /** What the parts of one simulation share. */
+
 import type { Clock } from '../../../../src/node/port.ts';
 import type { Millis } from '../../../../src/protocol/ids.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
+import type { Outages } from '../outages.ts';
 import type { QueuePlan } from './plan.ts';
 import type { Repository } from './repository.ts';
 
@@ -11,6 +13,7 @@ export interface World {
   readonly time: VirtualTime;
   readonly chance: Chance;
   readonly repository: Repository;
+  readonly outages: Outages;
   /** Counts an event, and adds it to the trace. */
   note(who: string, event: string, details?: () => string): void;
   /** Ends the simulation after the current event. */

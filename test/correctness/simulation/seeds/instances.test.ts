@@ -6,6 +6,7 @@ const REQUIRED_EVENTS = [
   'attempts that continue',
   'reservations of attempts',
   'attempts in runs',
+  'calls repeated after an outage',
   'runs finished',
   'runs cancelled',
   'runs interrupted',
