@@ -65,6 +65,7 @@ export class QueueLedger {
   /** The log has accepted a command for the first time. */
   onAccepted(command: TaskCommand, events: readonly TaskEvent[]): void {
     const index = this.#machine().appliedIndex;
+    this.#checkHolder(command);
     if (command.kind === 'take-queue') this.#fence = index;
     if (command.kind === 'expire-queue' || command.kind === 'release-queue') this.#fence = undefined;
     if (command.kind === 'enqueue') this.#onEnqueue(command);
@@ -102,9 +103,13 @@ export class QueueLedger {
     if (commentsUpTo >= (this.#commentedAt.get(taskId) ?? 0)) this.#submitted.set(taskId, this.#task(taskId));
   }
 
-  #checkDecision({ fence, tasks, to }: CommandOf<'decide-merge'>): void {
+  #checkHolder(command: TaskCommand): void {
+    if (!('queue' in command && 'fence' in command) || command.fence === this.#fence) return;
+    throw new Violation('Only the holder decides', `"${command.kind}" has the stale fence ${command.fence}`);
+  }
+
+  #checkDecision({ tasks, to }: CommandOf<'decide-merge'>): void {
     const { repository } = this.#world;
-    if (fence !== this.#fence) throw new Violation('Only the holder decides', `fence ${fence} is stale`);
     const [before, after] = [repository.changesOf(this.#head), repository.changesOf(to)];
     const lost = before.find((change) => !after.includes(change));
     if (lost !== undefined) throw new Violation('Completed means merged', `${lost.name} has left the result`);
