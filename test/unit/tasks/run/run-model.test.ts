@@ -1,5 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { outageReason } from '../../../../src/protocol/reasons.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
 import { leaseOf, noTasks } from '../../../../src/tasks/task/task.ts';
 import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
@@ -35,14 +37,17 @@ const hosted = fc.tuple(kinds('close-run', 'close-run', 'finish-run', 'stop-run'
     (log) => ({ kind, runId: id, fence: (log.machine.runs.get(id)?.fence ?? 2) - (stale === 0 ? 1 : 0) }),
 );
 
+function pickLease({ machine }: RunLog, pick: number) {
+  const leased = machine.leased();
+  const record = leased[pick % leased.length];
+  return { taskId: record?.id ?? 'a', fence: (record && leaseOf(record)?.fence) ?? 1 };
+}
+
 const report = fc.tuple(kinds('complete', 'complete', 'fail', 'release'), fc.nat(5), fc.nat(12)).map(
   ([kind, pick, inputTokens]): Step =>
     (log) => {
-      const leased = log.machine.leased();
-      const record = leased[pick % leased.length];
-      const held = { taskId: record?.id ?? 'a', fence: (record && leaseOf(record)?.fence) ?? 1 };
       const more = kind === 'complete' ? { claimNext: {} } : { reason: 'broke' };
-      return { kind, ...held, ...more, usage: { ...NO_USAGE, inputTokens } };
+      return { kind, ...pickLease(log, pick), ...more, usage: { ...NO_USAGE, inputTokens } };
     },
 );
 
@@ -74,18 +79,41 @@ const control = fc.oneof(
   fc.record({ kind: kinds('revise'), task: fc.record({ id: taskId }) }),
 );
 
-const steps = fc.array(
-  fc.oneof(
-    { weight: 2, arbitrary: constant(start) },
-    { weight: 4, arbitrary: submit },
-    { weight: 3, arbitrary: hosted },
-    { weight: 5, arbitrary: report },
-    { weight: 3, arbitrary: claim },
-    { weight: 3, arbitrary: assign },
-    { weight: 2, arbitrary: register },
-    { weight: 4, arbitrary: constant(control) },
+const runStep = fc.oneof(
+  { weight: 2, arbitrary: constant(start) },
+  { weight: 4, arbitrary: submit },
+  { weight: 3, arbitrary: hosted },
+  { weight: 5, arbitrary: report },
+  { weight: 3, arbitrary: claim },
+  { weight: 3, arbitrary: assign },
+  { weight: 2, arbitrary: register },
+  { weight: 4, arbitrary: constant(control) },
+);
+
+const reason = fc.constantFrom('', 'stopped', outageReason({ cause: 'disk', detail: 'full' }));
+
+/** The commands and fields of level 7. The simulator has those of the merge queue. */
+const unattendedStep = fc.oneof(
+  fc.tuple(runId, reason).map(
+    ([id, why]): Step =>
+      (log) => ({ kind: 'report-run', runId: id, fence: log.machine.runs.get(id)?.fence ?? 1, reason: why }),
   ),
-  { minLength: 20, maxLength: 150, size: 'max' },
+  fc.tuple(fc.nat(5), reason).map(
+    ([pick, waitsFor]): Step =>
+      (log) => ({ kind: 'report-phase', ...pickLease(log, pick), phase: 'review', waitsFor }),
+  ),
+  fc.tuple(taskId, fc.constantFrom(0, 1_000)).map(([id, stallMs]): Step => {
+    const worktree = { run: 'r', base: 'a'.repeat(40), review: { when: 'findings' } };
+    return (log) => ({ kind: 'submit', key: `s${log.index}`, tasks: [{ id, prompt: 'work', stallMs, worktree }] });
+  }),
+);
+
+const LENGTH = { minLength: 20, maxLength: 150, size: 'max' } as const;
+const upgrade: Step = () => ({ kind: 'raise-level', level: LATEST_LEVEL });
+const latestStep = fc.oneof({ weight: 6, arbitrary: runStep }, { weight: 1, arbitrary: unattendedStep });
+const steps = fc.oneof(
+  fc.array(runStep, LENGTH),
+  fc.array(latestStep, LENGTH).map((all) => [upgrade, ...all]),
 );
 
 function checkCounts({ machine }: RunLog): void {
@@ -111,7 +139,15 @@ test('after any commands the runs keep their promises, and their counts are thos
     }),
     { numRuns: 100 },
   );
-  expect([...changes].sort()).toEqual(['cancelled', 'deleted', 'finished', 'landing', 'running', 'stopped']);
+  expect([...changes].sort()).toEqual([
+    'cancelled',
+    'deleted',
+    'finished',
+    'landing',
+    'reported',
+    'running',
+    'stopped',
+  ]);
 });
 
 test('a machine with runs that is restored from a snapshot continues like the original', () => {
