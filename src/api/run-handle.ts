@@ -152,7 +152,8 @@ export class RunHandle implements Run {
     checkOptions('resume', options);
     const planned = await planResume({ run: this.#key }, {}, this.#hosting.context);
     if (options.signal !== undefined) this.#hosting.interruptOn(options.signal);
-    await this.#hosting.start(planned, { budget: limitsFrom(options.budget) });
+    const budget = { ...limitsFrom(options.budget), ...present({ hardBudget: options.hardBudget }) };
+    await this.#hosting.start(planned, { budget });
   }
 
   async land(options: Options<'land'> = {}): Promise<RunLanding> {

@@ -55,7 +55,7 @@ const SCHEMAS = {
     leaseMs: z.int().min(limits.MIN_LEASE_MS).max(limits.MAX_LEASE_MS),
     notify: text.refine(isNotifyTarget, 'expected "desktop", or an http:// or https:// URL without credentials'),
   }),
-  resume: z.strictObject({ budget, signal }),
+  resume: z.strictObject({ budget, hardBudget: z.boolean(), signal }),
   grant: z.strictObject({ scope: z.enum(GRANT_SCOPES) }),
   revert: z.strictObject({ signal }),
   land: z.strictObject({ into: text, pr: z.boolean(), prePush: z.boolean(), withBase: z.boolean(), signal }),

@@ -207,11 +207,15 @@ export interface Run {
 
   /**
    * Starts a stopped run again, with the edits to its task file, and retries its failed and parked tasks. `signal` replaces
-   * that of the handle, and an absent limit of `budget` keeps its value.
+   * that of the handle, and an absent `hardBudget` or limit of `budget` keeps its value.
    *
    * @throws SwarmError ALREADY_RUNNING; WRONG_STATE if the run has ended.
    */
-  resume(options?: { readonly budget?: RunBudget; readonly signal?: AbortSignal }): Promise<void>;
+  resume(options?: {
+    readonly budget?: RunBudget;
+    readonly hardBudget?: boolean;
+    readonly signal?: AbortSignal;
+  }): Promise<void>;
 
   /**
    * Verifies the result of a finished or cancelled run in a clean checkout, and merges it into `into` or opens a pull request.

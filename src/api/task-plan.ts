@@ -83,6 +83,8 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly batch?: number;
   /** The run stops, resumably, after an outage of this length: seconds, or a duration such as `30m`. Default: `8h`. */
   readonly outageLimit?: number | string;
+  /** Whether `budget`, which is then required, also stops running agents. They continue after `resume`. Default: `false`. */
+  readonly hardBudget?: boolean;
 }
 
 /** The keys that only one of two types has, or whose values differ. */

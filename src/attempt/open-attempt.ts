@@ -1,6 +1,7 @@
 /** Assembles an attempt in a worktree from its lease and its host. */
 
 import { randomUUID } from 'node:crypto';
+import { withinHardBudget } from '../executors/hard-budget.ts';
 import { outlastingOutages } from '../executors/model-outage.ts';
 import { outlastingStalls } from '../executors/stall.ts';
 import type { RunPlace } from '../git/place.ts';
@@ -177,7 +178,8 @@ function reviewerOf(attempt: Omit<Attempt, 'reviewer'>, task: WorktreeTask): Rev
     async agent() {
       const { executor, ...agent } = await chooseReviewer(spec, { ...host, repository: worktree.place.repository });
       const watched = outlastingStalls(executor, { stallMs: task.stallMs });
-      return { ...agent, executor: { name: executor.name, ...outlastingOutages(watched, { show }) } };
+      const patient = outlastingOutages(watched, { show });
+      return { ...agent, executor: { name: executor.name, ...withinHardBudget(patient, host.hardBudget) } };
     },
     task: () => lease.task(),
     commentsUpTo: () => lease.commentsUpTo,

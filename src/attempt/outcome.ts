@@ -65,6 +65,7 @@ export function outcomeOfRound(round: ExecutionResult): AttemptOutcome {
   const { code, hold, next = 'retry', outcome, reason = outcome } = round;
   const report = reportOfRound(round);
   if (outcome === 'completed') return { kind: 'completed', ...report };
+  if (round.isSuspended) return { kind: 'handed-back', ...report, reason };
   if (hold !== undefined) return { kind: 'handed-back', ...report, reason: hold.reason, hold };
   return { kind: 'failed', ...report, reason, next, ...present({ code }) };
 }

@@ -1,5 +1,6 @@
 /** What an attempt needs of the log and of its machine. Workers and claimants provide both. */
 
+import type { HardBudget } from '../executors/hard-budget.ts';
 import type { WorkEntry } from '../executors/history.ts';
 import type { Execution, ExecutionResult, Executor } from '../executors/port.ts';
 import type { Environment } from '../hooks/environment.ts';
@@ -59,6 +60,8 @@ export interface AttemptHost extends Pick<ReviewedWorker, 'executor' | 'model'> 
   variables(): Readonly<Record<string, string>>;
   /** The limits of all tasks together. */
   swarmBudget(): Execution['swarmBudget'];
+  /** Absent for a claim, which a budget does not stop. */
+  readonly hardBudget?: HardBudget;
 }
 
 export interface AttemptTrace {

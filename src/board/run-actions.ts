@@ -74,6 +74,7 @@ const resumption = z.strictObject({
   ...hosting,
   budgetTokens: z.int().positive().nullable().exactOptional(),
   budgetUsd: z.number().positive().nullable().exactOptional(),
+  hardBudget: z.boolean().exactOptional(),
 });
 
 type StartedRun = PublicRun & { readonly warnings: readonly string[] };
@@ -132,12 +133,12 @@ function sourceOf(
 
 async function detach(
   actor: Actor,
-  { budgetTokens, budgetUsd, notify }: z.output<typeof resumption>,
+  { budgetTokens, budgetUsd, hardBudget, notify }: z.output<typeof resumption>,
   plan: (context: RunContext) => Promise<PlannedRun>,
 ): Promise<StartedRun> {
   const warnings: string[] = [];
   const context: RunContext = { ...actor.context, warn: (warning) => void warnings.push(warning) };
-  const budget = present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd && microsOf(budgetUsd) });
+  const budget = present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd && microsOf(budgetUsd), hardBudget });
   const options: RunOptions = { ...UNATTENDED, budget, ...present({ notify }) };
   return { ...publicRun(await detachRun(await plan(context), options, context)), warnings };
 }

@@ -31,6 +31,7 @@ function reviewWhenOption(): Option {
 
 function withParser(option: Option, form: Form): Option {
   switch (form.kind) {
+    case 'boolean':
     case 'text':
     case 'review':
       return option;

@@ -122,6 +122,7 @@ export interface BudgetOptions {
   readonly budgetTokens?: number;
   /** Millionths of a dollar. */
   readonly budgetUsd?: number;
+  readonly hardBudget?: boolean;
 }
 
 export function executorOptions(): Option[] {
@@ -149,11 +150,12 @@ export function budgetOptions(): Option[] {
     new Option('--budget-tokens <n>', 'stop scheduling when all tasks together have used this many tokens').argParser(
       parseInteger(1, MAX_USAGE),
     ),
+    new Option('--hard-budget', 'also stop running agents at the budget; they continue when it is raised'),
   ];
 }
 
-export function budgetOf({ budgetTokens, budgetUsd }: BudgetOptions): UsageLimits {
-  return present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd });
+export function budgetOf({ budgetTokens, budgetUsd, hardBudget }: BudgetOptions): UsageLimits {
+  return present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd, hardBudget });
 }
 
 /** Dollars as millionths of one. */

@@ -137,6 +137,8 @@ export interface Execution extends PlanContext {
   readonly maxTurns: number | undefined;
   /** Budget of the task, and how much of it earlier attempts and earlier calls in this attempt have used. */
   readonly budget: UsageLimits & { readonly spent: Usage };
+  /** The cost, including `budget.spent`, at which this task alone would exhaust a hard budget of its run or swarm. */
+  readonly hardCostMicros?: number;
   /** Budget for all tasks of the swarm. The coordinator enforces it if the executor can report usage. */
   readonly swarmBudget: UsageLimits & {
     /** Set if it is the budget of a run. */
@@ -194,6 +196,8 @@ export interface ExecutionResult {
   readonly next?: 'retry' | 'final' | 'park';
   /** Set when the executor's account is temporarily unusable. The task did not fail, although `outcome` is `failed`. */
   readonly hold?: AccountHold;
+  /** A hard budget has stopped the call. The task did not fail, and continues when the budget allows it. */
+  readonly isSuspended?: true;
   /** Absent if the agent reported none. */
   readonly result?: AgentResult;
   /** Tools other than the shell whose use the client denied in this call. */

@@ -43,6 +43,8 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage
   readonly budget: {
     readonly maxTokens: number | null;
     readonly maxCostUsd: number | null;
+    /** Set if running agents stop at the limits too. */
+    readonly hard?: true;
     /** Describes the limit that is reached; no new work starts then. */
     readonly exhausted: string | null;
   };

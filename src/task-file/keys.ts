@@ -134,6 +134,15 @@ export const FILE_ONLY = {
     ],
     surfaces: ['api', 'mcpRun'],
   },
+  // Its flag is with those of the budget, which swarms have too.
+  hardBudget: {
+    type: types.BOOLEAN,
+    default: '`false`',
+    description:
+      'Whether the budget of the run also stops running agents, as with `--hard-budget`. It requires a budget.',
+    page: 'reference/hard-budget.md',
+    surfaces: ['api', 'board', 'mcpRun'],
+  },
   $schema: {
     type: types.WORK,
     description: 'The location of the JSON Schema, for editors. raft-manager does not read it.',
@@ -190,7 +199,7 @@ export const SHARED = {
     isFreeText: true,
     flag: ['--setup <command>', 'command that prepares each new worktree, e.g. "npm ci"'],
     surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'mcpTask', 'plan'],
-    hint: 'command that prepares a worktree',
+    hint: 'command to prepare a worktree',
   },
   verify: {
     type: types.WORK,
@@ -349,7 +358,7 @@ export const TASK_ONLY = {
     aliases: ['paths'],
     isFreeText: true,
     surfaces: ['mcpTask', 'planner'],
-    hint: 'paths or globs it will change',
+    hint: 'paths or globs to change',
     plannerHint: 'Paths or globs from the top of the repository that the task is expected to change.',
   },
   priority: {

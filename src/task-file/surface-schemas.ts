@@ -77,6 +77,8 @@ function schemaOf(name: KeyName, surface: Surface): z.ZodType {
     }
     case 'choice':
       return form.choices.length === 1 ? z.literal(form.choices) : z.enum(form.choices);
+    case 'boolean':
+      return z.boolean();
     case 'list':
       return z.array(z.string());
     case 'hosts':

@@ -39,7 +39,9 @@ export type Form =
   | { readonly kind: 'text'; readonly max?: number }
   | { readonly kind: 'integer'; readonly min?: number; readonly max?: number }
   | { readonly kind: 'choice'; readonly choices: readonly string[] }
-  | { readonly kind: 'dollars' | 'duration' | 'hosts' | 'list' | 'report' | 'review' | 'size' | 'variables' };
+  | {
+      readonly kind: 'boolean' | 'dollars' | 'duration' | 'hosts' | 'list' | 'report' | 'review' | 'size' | 'variables';
+    };
 
 /** A user writes it as `Written`, and it is read as `Value`. */
 export interface ValueType<Value = unknown, Written = Value> {
@@ -199,6 +201,17 @@ export const DURATION: ValueType<number, number | string> = {
     return reject(value, `\`${key}\` must be ${DURATION_RULE}, got ${kindName(value)}`, problems);
   },
   write: (millis) => `${millis / 1_000}s`,
+};
+
+export const BOOLEAN: ValueType<boolean> = {
+  name: '`true` or `false`',
+  schema: { type: 'boolean' },
+  form: { kind: 'boolean' },
+  read({ key, value }, problems) {
+    const scalar = scalarOf(value);
+    if (typeof scalar === 'boolean') return scalar;
+    return reject(value, `\`${key}\` must be ${BOOLEAN.name}, got ${kindName(value)}`, problems);
+  },
 };
 
 const OFF = ['off', false];

@@ -27,12 +27,12 @@ const MAX_CALLS = 2;
 /** Of an answer without a verdict, in the reason of the parked task. */
 const MAX_QUOTED_CHARS = 160;
 
-/** The reviewer's account cannot work for now. The task returns to the queue, and its next attempt starts at the review. */
+/** An account or a hard budget stops the reviewer. The task returns to the queue, and its next attempt starts at the review. */
 export class ReviewerOnHold extends Error {
-  readonly hold: AccountHold;
+  readonly hold: AccountHold | undefined;
 
-  constructor(hold: AccountHold) {
-    super(hold.reason);
+  constructor({ hold, reason }: Pick<ExecutionResult, 'hold' | 'reason'>) {
+    super(hold?.reason ?? reason);
     this.hold = hold;
   }
 }
@@ -160,7 +160,8 @@ export class TaskReviewer implements Reviewer {
     if ('error' in verdict) {
       if (usage !== undefined) await this.#record({ call: id, usage });
       signal.throwIfAborted();
-      if (answer.hold !== undefined && this.#options.onHold === 'release') throw new ReviewerOnHold(answer.hold);
+      const isOnHold = answer.hold !== undefined || answer.isSuspended === true;
+      if (isOnHold && this.#options.onHold === 'release') throw new ReviewerOnHold(answer);
       return answer.outcome === 'completed' ? { ...verdict, answer: answer.output } : verdict;
     }
     const model = present({ model: usage?.model ?? agent.model });

@@ -21,7 +21,7 @@ export interface AssignedTask {
   readonly fence: number;
   /** Aborted with reason `lost` (cancelled, expired, taken over) or `stopping`. */
   readonly signal: AbortSignal;
-  /** Dispatches `note` when the task's notes may have changed. */
+  /** Dispatches `note` when the task's notes may have changed, and `budget` when a budget has. */
   readonly changes: EventTarget;
   readonly queues: Pick<LocalQueues, 'logOf'>;
 }

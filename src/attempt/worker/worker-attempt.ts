@@ -1,3 +1,4 @@
+import { withinHardBudget } from '../../executors/hard-budget.ts';
 import { outlastingOutages } from '../../executors/model-outage.ts';
 import type { Execution, Executor } from '../../executors/port.ts';
 import { outlastingStalls } from '../../executors/stall.ts';
@@ -88,6 +89,7 @@ class WorkerAttempt {
       confinement: confinementOfAttempt(record.spec, options),
       hooks: this.#hooks,
       trace: options.tracer?.attemptOf(record, fence),
+      hardBudget: { changes: assigned.changes, left: () => machine.hardBudgetLeft(record.runId) },
       swarmBudget() {
         const run = record.runId === undefined ? undefined : machine.runs.get(record.runId);
         return { ...limitsOf(budgetOver(run, machine.settings)), ...budgetOwner(run) };
@@ -226,12 +228,13 @@ class WorkerAttempt {
   get #executor(): Pick<Executor, 'execute'> {
     const { clock, random, session } = this.#options;
     const watched = outlastingStalls(this.#options.executor, { clock, stallMs: this.#record.spec.stallMs });
-    const executor = outlastingOutages(watched, {
+    const patient = outlastingOutages(watched, {
       clock,
       random,
       show: (reason) => showDelay(this.#lease, session, { phase: 'working', reason }),
     });
-    const { confinement, transcript } = this.#host;
+    const { confinement, hardBudget, transcript } = this.#host;
+    const executor = withinHardBudget(patient, hardBudget);
     return {
       execute: async (round) => {
         // An earlier round may have deleted the directory.
@@ -324,7 +327,8 @@ function failed(reason: string, details: Partial<Failed> = {}): Failed {
 function outcomeOfError(error: unknown): AttemptOutcome {
   // The log has ended the lease, and the executor noticed it first.
   if (hasCode(error, 'STALE_FENCE', 'BUDGET_EXHAUSTED')) return { kind: 'lost' };
-  if (error instanceof ReviewerOnHold) return { kind: 'handed-back', reason: error.hold.reason, hold: error.hold };
+  if (error instanceof ReviewerOnHold)
+    return { kind: 'handed-back', reason: error.message, ...present({ hold: error.hold }) };
   return failed(messageOf(error));
 }
 

@@ -169,6 +169,8 @@ export class Worker {
     if (event.type === 'run') this.#joinIfDeferred();
     if (event.type === 'task') this.#onTask(event.taskId);
     if (event.type === 'note') this.#onNote(event.taskId);
+    // A hard budget may run out after another one, which is no `budget` event.
+    if (event.type === 'budget' || event.type === 'configured' || event.type === 'turn') this.#onBudget();
     if (this.#isGrant(event)) this.#leases.schedule();
   }
 
@@ -176,6 +178,10 @@ export class Worker {
     for (const attempt of this.#running) {
       if (attempt.taskId === taskId) attempt.changes.dispatchEvent(new Event('note'));
     }
+  }
+
+  #onBudget(): void {
+    for (const { changes } of this.#running) changes.dispatchEvent(new Event('budget'));
   }
 
   #isGrant(event: TaskEvent): boolean {
@@ -193,6 +199,7 @@ export class Worker {
     const touched = [...this.#running].map(({ taskId }) => taskId);
     for (const taskId of [...touched, ...machine.heldBy(instanceId)]) this.#onTask(taskId);
     for (const taskId of touched) this.#onNote(taskId);
+    this.#onBudget();
     this.#leases.schedule();
     this.#keeper?.look();
   }
@@ -327,7 +334,7 @@ export class Worker {
         // An older member would not understand it: the task begins again at once, and reaches the limit again.
         const accountHold = hold === undefined || this.#options.machine.level < WORKTREE_LEVEL ? {} : { hold };
         const release = { kind: 'release', ...task, reason, ...measured, ...accountHold } as const;
-        if (hold === undefined) await session.execute(release, { timeoutMs: LEAVE_TIMEOUT_MS });
+        if (hold === undefined && signal.aborted) await session.execute(release, { timeoutMs: LEAVE_TIMEOUT_MS });
         else await this.#send(release, signal);
         return;
       }

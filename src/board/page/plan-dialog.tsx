@@ -84,7 +84,7 @@ function Goal(): JSX.Element {
 }
 
 function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
-  const { budget, revision } = planDraft.value;
+  const { budget, hardBudget, revision } = planDraft.value;
   const isBusy = planActivity.value !== undefined;
   const problems = planProblems.value;
   const top = useRef<HTMLHeadingElement>(null);
@@ -127,6 +127,12 @@ function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
             value={budget}
             onInput={({ currentTarget }) => changeDraft({ budget: currentTarget.value })}
           />
+          {budget.trim() !== '' && (
+            <label>
+              <input type="checkbox" checked={hardBudget} onChange={() => changeDraft({ hardBudget: !hardBudget })} />{' '}
+              Also stop running agents
+            </label>
+          )}
         </div>
         <button type="button" class="primary" aria-disabled={isBusy} onClick={() => void startPlan(plan, onStarted)}>
           Start run

@@ -13,6 +13,7 @@ interface Draft {
   readonly model: string;
   /** In US dollars, as typed; empty for no limit. */
   readonly budget: string;
+  readonly hardBudget: boolean;
   /** The latest valid plan. */
   readonly plan: DraftedPlan | null;
   /** Its task file, with the user's edits. */
@@ -22,7 +23,7 @@ interface Draft {
 }
 
 const NO_PLAN = { plan: null, text: '', revision: '' };
-const EMPTY: Draft = { goal: '', executor: '', planner: '', model: '', budget: '', ...NO_PLAN };
+const EMPTY: Draft = { goal: '', executor: '', planner: '', model: '', budget: '', hardBudget: false, ...NO_PLAN };
 const STORED = 'plan';
 
 export const planDraft = signal<Draft>({ ...EMPTY, ...JSON.parse(sessionStorage.getItem(STORED) ?? '{}') });
@@ -122,10 +123,10 @@ export function startPlan(plan: DraftedPlan, onStarted: () => void): Promise<voi
 }
 
 /** @throws RequestError */
-function budgetOf({ budget }: Draft): { readonly budgetUsd?: number } {
+function budgetOf({ budget, hardBudget }: Draft): { readonly budgetUsd?: number; readonly hardBudget?: true } {
   if (budget.trim() === '') return {};
   const budgetUsd = Number(budget);
-  if (Number.isFinite(budgetUsd) && budgetUsd > 0) return { budgetUsd };
+  if (Number.isFinite(budgetUsd) && budgetUsd > 0) return { budgetUsd, ...(hardBudget && { hardBudget }) };
   throw new RequestError('BAD_INPUT', 'The budget must be a positive number, such as 5 or 0.50.');
 }
 

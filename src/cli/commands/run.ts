@@ -57,6 +57,7 @@ const WITH_RESUME: readonly string[] = [
   'budgetTokens',
   'budgetUsd',
   'compactEtcd',
+  'hardBudget',
   'outageLimitMs',
   'pr',
   'prePush',

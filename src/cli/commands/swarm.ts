@@ -66,7 +66,7 @@ function budgetCommand(): Command {
     .action(async (options: RunChoice & BudgetOptions & { readonly none?: true }) => {
       const given = budgetOf(options);
       const limits = options.none ? { maxTokens: null, maxCostMicros: null, ...given } : given;
-      if (!hasLimits(limits)) {
+      if (!hasLimits(limits) && !options.hardBudget) {
         throw new SwarmError('BAD_INPUT', 'specify --budget-usd, --budget-tokens or --none');
       }
       const { candidates, run } = await chosenRun(options, 'unfinished');
@@ -77,12 +77,13 @@ function budgetCommand(): Command {
         );
       }
       const settings = await run.execute({ kind: 'configure', ...limits });
-      const { maxTokens, maxCostMicros } = settings;
+      const { maxTokens, maxCostMicros, hardBudget } = settings;
       const budget = {
         maxTokens: isBound(maxTokens) ? maxTokens : null,
         maxCostUsd: isBound(maxCostMicros) ? usdOf(maxCostMicros) : null,
+        ...(hardBudget && { hard: hardBudget }),
       };
-      printResult(options, budget, `budget: ${budgetWords(settings)}`);
+      printResult(options, budget, `budget: ${budgetWords(settings)}${hardBudget ? ' (hard)' : ''}`);
     });
   for (const option of budgetOptions()) command.addOption(option);
   return command;

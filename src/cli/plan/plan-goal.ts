@@ -1,4 +1,5 @@
 /** The steps of `plan`: check everything that can be checked for free, plan, save, and ask. */
+
 import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,6 +18,7 @@ import { readPlan } from '../../runs/planning/read-plan.ts';
 import { checkPlanPath, savePlan } from '../../runs/planning/save.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
+import { checkHardBudget } from '../../swarm/hosting/bootstrap.ts';
 import { fieldOf, keysOf, pickFields, writeKeys } from '../../task-file/fields.ts';
 import { readTaskText } from '../../task-file/task-file.ts';
 import { EXIT, Interrupts, printable, reportError, warn } from '../exit.ts';
@@ -63,6 +65,7 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
   const context = flags.run ? await runContext(flags) : readContext(flags);
   const invocation = { context, flags };
   checkUsage(goal, flags);
+  checkHardBudget(flags);
   const overwrite = await mayOverwrite(invocation);
   const into = await targetOf(invocation);
   const keys = pickFields(keysOf('plan'), present({ ...flags, into }));

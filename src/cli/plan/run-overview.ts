@@ -19,6 +19,7 @@ export async function runSettings(
   const limits = [
     ...(budgetUsd === undefined ? [] : [usdText(budgetUsd)]),
     ...(budgetTokens === undefined ? [] : [`${budgetTokens} tokens`]),
+    ...(run.hardBudget ? ['hard'] : []),
   ];
   return [
     ['agents', [...executors].map(([name, count]) => `${count} x ${name}`).join(', ')],

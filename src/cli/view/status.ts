@@ -108,11 +108,12 @@ function budgetLines(overview: Pick<Overview, 'usage' | 'budget'> | undefined): 
 }
 
 /** `1000 tokens and $5.00`; empty without limits. */
-export function limitsText({ maxCostUsd, maxTokens }: Overview['budget']): string {
-  return [
+export function limitsText({ hard, maxCostUsd, maxTokens }: Overview['budget']): string {
+  const limits = [
     ...(maxTokens === null ? [] : [`${maxTokens} tokens`]),
     ...(maxCostUsd === null ? [] : [usdText(microsOf(maxCostUsd))]),
   ].join(' and ');
+  return hard ? `${limits} (hard)` : limits;
 }
 
 /** The output of `status --brief`. */

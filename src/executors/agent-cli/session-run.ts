@@ -121,7 +121,7 @@ export class SessionRun {
     const ending = this.#endingOf(run);
     // Saving a turn that exhausts the budget would park a task that is already finished.
     if (ending && mayContinue(ending, call.execution) && this.#exhaustion() === undefined) this.#saveTurn();
-    if (!ending && signal.reason === SUSPENDED && this.#transcript.turns > 0) this.#saveTurn();
+    if (!ending && this.#isSuspended() && this.#transcript.turns > 0) this.#saveTurn();
     this.#record(textEntries('notice', run.stderr));
     this.#keepSession();
     // Clients run each command in a separate process session, and leave some running.
@@ -212,6 +212,15 @@ export class SessionRun {
   #exhaustion(): string | undefined {
     const { budget } = this.#options.call.execution;
     return exhaustion(addUsage(budget.spent, this.#transcript.usage ?? NO_USAGE), budget);
+  }
+
+  /** Whether a stall or a hard budget has stopped the client, possibly before it completed a turn. */
+  #isSuspended(): boolean {
+    const { hardCostMicros, signal } = this.#options.call.execution;
+    const { end } = this.#transcript;
+    return (
+      signal.reason === SUSPENDED || (hardCostMicros !== undefined && end?.kind === 'failed' && end.code === 'BUDGET')
+    );
   }
 
   #isOutOfTurns(): boolean {

@@ -5,7 +5,7 @@ import { nextRetry, RETRY_POLICY, type RetryPolicy } from '../../protocol/retry.
 import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '../../tasks/task/usage.ts';
 import { endingOf, mayContinue } from '../agent-result.ts';
 import { callLine } from '../call-line.ts';
-import type { Execution } from '../port.ts';
+import { type Execution, SUSPENDED } from '../port.ts';
 import {
   type Conversation,
   encodeConversation,
@@ -108,6 +108,7 @@ export class AgentLoop {
 
   /** Runs one turn. Returns undefined if another turn is needed. */
   async #turn(): Promise<LoopEnd | undefined> {
+    this.#options.signal.throwIfAborted();
     const exhausted = this.#exhaustion();
     if (exhausted !== undefined) return { kind: 'failed', failure: outOfBudget(exhausted) };
     const response = await this.#requestWithRetries();
@@ -256,7 +257,8 @@ export class AgentLoop {
       usage: this.#usage,
       state: encodeConversation(this.#conversation),
     });
-    signal.throwIfAborted();
+    // A final answer stands, even if its own cost has exhausted a hard budget.
+    if (signal.reason !== SUSPENDED) signal.throwIfAborted();
   }
 }
 

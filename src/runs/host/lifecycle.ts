@@ -1,6 +1,7 @@
 /** Hosts a planned run: starts its workers, follows the tasks, lands the result and cleans up. */
 
 import { basename } from 'node:path';
+import { isExecutorName } from '../../agents/executor-name.ts';
 import type { RunEnd } from '../../integrations/notifications/message.ts';
 import { type Notifier, openNotifier } from '../../integrations/notifications/notify.ts';
 import { systemClock } from '../../node/clock.ts';
@@ -41,7 +42,7 @@ import { placeRun } from './placement.ts';
 import type { PlannedRun } from './plan.ts';
 import { type RunReport, readPatches, saveFailureOutput, summaryOf } from './report.ts';
 import { outageLimitOf, worktreesOf } from './settings.ts';
-import { PATIENT, queueTasks, type Review, recordStart, takenNames, tasksInRun } from './start.ts';
+import { checkRunBudget, PATIENT, queueTasks, type Review, recordStart, takenNames, tasksInRun } from './start.ts';
 
 export interface RunOptions {
   /** Limits for all tasks together; an absent limit keeps its stored value. */
@@ -82,6 +83,7 @@ export async function executeRun(
   caller: RunContext,
 ): Promise<RunReport> {
   const context = { ...caller, warn: (text: string) => host.onEvent({ type: 'warning', text }) };
+  checkRunBudget(run, options.budget);
   const unlock = await takeRunLock(context, run.key);
   const folder = runFolderOf(context.project, run.key);
   let notifier: Notifier | undefined;
@@ -299,7 +301,9 @@ class HostedRun {
     if (isEmbedded || !tasks.some(isPrompt)) return;
     const executors = roster.nodes.map((node) => executorOf(roster, node));
     const run = await logStore(client, runId).run();
-    for (const text of await budgetWarnings(run, executors)) this.#execution.context.warn(text);
+    const reviewers = run.budget.hard ? tasks.flatMap(({ worktree }) => worktree?.review?.executor ?? []) : [];
+    for (const text of await budgetWarnings(run, [...executors, ...reviewers.filter(isExecutorName)]))
+      this.#execution.context.warn(text);
   }
 
   /** Undefined for a run without worktrees. */

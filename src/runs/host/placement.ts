@@ -69,7 +69,7 @@ function mayReshape(standing: SwarmFolder): boolean {
 }
 
 /** The budget and the lease belong to the run. */
-function sharedRoster({ maxCostMicros: _cost, maxTokens: _tokens, ...roster }: Roster): Roster {
+function sharedRoster({ hardBudget: _hard, maxCostMicros: _cost, maxTokens: _tokens, ...roster }: Roster): Roster {
   return {
     ...roster,
     name: 'swarm',

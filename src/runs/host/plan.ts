@@ -52,6 +52,8 @@ export interface PlannedRun {
   readonly tasks: readonly TaskSpec[];
   /** Tasks that were edited in the task file since the run was interrupted. */
   readonly changed: readonly TaskSpec[];
+  /** The options or the task file make its budget hard. */
+  readonly hardBudget?: true;
   /** The value of `--compact-etcd`. */
   readonly retentionMs?: Millis;
 }
@@ -91,7 +93,11 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   const key = newRunKey();
   const swarmOptions =
     worktrees === undefined ? options : { ...options, agentFile: options.agentFile ?? [WORKTREE_AGENT] };
-  const planned = await planFromOptions(swarmOptions, { ...context, name: key, secured: false });
+  const { hardBudget, isHardInRoster } = hardBudgetOf(given, parsed);
+  const planned = await planFromOptions(
+    { ...swarmOptions, hardBudget: isHardInRoster },
+    { ...context, name: key, secured: false },
+  );
   const roster: Roster = { ...planned, ...present({ worktrees: worktrees?.root, verifyJobs: options.verifyJobs }) };
   checkCapabilities(taskFile, await capabilitiesOf(roster));
   const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);
@@ -108,7 +114,23 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     ? []
     : [noReviewerWarning(taskFile), await sandboxWarnings(taskFile.tasks, roster, environment)];
   for (const text of aboutAgents.flat()) warn(text);
-  return { key, name, settings, tasks: taskFile.tasks, changed: [], ...present({ base, file, into, retentionMs }) };
+  return {
+    key,
+    name,
+    settings,
+    tasks: taskFile.tasks,
+    changed: [],
+    ...present({ base, file, hardBudget, into, retentionMs }),
+  };
+}
+
+/** The roster has only the limits of the command line. Other surfaces give theirs when the run starts. */
+function hardBudgetOf(
+  given: PlanOptions,
+  file: TaskFile,
+): { readonly hardBudget?: true; readonly isHardInRoster: boolean } {
+  if ((given.hardBudget ?? file.hardBudget) !== true) return { isHardInRoster: false };
+  return { hardBudget: true, isHardInRoster: (given.budgetUsd ?? given.budgetTokens) !== undefined };
 }
 
 function warningsOf({ tasks, warnings }: TaskFile): readonly string[] {

@@ -191,7 +191,13 @@ async function withEdits(
   if (repository !== undefined) for (const warning of await checkDirectories(repository, changed)) warn(warning);
   if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);
   const outageLimitMs = { ...settings.outageLimitMs, inFile: read.outageLimitMs };
-  return { ...run, settings: { ...settings, defaults: read.defaults, outageLimitMs, merging }, changed, tasks };
+  return {
+    ...run,
+    settings: { ...settings, defaults: read.defaults, outageLimitMs, merging },
+    changed,
+    tasks,
+    ...(read.hardBudget && { hardBudget: true }),
+  };
 }
 
 /** An edit of `batch` applies, but a result keeps the `history` that it started with. */

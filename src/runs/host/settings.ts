@@ -20,6 +20,7 @@ import { defaultRoot } from '../../worktree/open/worktree-root.ts';
 /** Without the bounds of the reader, so that the values of every release stay valid. */
 function storedValue(form: Form): z.ZodMiniType {
   if (form.kind === 'choice') return z.enum(form.choices);
+  if (form.kind === 'boolean') return z.boolean();
   if (form.kind === 'text') return z.string();
   if (form.kind === 'list' || form.kind === 'hosts') return z.readonly(z.array(z.string()));
   if (form.kind === 'variables') return z.record(z.string(), z.string());

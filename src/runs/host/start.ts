@@ -1,6 +1,8 @@
 /** Records a run and its tasks in the log. */
+
 import { runsWithBranches } from '../../git/branches.ts';
 import { type OutageWaitOptions, waitOutOutage } from '../../node/outage-wait.ts';
+import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
@@ -11,7 +13,7 @@ import { parseCommand } from '../../tasks/commands/schema.ts';
 import { choicesOf, commandFor, type Decisions, waitsForPerson } from '../../tasks/task/decision.ts';
 import { ABANDONED } from '../../tasks/task/submission.ts';
 import { waitsForSubmission } from '../../tasks/task/submission-gate.ts';
-import { limitsOf, type UsageLimits } from '../../tasks/task/usage.ts';
+import { hardBudgetError, limitsOf, type UsageLimits } from '../../tasks/task/usage.ts';
 import { pushResult } from '../../worktree/result/remote.ts';
 import type { RunContext } from '../context.ts';
 import { Catalog } from '../read/catalog.ts';
@@ -26,6 +28,16 @@ export interface Review {
 
 /** The first election can be slow on a busy machine. */
 export const PATIENT = { timeoutMs: 60_000 } as const;
+
+function limitsAtStart({ hardBudget, resumedIn, settings }: PlannedRun, budget: UsageLimits): UsageLimits {
+  return { ...(resumedIn === undefined && limitsOf(settings.roster)), ...present({ hardBudget }), ...limitsOf(budget) };
+}
+
+/** @throws SwarmError BAD_INPUT if a new run has a hard budget without a limit. The log checks a resumed one. */
+export function checkRunBudget(run: PlannedRun, budget: UsageLimits): void {
+  const error = run.resumedIn === undefined ? hardBudgetError(limitsAtStart(run, budget)) : undefined;
+  if (error !== undefined) throw new SwarmError('BAD_INPUT', error);
+}
 
 /** Creates or resumes the run's record, and scopes `client` to it. An absent limit of `budget` keeps its value. */
 export async function recordStart(
@@ -45,7 +57,7 @@ export async function recordStart(
     ...present({ base, file, into, sharesBudget: settings.sharesBudget }),
   };
   const adopt = readReleasedRun(folder) !== undefined;
-  const limits = { ...(run.resumedIn === undefined ? limitsOf(settings.roster) : {}), ...limitsOf(budget) };
+  const limits = limitsAtStart(run, budget);
   // Otherwise an interrupted task could start again in its old form.
   const paused = run.changed.length === 0 ? {} : { paused: 'applying the edits to the task file' };
   const held = await client.execute(

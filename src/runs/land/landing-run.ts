@@ -1,10 +1,12 @@
 /** The run in which an agent reconciles the result of an ended run with new commits on its target. */
+
 import { checkExecutor, createWorkforce } from '../../executors/registry.ts';
 import { hasCode } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { executorOf, newClusterId } from '../../swarm/data-dir/roster.ts';
 import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import type { RunRecord } from '../../tasks/run/run-record.ts';
 import { microsOf, tokensOf } from '../../tasks/task/usage.ts';
 import { findBranchEdit } from '../../worktree/result/result-edit.ts';
 import type { RunContext } from '../context.ts';
@@ -68,11 +70,12 @@ export async function planLandingRun(
 }
 
 /** At least 1 of each, because 0 means no limit. */
-function budgetLeft({ budget, usage }: RunJson): { readonly maxTokens?: number; readonly maxCostMicros?: number } {
+function budgetLeft({ budget, usage }: RunJson): RunRecord['budget'] {
   const { maxCostUsd, maxTokens } = budget;
   return present({
     maxTokens: maxTokens === null ? undefined : Math.max(1, maxTokens - tokensOf(usage)),
     maxCostMicros: maxCostUsd === null ? undefined : Math.max(1, microsOf(maxCostUsd) - usage.costMicros),
+    hardBudget: budget.hard,
   });
 }
 

@@ -1,20 +1,42 @@
 /** Tells the user, before tasks start, that an executor cannot enforce the budget of their run. */
+
 import type { ExecutorName } from '../../agents/executor-name.ts';
+import type { Executor } from '../../executors/port.ts';
 import { createExecutor } from '../../executors/registry.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 
 /** One warning for each executor that does not report the usage that the budget limits. */
 export async function budgetWarnings(
-  { budget, id }: { readonly id: string; readonly budget: Pick<RunJson['budget'], 'maxCostUsd' | 'maxTokens'> },
+  {
+    budget,
+    id,
+  }: { readonly id: string; readonly budget: Pick<RunJson['budget'], 'hard' | 'maxCostUsd' | 'maxTokens'> },
   names: readonly ExecutorName[],
 ): Promise<readonly string[]> {
   if ((budget.maxCostUsd ?? budget.maxTokens) === null) return [];
   const executors = await Promise.all([...new Set(names)].map(createExecutor));
   return executors.flatMap(({ name, reports = 'cost' }) => {
-    if (reports === 'cost' || (reports === 'tokens' && budget.maxCostUsd === null)) return [];
+    if (reports === 'cost' || (reports === 'tokens' && budget.maxCostUsd === null)) {
+      return budget.hard ? hardBudgetWarnings({ name, reports }, budget.maxCostUsd) : [];
+    }
     const kind = budget.maxCostUsd === null ? 'token' : 'cost';
     const instead =
       reports === 'tokens' ? 'a token budget (--budget-tokens)' : 'a task `timeout` or the claude-code executor';
     return `executor "${name}" cannot enforce the ${kind} budget, so its tasks will be parked; remove the budget with "raft-manager swarm budget --none --run ${id}", and use ${instead} instead`;
   });
+}
+
+function hardBudgetWarnings(
+  { name, reports }: Pick<Executor, 'name' | 'reports'>,
+  maxCostUsd: number | null,
+): readonly string[] {
+  if (reports === 'tokens') {
+    return [
+      `executor "${name}" reports its tokens only at the end of a call, so each agent can exceed the hard budget by a whole call; \`maxTurns\` and \`timeout\` limit a call`,
+    ];
+  }
+  if (name !== 'opencode' || maxCostUsd === null) return [];
+  return [
+    `executor "${name}" reports no cost for models whose price it does not know; limit those with --budget-tokens`,
+  ];
 }

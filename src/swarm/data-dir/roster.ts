@@ -54,6 +54,7 @@ const rosterSchema = z.strictObject({
   /** Budget of all tasks together, until one is set in the log. */
   maxTokens: z.exactOptional(z.int().check(z.positive())),
   maxCostMicros: z.exactOptional(z.int().check(z.positive())),
+  hardBudget: z.exactOptional(z.literal(true)),
   /** Absolute folder of the worktrees of tasks. Default: beside the repository. */
   worktrees: z.exactOptional(z.string()),
   /** Runs of `verify` at a time on this machine. Default: 1. */

@@ -1,4 +1,5 @@
 /** Plans a new swarm from the user's options and agent files. */
+
 import { resolve } from 'node:path';
 import type { AgentDefinition } from '../../agents/definition.ts';
 import type { ExecutorName } from '../../agents/executor-name.ts';
@@ -9,6 +10,7 @@ import { decideHooks } from '../../executors/trust/hook-policy.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { DEFAULT_INSTANCES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { hardBudgetError } from '../../tasks/task/usage.ts';
 import type { CompactOptions } from '../data-dir/etcd-retention.ts';
 import { checkExposure } from '../data-dir/link-credentials.ts';
 import { executorOf, type Roster } from '../data-dir/roster.ts';
@@ -28,6 +30,7 @@ export interface BootstrapOptions extends CompactOptions {
   readonly budgetTokens?: number;
   /** Millionths of a dollar. */
   readonly budgetUsd?: number;
+  readonly hardBudget?: boolean;
   readonly engine?: string;
   readonly host?: string;
   readonly advertise?: string;
@@ -59,6 +62,7 @@ export async function planFromOptions(
   if (host !== undefined) {
     checkExposure(host, secured, `"raft-manager security init", and then "raft-manager up --host ${host}"`);
   }
+  checkHardBudget(options);
   checkWorkers(options);
   const definitions = await loadDefinitions(options.agentFile ?? [], warn);
   const executors = workers === undefined && executor === undefined ? await executorsIn(definitions) : new Map();
@@ -75,6 +79,7 @@ export async function planFromOptions(
     work: {
       executor: executor ?? workers?.[0] ?? 'command',
       ...present({ model, maxTurns, maxTokens: options.budgetTokens, maxCostMicros: options.budgetUsd }),
+      ...(options.hardBudget && { hardBudget: true }),
     },
     ...present({ engine, host, advertised: options.advertise, verifyEveryMs: options.verifyEvery, workers }),
     executors,
@@ -127,4 +132,10 @@ async function checkHooks(
     if (policy.required) throw new SwarmError('HOOK_DENIED', policy.reason);
     warn(`running tasks without hooks: ${policy.reason}`);
   }
+}
+
+/** @throws SwarmError BAD_INPUT for a hard budget without a limit. */
+export function checkHardBudget({ budgetTokens, budgetUsd, hardBudget }: BootstrapOptions): void {
+  const error = hardBudgetError(present({ hardBudget, maxCostMicros: budgetUsd, maxTokens: budgetTokens }));
+  if (error !== undefined) throw new SwarmError('BAD_INPUT', error);
 }

@@ -102,6 +102,7 @@ function checkFixed(roster: Roster, given: GivenOptions, { standing }: ProjectFo
     ['--port', given.port, first?.port, separate],
     ['--budget-usd', given.budgetUsd, roster.maxCostMicros, budget],
     ['--budget-tokens', given.budgetTokens, roster.maxTokens, budget],
+    ['--hard-budget', given.hardBudget, roster.hardBudget, budget],
   ] as const;
   for (const [flag, wanted, stored, remedy] of fixed) {
     if (wanted === undefined || wanted === stored) continue;

@@ -27,7 +27,7 @@ export interface FoundingPlan {
   /** Between two comparisons of the instances; 0: never. */
   readonly verifyEveryMs?: number;
   /** Who does the work, and what it may use up; default: tasks run in a shell. */
-  readonly work?: Pick<Roster, 'executor' | 'model' | 'maxTurns' | 'maxTokens' | 'maxCostMicros'>;
+  readonly work?: Pick<Roster, 'executor' | 'model' | 'maxTurns' | 'maxTokens' | 'maxCostMicros' | 'hardBudget'>;
   /** Who does the work of single instances, in their order. Without it those of their definitions do. */
   readonly workers?: readonly ExecutorName[];
   /** By definition, for those that name their executor. */

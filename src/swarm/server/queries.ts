@@ -128,7 +128,7 @@ export function findDetail(machine: TaskMachine, name: string): Answers['task'] 
 }
 
 export function overviewOf(machine: TaskMachine, now: number): Overview {
-  const { maxTokens, maxCostMicros } = machine.settings;
+  const { maxTokens, maxCostMicros, hardBudget } = machine.settings;
   const upgrade = announcedUpgrade(machine);
   return {
     paused: machine.paused ?? null,
@@ -142,6 +142,7 @@ export function overviewOf(machine: TaskMachine, now: number): Overview {
     budget: {
       maxTokens: isBound(maxTokens) ? maxTokens : null,
       maxCostUsd: isBound(maxCostMicros) ? usdOf(maxCostMicros) : null,
+      ...(hardBudget && { hard: hardBudget }),
       exhausted: machine.exhausted ?? null,
     },
     holds: machine.holds.filter(({ until }) => until > now),

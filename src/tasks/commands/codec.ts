@@ -125,7 +125,7 @@ const reported = { exitCode: integer, usage, result: agentResult, denied: texts,
 const measured = { ...reported, work };
 const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), until: natural, reason: text });
 
-const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive) };
+const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive), hardBudget: truth };
 const runFence = { runId: text, fence: positive };
 const runPlan = record<command.RunPlan>(
   { settings: text },

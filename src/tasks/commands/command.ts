@@ -417,7 +417,7 @@ export interface ResultValues extends QueueResultValues, ReviewResultValues {
   readonly pause: { readonly paused: true };
   readonly resume: { readonly paused: false };
   /** 0 for a limit that was removed. */
-  readonly configure: Partial<Readonly<Record<'maxTokens' | 'maxCostMicros', number>>> &
+  readonly configure: Partial<Readonly<Record<'maxTokens' | 'maxCostMicros', number> & { hardBudget: true }>> &
     Readonly<Record<'maxActive' | 'attempts' | 'leaseMs', number>>;
   readonly reserve: ReservationFence & { readonly leaseMs: number };
   readonly 'release-reservation': ReservationFence;

@@ -106,6 +106,9 @@ function usesUnattendedFields(command: TaskCommand): boolean {
       return command.tasks.some(hasUnattendedFields);
     case 'revise':
       return hasUnattendedFields(command.task);
+    case 'configure':
+    case 'start-run':
+      return 'hardBudget' in command;
     case 'report-phase':
       return command.phase === 'review';
     default:

@@ -186,6 +186,7 @@ const recordWrite = z.strictObject({
 const budget = {
   maxTokens: amount.positive().nullable().exactOptional(),
   maxCostMicros: amount.positive().nullable().exactOptional(),
+  hardBudget: z.boolean().exactOptional(),
 };
 const fencedRun = { runId: id, fence: index };
 const runPlan = z.strictObject({

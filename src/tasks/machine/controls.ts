@@ -4,7 +4,17 @@ import { hasEnded, runExhaustion, usageWithoutRuns } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { queueTask } from '../task/dependencies.ts';
 import type { TaskRecord } from '../task/task.ts';
-import { addUsage, exhaustion, furthest, NO_USAGE, type Usage, type UsageLimits, usageSince } from '../task/usage.ts';
+import {
+  addUsage,
+  exhaustion,
+  furthest,
+  hardBudgetError,
+  isBound,
+  NO_USAGE,
+  type Usage,
+  type UsageLimits,
+  usageSince,
+} from '../task/usage.ts';
 import { accept, type Change, type Held, putRun, refuse, unknownRun } from './change.ts';
 import type { MachineState } from './state.ts';
 
@@ -51,6 +61,8 @@ export function configure(change: Change, command: CommandOf<'configure'>): Task
   const { runId } = command;
   const run = runId === undefined ? undefined : state.runs.get(runId);
   if (runId !== undefined && run === undefined) return unknownRun(runId);
+  const error = hardBudgetError(command, run?.budget ?? state.settings);
+  if (error !== undefined) return refuse('BAD_INPUT', error);
   const { maxActive, attempts, leaseMs } = state.settings;
   const before = budgetsAffectedBy(state, run);
   const shared = {
@@ -67,12 +79,17 @@ export function configure(change: Change, command: CommandOf<'configure'>): Task
   return accept({ ...shared, ...budget });
 }
 
-/** The state contains no null: a removed limit is stored as 0. */
+/** The state contains no null: a removed limit is stored as 0. A budget stays hard while it has a limit. */
 export function limitsAfter(before: RunRecord['budget'], changed: UsageLimits): RunRecord['budget'] {
-  const { maxTokens = before.maxTokens, maxCostMicros = before.maxCostMicros } = changed;
+  const {
+    maxTokens = before.maxTokens,
+    maxCostMicros = before.maxCostMicros,
+    hardBudget = before.hardBudget,
+  } = changed;
   return {
     ...(maxTokens === undefined ? {} : { maxTokens: maxTokens ?? 0 }),
     ...(maxCostMicros === undefined ? {} : { maxCostMicros: maxCostMicros ?? 0 }),
+    ...(hardBudget === true && (isBound(maxTokens) || isBound(maxCostMicros)) && { hardBudget }),
   };
 }
 

@@ -9,6 +9,7 @@ import { endIdleDelays, expireQueue, releaseQueue, reportQueue, startQueue, take
 import type { QueueRecord } from '../queue/queue-record.ts';
 import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from '../queue/queue-view.ts';
 import { updateRepairTurns } from '../queue/repair-turns.ts';
+import { type BudgetLeft, hardBudgetLeft } from '../run/hard-budget.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from '../run/run.ts';
 import {
   cancelRun,
@@ -236,6 +237,10 @@ export class TaskMachine {
   /** Why the swarm's budget allows no new work; undefined while some is left. */
   get exhausted(): string | undefined {
     return exhaustionOf(this.#state, undefined);
+  }
+
+  hardBudgetLeft(runId: string | undefined): BudgetLeft {
+    return hardBudgetLeft(this.#state, runId);
   }
 
   /** SHA-256 of the blobs that hold the saved state of open tasks. */

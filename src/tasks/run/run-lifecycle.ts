@@ -19,7 +19,7 @@ import { returnLease } from '../task/lease.ts';
 import { cancel } from '../task/lifecycle.ts';
 import { isFinished, leaseOf, type TaskRecord, toJson } from '../task/task.ts';
 import { qualifiedId } from '../task/task-id.ts';
-import { NO_USAGE } from '../task/usage.ts';
+import { hardBudgetError, NO_USAGE } from '../task/usage.ts';
 import { canProgress, isActive, isFinal } from './completion.ts';
 import { hasEnded, runExhaustion, runWithKey, tasksOfRun } from './run.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
@@ -28,6 +28,8 @@ import type { RunPhase, RunRecord } from './run-record.ts';
 export function startRun(change: Change, command: CommandOf<'start-run'>): TaskResult<'start-run'> {
   const known = runWithKey(change.state, command.key);
   if (known !== undefined && hasEnded(known.phase)) return ended(known);
+  const error = hardBudgetError(command, known?.budget);
+  if (error !== undefined) return refuse('BAD_INPUT', error);
   const created = known ?? createRun(change, command);
   if ('ok' in created) return created;
   const { paused: _resumed, ...run } = created;

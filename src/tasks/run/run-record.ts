@@ -24,7 +24,7 @@ export interface RunRecord {
   readonly createdAt: number;
   readonly changedAt: number;
   /** A limit of 0 was removed. */
-  readonly budget: { readonly maxTokens?: number; readonly maxCostMicros?: number };
+  readonly budget: { readonly maxTokens?: number; readonly maxCostMicros?: number; readonly hardBudget?: true };
   readonly usage: Usage;
   /** The reason for the pause. */
   readonly paused?: string;

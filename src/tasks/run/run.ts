@@ -34,6 +34,8 @@ export interface RunJson {
   readonly budget: {
     readonly maxTokens: number | null;
     readonly maxCostUsd: number | null;
+    /** Set if running agents stop at the limits too. */
+    readonly hard?: true;
     /** The limit that is reached. */
     readonly exhausted: string | null;
   };
@@ -111,7 +113,7 @@ export function budgetOver(run: RunRecord | undefined, swarm: RunRecord['budget'
 
 /** The run, if it has limits of its own. Otherwise those of `budgetOver` are the swarm's. */
 export function budgetOwner(run: RunRecord | undefined): { readonly runId?: string } {
-  return run !== undefined && Object.values(run.budget).some(isBound) ? { runId: run.id } : {};
+  return run !== undefined && [run.budget.maxTokens, run.budget.maxCostMicros].some(isBound) ? { runId: run.id } : {};
 }
 
 export function toRunJson(state: MachineState, run: RunRecord): RunJson {
@@ -130,6 +132,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     budget: {
       maxTokens: isBound(budget.maxTokens) ? budget.maxTokens : null,
       maxCostUsd: isBound(budget.maxCostMicros) ? usdOf(budget.maxCostMicros) : null,
+      ...present({ hard: budget.hardBudget }),
       exhausted: runExhaustion(state, run) ?? null,
     },
     paused: run.paused ?? null,

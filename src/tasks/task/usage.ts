@@ -21,6 +21,8 @@ export interface Usage {
 export interface UsageLimits {
   readonly maxTokens?: number | null;
   readonly maxCostMicros?: number | null;
+  /** For a run or swarm: running agents stop at the limits too. Since level 7. */
+  readonly hardBudget?: boolean;
 }
 
 export const NO_USAGE: Usage = {
@@ -49,15 +51,23 @@ export function tokensOf({ inputTokens, outputTokens, cacheReadTokens, cacheWrit
 }
 
 /** Only the limits that are given. Null removes a limit, and so differs from absent. */
-export function limitsOf({ maxTokens, maxCostMicros }: UsageLimits): UsageLimits {
+export function limitsOf({ maxTokens, maxCostMicros, hardBudget }: UsageLimits): UsageLimits {
   return {
     ...(maxTokens === undefined ? {} : { maxTokens }),
     ...(maxCostMicros === undefined ? {} : { maxCostMicros }),
+    ...(hardBudget === undefined ? {} : { hardBudget }),
   };
 }
 
 export function hasLimits({ maxTokens, maxCostMicros }: UsageLimits): boolean {
   return maxTokens !== undefined || maxCostMicros !== undefined;
+}
+
+/** An error message if a change makes a budget hard that then has no limit. */
+export function hardBudgetError(changed: UsageLimits, before: UsageLimits = {}): string | undefined {
+  const { hardBudget, maxCostMicros = before.maxCostMicros, maxTokens = before.maxTokens } = changed;
+  if (hardBudget !== true || isBound(maxTokens) || isBound(maxCostMicros)) return undefined;
+  return 'a hard budget requires a limit; set a cost or token budget, as with --budget-usd or --budget-tokens';
 }
 
 export function addUsage(one: Usage, other: Usage): Usage {

@@ -4,12 +4,14 @@ import { expect, test } from 'vitest';
 import { claudeCode } from '../../../src/executors/agent-cli/claude-code/client.ts';
 import { createClientExecutor } from '../../../src/executors/agent-cli/executor.ts';
 import type { Execution } from '../../../src/executors/port.ts';
+import { outlastingStalls } from '../../../src/executors/stall.ts';
 import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { says, silence, use, wants } from '../../support/anthropic-api/script.ts';
 import { type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { agentWith, executionOf, MemoryCheckpoint } from '../../support/executors/execution.ts';
 import { openInbox, type TestInbox } from '../../support/executors/inbox.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
+import { ManualClock } from '../../support/swarm/manual-clock.ts';
 
 const reports = (summary: string) => wants(use('StructuredOutput', { status: 'done', summary, reason: '' }));
 
@@ -39,6 +41,7 @@ async function setUpClient(script: (tell: TestInbox['tell']) => readonly Step[])
     cwd,
     received,
     tell,
+    checkpoint,
     inbox,
     execute: (changed: Partial<Execution> = {}) => executor.execute(executionOf({ ...base, inbox, ...changed })),
     toolStarted: () => expect.poll(() => existsSync(join(cwd, 'started')), { timeout: 30_000 }).toBe(true),
@@ -121,4 +124,40 @@ test('a session that no longer exists starts again, with the message that was wa
   expect(await client.execute({ environment })).toMatchObject({ outcome: 'completed' });
   expect(client.requests().at(-1)).toMatch(/Complete the following task.*only the red ones/);
   expect(client.received).toEqual(['only the red ones']);
+});
+
+test('a running command is no stall, and a request without a response is continued in the same session', async () => {
+  const client = await setUpClient(() => [WAITS, silence, reports('pruned')]);
+  const clock = new ManualClock();
+  const activities: string[] = [];
+  const execute = ({ followUp, onActivity, signal }: Execution) =>
+    client.execute({
+      signal,
+      ...(followUp && { followUp }),
+      onActivity(activity) {
+        activities.push(activity.type);
+        onActivity?.(activity);
+      },
+    });
+  const running = outlastingStalls({ execute, streams: true }, { clock, stallMs: 1_000 }).execute(executionOf({}));
+  await expect.poll(() => activities.at(-1), { timeout: 30_000 }).toBe('busy');
+  await clock.pass(5_000);
+  writeFileSync(join(client.cwd, 'go'), '');
+  await expect.poll(() => [client.requests().length, activities.at(-1)], { timeout: 30_000 }).toEqual([2, 'progress']);
+  await clock.pass(1_100);
+  expect(await running).toMatchObject({ outcome: 'completed', output: 'pruned' });
+  expect(client.requests()[2]).toMatch(/touch started.*showed no progress/);
+});
+
+test('under a hard budget, the cost of each turn is estimated as the client later reports it', async () => {
+  const client = await setUpClient(() => [wants(use('Bash', { command: 'true' })), reports('pruned')]);
+  const { usage } = await client.execute({ hardCostMicros: 1_000_000 });
+  expect(client.checkpoint.saved[0]?.usage.costMicros).toBe(Number(usage?.costMicros) / 2);
+});
+
+test('the client stops itself at a hard budget, and even its first turn is continued', async () => {
+  const client = await setUpClient(() => [wants(use('Bash', { command: 'echo first' })), reports('pruned')]);
+  expect(await client.execute({ hardCostMicros: 1 })).toMatchObject({ code: 'BUDGET' });
+  expect(await client.execute()).toMatchObject({ outcome: 'completed' });
+  expect(client.requests()[1]).toContain('echo first');
 });

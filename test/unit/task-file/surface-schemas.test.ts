@@ -16,17 +16,17 @@ test.each([
 });
 
 test('keys with a unit are read into their fields, and written back', () => {
-  const keys = { timeout: '1.5s', maxCostUsd: 0.25, retries: 0 };
+  const keys = { timeout: '1.5s', maxCostUsd: 0.25, retries: 0, stall: 'off' };
   const fields = readOptions('mcpTask', keys);
-  expect(fields).toEqual({ timeoutMs: 1_500, maxCostMicros: 250_000, retries: 0 });
+  expect(fields).toEqual({ timeoutMs: 1_500, maxCostMicros: 250_000, retries: 0, stallMs: 0 });
   expect(writeKeys(TASK_KEYS, fields)).toEqual(keys);
   expect(() => readOptions('mcpTask', { timeout: 'soon' })).toThrow('`timeout` must be seconds');
 });
 
 test.each([
   { surface: 'planner', keys: 'id title prompt acceptance dependsOn files priority' },
-  { surface: 'mcpRun', keys: 'goal workspace setup verify review sandbox into history batch outageLimit' },
-  { surface: 'board', keys: 'retries workspace setup verify review into' },
+  { surface: 'mcpRun', keys: 'goal workspace setup verify review sandbox into history batch outageLimit hardBudget' },
+  { surface: 'board', keys: 'retries workspace setup verify review into hardBudget' },
   { surface: 'boardPlan', keys: 'setup verify sandbox into' },
 ] as const)('$surface accepts only $keys', ({ keys, surface }) => {
   expect(keysOf(surface)).toEqual(keys.split(' '));

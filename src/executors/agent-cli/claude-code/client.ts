@@ -41,7 +41,8 @@ export const claudeCode: AgentClient = {
   isSteerable: isSteeringOn,
   validate: ({ agent }, processEnv) => claudeAgentError(agent, processEnv),
   command: async ({ environment, execution, processEnv, schema, session, tempDir }) => {
-    const { agent, budget, cwd, maxTurns, model, worktree } = execution;
+    const { agent, budget, cwd, hardCostMicros, maxTurns, model, worktree } = execution;
+    const maxCostMicros = Math.min(budget.maxCostMicros ?? Infinity, hardCostMicros ?? Infinity);
     // A directory in place of a settings file would be an error.
     removePlaceholders(execution);
     const settings = await readClaudeSettings(cwd, environment);
@@ -58,14 +59,14 @@ export const claudeCode: AgentClient = {
       settings,
       schema,
       systemPrompt: placeholders.length === 0 ? instructions : `${PLACEHOLDER_RULE}\n\n${instructions}`,
-      maxCostUsd: budget.maxCostMicros == null ? undefined : usdOf(budget.maxCostMicros - budget.spent.costMicros),
+      maxCostUsd: maxCostMicros === Infinity ? undefined : usdOf(Math.max(1, maxCostMicros - budget.spent.costMicros)),
       permissionMode,
     });
     const notice = `using permission mode "${settings.defaultMode}" from your settings; set RAFT_MANAGER_CLAUDE_PERMISSION_MODE to override it`;
     const notices = permissionMode === undefined && isRestrictive(settings) ? [notice] : [];
     const command = {
       ...added,
-      args: [...args, ...added.args],
+      args: [...args, ...(hardCostMicros === undefined ? [] : ['--include-partial-messages']), ...added.args],
       notices: [...notices, ...(added.notices ?? [])],
       input: promptOf(execution, session, schema),
       prepare: () => {
@@ -113,8 +114,11 @@ class ClaudeReport implements Report {
     return this.#transcript.turns;
   }
 
+  /** The client reports its cost only with its result, too late for a hard budget that several agents share. */
   get usage(): Transcript['usage'] {
-    return this.#transcript.usage;
+    const { end, estimatedMicros, usage } = this.#transcript;
+    if (end !== undefined || this.#call.execution.hardCostMicros === undefined) return usage;
+    return { ...usage, costMicros: Math.max(usage.costMicros, estimatedMicros) };
   }
 
   get model(): string | undefined {
@@ -141,7 +145,7 @@ class ClaudeReport implements Report {
     const hasToolResult = event.type === 'tool-result' && !event.isSubagent && !this.#transcript.isEnding;
     // An interrupt can come before the first response.
     const isTurn = (hasToolResult || isSteered) && this.turns > 0;
-    const isProgress = ['assistant', 'echo', 'thinking', 'tool-result'].includes(event.type);
+    const isProgress = ['assistant', 'echo', 'streaming', 'tool-result'].includes(event.type);
     return {
       text,
       isTurn,

@@ -22,7 +22,7 @@ export interface ClaudeCall {
   readonly session: Pick<ClientSession, 'kind' | 'id' | 'parent'>;
   readonly model: string | undefined;
   readonly maxTurns: number | undefined;
-  /** Remaining budget of the task. */
+  /** What this process may spend. */
   readonly maxCostUsd: number | undefined;
   readonly permissionMode: string | undefined;
   readonly worktree?: Execution['worktree'];

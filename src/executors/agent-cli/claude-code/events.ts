@@ -2,13 +2,15 @@ import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { addUsage, furthest, microsOf, NO_USAGE, tokensOf, type Usage } from '../../../tasks/task/usage.ts';
 import { reportText } from '../../agent-result.ts';
+import { costOf } from '../../anthropic-api/models.ts';
 import { callLine } from '../../call-line.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 
 /** The events of the client's stream that this executor uses. */
 export type ClaudeEvent =
   | { readonly type: 'started'; readonly model: string }
-  | { readonly type: 'thinking' }
+  /** A part of a response. Only the last one has its `outputTokens`. */
+  | { readonly type: 'streaming'; readonly outputTokens: number }
   | AssistantEvent
   | ToolResultEvent
   | { readonly type: 'retrying'; readonly attempt: number; readonly status: number | undefined }
@@ -71,6 +73,9 @@ const system = z.object({
   decision_reason_type: textSchema,
 });
 
+/** Of the session's own model, with `--include-partial-messages`. */
+const responsePart = z.object({ event: z.object({ usage: tokensSchema }), parent_tool_use_id: z.null().optional() });
+
 /** The state of a plan's limits. `resetsAt` is in seconds. */
 const limits = z.object({ rate_limit_info: z.object({ status: textSchema, resetsAt: z.number().positive() }) });
 
@@ -79,6 +84,7 @@ const assistant = z
   .object({
     message: z.object({
       id: textSchema,
+      model: maybeText,
       content: z.array(block).catch([]),
       usage: tokensSchema,
       stop_reason: maybeText,
@@ -90,6 +96,7 @@ const assistant = z
   .transform(({ message, parent_tool_use_id, error }) => ({
     type: 'assistant' as const,
     messageId: message.id,
+    model: message.model,
     /** Sent by a subagent of the session. */
     isSubagent: parent_tool_use_id !== undefined,
     texts: message.content.filter(({ type }) => type === 'text').map(({ text }) => text),
@@ -238,6 +245,8 @@ export function readEvent(line: string): ClaudeEvent | undefined {
       return ('isReplay' in value ? echo.safeParse(value).data : undefined) ?? user.safeParse(value).data;
     case 'result':
       return result.safeParse(value).data;
+    case 'stream_event':
+      return { type: 'streaming', outputTokens: responsePart.safeParse(value).data?.event.usage.outputTokens ?? 0 };
     case 'rate_limit_event':
       return readLimits(value);
     default:
@@ -253,7 +262,7 @@ function readLimits(value: object): ClaudeEvent | undefined {
 function readSystem(value: object): ClaudeEvent | undefined {
   const { data } = system.safeParse(value);
   if (data?.subtype === 'init') return { type: 'started', model: data.model };
-  if (data?.subtype === 'thinking_tokens') return { type: 'thinking' };
+  if (data?.subtype === 'thinking_tokens') return { type: 'streaming', outputTokens: 0 };
   if (data?.subtype === 'permission_denied' && data.decision_reason_type === 'rule')
     return { type: 'asked', id: data.tool_use_id };
   if (data?.subtype !== 'api_retry') return undefined;
@@ -293,6 +302,8 @@ export class Transcript {
   /** Usage up to the last result that a further turn has superseded. */
   #superseded = NO_USAGE;
   #supersededDenials: ResultEvent['denied'] = [];
+  /** The cost so far at list prices, without unknown models and the output of subagents. */
+  estimatedMicros = 0;
   /** The last text of the session's model. */
   lastText = '';
   /** The same, but empty once the model has continued to work after it. */
@@ -373,7 +384,9 @@ export class Transcript {
         this.resetsAt = event.resetsAt;
         return '';
       case 'echo':
-      case 'thinking':
+        return '';
+      case 'streaming':
+        this.#estimate(this.model, { ...NO_TOKENS, outputTokens: event.outputTokens });
         return '';
       case 'result': {
         const earlier = this.#supersededDenials.filter(({ id }) => !event.denied.some((one) => one.id === id));
@@ -397,8 +410,14 @@ export class Transcript {
     return [...texts.map((text) => text.trim()), ...event.calls.map(progressOf)].map((line) => `${line}\n`).join('');
   }
 
+  #estimate(model: string | undefined, tokens: TokenCount): void {
+    this.estimatedMicros += costOf(model?.replace(/\[1m\]$/i, '') ?? '', { ...tokens, isUsOnly: false }) ?? 0;
+  }
+
   /** Every part of a message reports the usage of the whole message so far. */
-  #count({ messageId, tokens }: AssistantEvent): void {
+  #count({ messageId, model, tokens }: AssistantEvent): void {
+    // Its count of output tokens is that at the start of the response.
+    if (!this.#requests.has(messageId)) this.#estimate(model, { ...tokens, outputTokens: 0 });
     const earlier = this.#requests.get(messageId) ?? NO_TOKENS;
     this.#tokens = sum(this.#tokens, tokens, earlier);
     this.#requests.delete(messageId);

@@ -9,6 +9,8 @@ test.each([
   { executor: 'exec:agent', limit: { maxTokens: 5 }, warns: /token budget.*`timeout`/ },
   { executor: 'exec:agent', limit: {}, warns: undefined },
   { executor: 'gemini', limit: { maxTokens: 5 }, warns: undefined },
+  { executor: 'gemini', limit: { maxTokens: 5, hard: true }, warns: /by a whole call/ },
+  { executor: 'opencode', limit: { maxCostUsd: 5, hard: true }, warns: /price it does not know/ },
   { executor: 'claude-code', limit: { maxCostUsd: 5 }, warns: undefined },
   { executor: 'command', limit: { maxCostUsd: 5 }, warns: undefined },
 ] as const)('$executor with the budget $limit warns: $warns', async ({ executor, limit, warns }) => {
