@@ -61,7 +61,8 @@ export async function ruleOutOutage(
     const { hasPassed, reference } = await readPasses(worktree, check);
     const network = await diagnoseInstall(worktree, { ...check, name: 'setup', output: failure.output, reference });
     // The reference may pass from a cache while a known registry is down.
-    if (network !== undefined && (reference === undefined || network.host === 'known')) throw network.error;
+    if (network?.host === 'known') throw network.error;
+    if (network !== undefined && reference === undefined && !network.mayBeMisspelled) throw network.error;
     if (reference === undefined) return outcome;
     const unexpected = hasPassed ? failure : await tryReference(worktree, { ...check, commit: reference });
     if (unexpected !== undefined) throw network?.error ?? unexpectedFailure(unexpected);

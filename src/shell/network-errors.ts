@@ -30,3 +30,9 @@ export function networkErrorIn(output: string): string | undefined {
   const cause = lines.findLast((one) => one.includes('://')) ?? lines[0];
   return cause?.trim().replace(/:\/\/(?:[^\s/]*@)?([^\s?]*)(?:\?\S*)?/g, '://$1');
 }
+
+/** The name that has no address according to `line`. Undefined if the line blames the name server. */
+export function unresolvedHostIn(line: string): string | undefined {
+  if (/temporary failure/i.test(line)) return undefined;
+  return /(?:ENOTFOUND|resolve host(?:name)?:?|unknown host|lookup(?=.*no such host)) '?([\w.-]+)/i.exec(line)?.[1];
+}

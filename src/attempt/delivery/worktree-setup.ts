@@ -22,11 +22,20 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
   if (setup === undefined) return undefined;
   const step = { confinement, environment, onOutput, signal, ...present({ directory }) };
   const check = { ...step, setup, setupKey, commit: state === 'fresh' ? await cleanCommitOf(attempt) : undefined };
-  let startedAt: number | undefined;
+  let leftovers: readonly string[] = [];
   const run = async (): Promise<CheckOutcome> => {
-    if (state === 'fresh' && startedAt !== undefined) await removeCreatedSince(worktree, startedAt);
-    startedAt ??= Date.now();
-    const failure = await checkSetup(worktree, setup, step);
+    // A command such as `mkdir build && npm ci` would fail on what its last try has left.
+    if (leftovers.length > 0) await removeAll(leftovers);
+    const startedAt = Date.now();
+    let failure: Failure | undefined;
+    let hasPassed = false;
+    try {
+      failure = await checkSetup(worktree, setup, step);
+      hasPassed = failure === undefined;
+    } finally {
+      // Now, because a user may add files during the wait. A full disk throws.
+      if (state === 'fresh' && !hasPassed && !signal.aborted) leftovers = await listCreatedSince(worktree, startedAt);
+    }
     return failure === undefined ? { kind: 'passed', output: '' } : { kind: 'failed', failure };
   };
   const untilDecided = async (): Promise<Failure | undefined> => {
@@ -42,12 +51,11 @@ async function cleanCommitOf({ host, worktree }: Attempt): Promise<string | unde
   return (await gitIn(worktree, ['rev-parse', 'HEAD'])).stdout.trim();
 }
 
-/** A command such as `mkdir build && npm ci` would fail on what its last try has left. */
-async function removeCreatedSince(worktree: Worktree, time: number): Promise<void> {
+async function listCreatedSince(worktree: Worktree, time: number): Promise<readonly string[]> {
   const { stdout } = await gitIn(worktree, ['ls-files', '--others', '--directory', '-z']);
   const paths = stdout
     .split('\0')
     .slice(0, -1)
     .map((name) => resolve(worktree.path, name));
-  await removeAll(paths.filter((path) => (lstatSync(path, { throwIfNoEntry: false })?.birthtimeMs ?? 0) > time));
+  return paths.filter((path) => (lstatSync(path, { throwIfNoEntry: false })?.birthtimeMs ?? 0) > time);
 }

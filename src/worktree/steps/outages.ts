@@ -4,7 +4,7 @@ import { externalError, SwarmError } from '../../protocol/errors.ts';
 import { withSandboxCause } from '../../sandbox/blocked.ts';
 import { hostsIn, PUBLIC_REGISTRIES, userRegistries } from '../../sandbox/registries.ts';
 import { fullDiskError, NO_SPACE } from '../../shell/full-disk.ts';
-import { networkErrorIn } from '../../shell/network-errors.ts';
+import { networkErrorIn, unresolvedHostIn } from '../../shell/network-errors.ts';
 import { DEPENDENCY_PATHSPECS, type Step } from './step.ts';
 
 /** A command that installs or resolves packages, and has failed. */
@@ -12,14 +12,16 @@ interface FailedInstall extends Pick<Step, 'confinement' | 'environment'> {
   /** For the user, such as `setup`. */
   readonly name: string;
   readonly output: string;
-  /** A commit without the changes that may have caused the failure. */
+  /** A commit without the changes that may have caused the failure. Default: HEAD. */
   readonly reference: string | undefined;
 }
 
 interface NetworkFailure {
   readonly error: SwarmError;
-  /** `known`: a public registry, one of the user's, or a host in the dependency files of the reference. */
+  /** `known`: GitHub, a public registry, one of the user's, or a host in the dependency files of the reference. */
   readonly host: 'known' | 'new' | 'unnamed';
+  /** A `new` host has no address. */
+  readonly mayBeMisspelled?: boolean;
 }
 
 /** @throws SwarmError DISK_FULL if `fullDiskError` finds one for the worktree or its repository. */
@@ -39,18 +41,20 @@ export async function diagnoseInstall(worktree: Worktree, failed: FailedInstall)
   const isBlocked = confinement !== undefined && withSandboxCause('', output) !== '';
   if (line === undefined || isBlocked) return undefined;
   const error = externalError('unavailable', `${name}: ${line}`);
-  const [host] = hostsIn(line);
+  const unresolved = unresolvedHostIn(line);
+  const [host = unresolved] = hostsIn(line);
   if (host === undefined) return { error, host: 'unnamed' };
-  return { error, host: (await isKnownHost(worktree, host, failed)) ? 'known' : 'new' };
+  if (await isKnownHost(worktree, host, failed)) return { error, host: 'known' };
+  return { error, host: 'new', mayBeMisspelled: unresolved !== undefined };
 }
 
 async function isKnownHost(
   worktree: Worktree,
   host: string,
-  { environment, reference }: FailedInstall,
+  { environment, reference = 'HEAD' }: FailedInstall,
 ): Promise<boolean> {
-  if ([...PUBLIC_REGISTRIES, ...userRegistries(environment)].includes(host)) return true;
-  if (reference === undefined) return false;
+  const known = ['github.com', ...PUBLIC_REGISTRIES, ...userRegistries(environment)];
+  if (known.some((one) => one === host || one.startsWith(`${host}:`))) return true;
   const search = ['grep', '--quiet', '-w', '-F', '-e', host, reference, '--', ...DEPENDENCY_PATHSPECS];
   return (await gitIn(worktree, search, { exitCodes: [1, 128] })).exitCode === 0;
 }

@@ -1,4 +1,4 @@
-import { chmodSync, rmSync } from 'node:fs';
+import { chmodSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ownFolder, PATH } from '../../support/shell/playground.ts';
@@ -34,6 +34,32 @@ test('the first setup waits for its registry, and starts again without what it h
   });
   expect(a).toMatchObject(UNHARMED);
   expect(reports).toEqual(['waiting out an outage (network): setup: npm error code E503']);
+});
+
+test('a file that a user adds while the first setup waits is kept', async () => {
+  const swarm = new WorktreeSwarm({
+    setup: '[ -e ~/cwd ] || { printf %s "$PWD" >~/cwd; echo npm error code E503; false; }',
+  });
+  swarm.beforeCommand = (command) => {
+    if (command.kind !== 'report-phase' || command.waitsFor === undefined) return;
+    write(readFileSync(join(swarm.repository.folder, 'cwd'), 'utf8'), { notes: 'mine' });
+  };
+  const { a } = await swarm.work({ a: ({ cwd }) => readFileSync(join(cwd, 'notes'), 'utf8') });
+  expect(a).toMatchObject(UNHARMED);
+});
+
+test.each([
+  { output: 'curl: (6) Could not resolve host: typo.test', waits: 0 },
+  { output: 'npm error request to https://typo.test/a failed, reason: getaddrinfo ENOTFOUND typo.test', waits: 0 },
+  { output: 'ssh: Could not resolve hostname typo.test: Temporary failure in name resolution', waits: 1 },
+  { output: 'curl: (6) Could not resolve host: registry.test', waits: 1 },
+])('a setup that has never passed waits $waits times after $output', async ({ output, waits }) => {
+  const files = { '.npmrc': 'registry=http://registry.test/\n' };
+  const swarm = new WorktreeSwarm({ files, setup: `${failWhileDown(output)}; false` });
+  const reports = watchReports(swarm);
+  write(swarm.repository.folder, { down: '' });
+  const { a } = await swarm.work({ a: () => 'done' }, { a: { retries: 0 } });
+  expect([a?.state, reports.length]).toEqual(['failed', waits]);
 });
 
 test.each([
