@@ -7,6 +7,8 @@ import type { TaskHistory } from './history.ts';
 import type { Execution, ExecutionResult, Executor } from './port.ts';
 
 const OUTAGE_CODES: readonly unknown[] = [FAILED.OVERLOADED.code, FAILED.MODEL_TIMEOUT.code, FAILED.UNREACHABLE.code];
+/** A consultation starts again with each try, so one that always fails halfway would never reach a limit. */
+const MAX_CONSULTATION_RECOVERIES = 2;
 
 function outageOf({ code, isInterrupted, outcome, reason = outcome }: ExecutionResult): Outage | undefined {
   const isOutage = outcome === 'failed' && (isInterrupted === true || OUTAGE_CODES.includes(code));
@@ -25,13 +27,16 @@ export function outlastingOutages(
     async execute(execution) {
       const wait = new OutageWait({ ...options, signal: execution.signal });
       let ending: Promise<unknown> = Promise.resolve();
+      let repetitions = 0;
       // Clients report errors as text and as turns, but only a model that responds can call a tool.
       const history = watchToolCalls(execution.history, () => {
+        if (execution.consultation !== undefined && repetitions > MAX_CONSULTATION_RECOVERIES) return;
         ending = Promise.all([ending, wait.end()]);
       });
       let result = await callOnce(executor, execution);
       for (let outage = outageOf(result); outage !== undefined; outage = outageOf(result)) {
         if (!(await wait.pause(outage))) return result;
+        repetitions += 1;
         const next = await callOnce(executor, { ...afterSpending(execution, result.usage), history, isRepeated: true });
         await ending;
         result = joinedResult(result, next);
