@@ -1,4 +1,5 @@
 import { lastParagraph, unclosedStop } from '../../agents/final-message.ts';
+import { afterSpending } from '../../executors/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
@@ -62,7 +63,7 @@ export class AgentRounds {
   }
 
   async #call(message: string | undefined): Promise<ExecutionResult> {
-    const { budget, followUp: answer } = this.#execution;
+    const { followUp: answer } = this.#execution;
     const isFirst = !this.#hasRun;
     this.#hasRun = true;
     const { inbox } = this.#inputs.lease;
@@ -70,12 +71,10 @@ export class AgentRounds {
     const parts = isFirst ? [answer, waiting, message] : [message ?? answer, waiting];
     const before = this.#usage;
     const end = await this.#executor.execute({
-      ...this.#execution,
+      ...afterSpending({ ...this.#execution, checkpoint: this.#checkpoint() }, before),
       ...present({ followUp: joinedMessage(...parts) }),
       ...(this.#inputs.isSteerable() && { inbox }),
       notes: inbox.notes(),
-      budget: { ...budget, spent: addUsage(budget.spent, before ?? NO_USAGE) },
-      checkpoint: this.#checkpoint(before ?? NO_USAGE),
     });
     if (end.outcome === 'completed') inbox.confirm();
     for (const tool of end.deniedTools ?? []) this.#deniedTools.add(tool);
@@ -85,20 +84,17 @@ export class AgentRounds {
     return { ...result, usage: this.#usage };
   }
 
-  /** For one call: the log expects turns that increase during the attempt, and its total usage. */
-  #checkpoint(before: Usage): Checkpoint {
+  /** For one call: the log expects turns that increase during the attempt. */
+  #checkpoint(): Checkpoint {
     const { checkpoint } = this.#execution;
     let offset: number | undefined;
     return {
-      load: async () => {
-        const saved = await checkpoint.load();
-        return saved && { ...saved, usage: addUsage(saved.usage, before) };
-      },
+      load: () => checkpoint.load(),
       save: async (saved) => {
         // A session that could not be continued counts from 1 again.
         offset ??= saved.turn > this.#turn ? 0 : this.#turn;
         this.#turn = saved.turn + offset;
-        await checkpoint.save({ ...saved, turn: this.#turn, usage: addUsage(saved.usage, before) });
+        await checkpoint.save({ ...saved, turn: this.#turn });
         this.#inputs.lease.inbox.confirm();
       },
     };
