@@ -94,10 +94,15 @@ const reason = fc.constantFrom('', 'stopped', outageReason({ cause: 'disk', deta
 
 /** The commands and fields of level 7. The simulator has those of the merge queue. */
 const unattendedStep = fc.oneof(
-  fc.tuple(runId, reason).map(
-    ([id, why]): Step =>
-      (log) => ({ kind: 'report-run', runId: id, fence: log.machine.runs.get(id)?.fence ?? 1, reason: why }),
-  ),
+  constant(start.map((command) => ({ ...command, hardBudget: true }))),
+  constant(fc.record({ kind: kinds('configure'), runId, maxTokens, hardBudget: fc.boolean() })),
+  {
+    weight: 4,
+    arbitrary: fc.tuple(runId, reason).map(
+      ([id, why]): Step =>
+        (log) => ({ kind: 'report-run', runId: id, fence: log.machine.runs.get(id)?.fence ?? 1, reason: why }),
+    ),
+  },
   fc.tuple(fc.nat(5), reason).map(
     ([pick, waitsFor]): Step =>
       (log) => ({ kind: 'report-phase', ...pickLease(log, pick), phase: 'review', waitsFor }),
