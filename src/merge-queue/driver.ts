@@ -64,6 +64,7 @@ class Driver {
   readonly #outage: OutageWait;
   /** The outage has kept a build from reaching `verify`, so it is over when one does. */
   #endsWithSetup = false;
+  readonly #pastSetup = new WeakSet<Build>();
   /** As of the latest reading. An earlier holder may have reported it. */
   #isOutageShown = false;
   readonly #showWait = (waitsFor = '') => this.#hold.report({ waitsFor }).catch(ifSwarmError);
@@ -154,7 +155,9 @@ class Driver {
     build.verify((text) => {
       if (batch.requests.length > 0) write(text);
       onOutput?.(text);
-      if (this.#endsWithSetup && text === verifyHeading(batch.task.worktree.verify ?? '')) void this.#outage.end();
+      if (text !== verifyHeading(batch.task.worktree.verify ?? '')) return;
+      this.#pastSetup.add(build);
+      if (this.#endsWithSetup) void this.#outage.end();
     }, ahead);
   }
 
@@ -237,8 +240,10 @@ class Driver {
     const outage = outageOf(error);
     if (outage === undefined && !(error instanceof SwarmError)) throw error;
     const broken = this.#builds.findIndex(({ end }) => end === undefined || end.kind === 'error');
+    const [first] = this.#builds;
+    const isPastSetup = first !== undefined && this.#pastSetup.has(first);
     if (broken !== -1) await this.#abortFrom(broken);
-    this.#endsWithSetup = broken === 0 && outage?.cause !== 'disk';
+    this.#endsWithSetup = broken === 0 && !isPastSetup && outage?.cause !== 'disk';
     if (outage !== undefined) return (await this.#outage.pause(outage)) ? undefined : 'stop';
     this.#errors += 1;
     const waitsFor = lineOf(`retrying after an error: ${messageOf(error)}`);

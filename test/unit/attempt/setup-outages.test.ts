@@ -90,6 +90,22 @@ test.each([
   expect([swarm.calls, reports]).toEqual([['a'], [expect.stringContaining(`outage (${cause})`)]]);
 });
 
+test('an outage that each build meets after the start of verify counts as one', async () => {
+  const swarm = new WorktreeSwarm({
+    setup: `if rm ~/down; then echo ${unavailable('github.com')}; false; fi`,
+    verify: 'if [ -e b ] && (mkdir ~/1 || mkdir ~/2); then touch ~/down; echo EADDRINUSE :1999; false; fi',
+  });
+  const reports = watchReports(swarm);
+  const { a } = await swarm.work({
+    async a({ cwd }) {
+      await expect.poll(() => swarm.log.machine.queues.get('r1')?.verified).toBe(true);
+      write(cwd, { b: '' });
+      return 'done';
+    },
+  });
+  expect([a, reports.length]).toMatchObject([UNHARMED, 1]);
+});
+
 test('an agent is told about a dead host that only its own change names', async () => {
   const swarm = new WorktreeSwarm({ setup: '! grep -s http .npmrc', verify: 'true' });
   const reports = watchReports(swarm);
