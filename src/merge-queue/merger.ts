@@ -95,9 +95,9 @@ export class Merger {
   }
 
   /** As `waitOutOutage`, with the reason on the task. */
-  patiently<T>(work: () => Promise<T>, outageOf?: (result: T) => Outage | undefined): Promise<T> {
+  patiently<T>(work: () => Promise<T>, outageOf?: (error: unknown) => Outage | undefined): Promise<T> {
     const { clock, random, signal } = this.#options;
-    return waitOutOutage(work, { clock, outageOf, random, signal, show: (reason) => this.showWait(reason) });
+    return waitOutOutage(work, { clock, random, signal, show: (reason) => this.showWait(reason) }, outageOf);
   }
 
   /** Shows why the attempt waits; undefined: it continues. */

@@ -52,18 +52,16 @@ export class OutageWait {
   }
 }
 
-/**
- * Repeats `work` while it throws an `outageOfError`, or `outageOf` finds an outage in its result. After the signal or the
- * limit, the last result is returned or the last error thrown.
- */
+/** Repeats `work` while `outageOf` finds an outage in its error. After the signal or the limit, the last error is thrown. */
 export async function waitOutOutage<T>(
   work: () => Promise<T>,
-  options: OutageWaitOptions & { readonly outageOf?: ((result: T) => Outage | undefined) | undefined },
+  options: OutageWaitOptions,
+  outageOf = outageOfError,
 ): Promise<T> {
   const wait = new OutageWait(options);
   for (;;) {
     const [tried] = await Promise.allSettled([work()]);
-    const outage = tried.status === 'fulfilled' ? options.outageOf?.(tried.value) : outageOfError(tried.reason);
+    const outage = tried.status === 'rejected' ? outageOf(tried.reason) : undefined;
     if (outage === undefined) await wait.end();
     else if (await wait.pause(outage)) continue;
     if (tried.status === 'rejected') throw tried.reason;

@@ -1,6 +1,7 @@
 /** How the steps in a task's own worktree wait for the network and for disk space. */
 import type { ExecutionResult } from '../../executors/port.ts';
 import { hasKind } from '../../protocol/errors.ts';
+import { outageOfError } from '../../protocol/outage.ts';
 import { fullDiskError } from '../../shell/full-disk.ts';
 import { requireSpace } from '../../worktree/steps/outages.ts';
 import type { Attempt } from '../open-attempt.ts';
@@ -11,18 +12,14 @@ type Waiter = Pick<Attempt, 'merger' | 'signal' | 'worktree'>;
  * As `Merger.patiently`, but starts `step` only with free space. A lock or a timeout is thrown: the agent may have caused
  * it, and only the next attempt removes stale locks.
  */
-export async function despiteOutages<T>({ merger, worktree }: Waiter, step: () => Promise<T>): Promise<T> {
-  const ended = await merger.patiently(async (): Promise<{ value: T } | { error: unknown }> => {
+export function despiteOutages<T>({ merger, worktree }: Waiter, step: () => Promise<T>): Promise<T> {
+  const withSpace = async (): Promise<T> => {
     requireSpace(worktree);
-    try {
-      return { value: await step() };
-    } catch (error) {
-      if (hasKind(error, 'contention', 'timeout')) return { error };
-      throw error;
-    }
-  });
-  if ('error' in ended) throw ended.error;
-  return ended.value;
+    return step();
+  };
+  return merger.patiently(withSpace, (error) =>
+    hasKind(error, 'contention', 'timeout') ? undefined : outageOfError(error),
+  );
 }
 
 /** Calls an agent that has failed on a full disk again when there is space. */
