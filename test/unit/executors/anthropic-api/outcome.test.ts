@@ -126,6 +126,16 @@ describe('an attempt that fails', () => {
     expect(result.reason).toMatch(reason);
   });
 
+  test('reports a request without an answer as a retry, so that it is an outage and no stall', async () => {
+    const garden = await openGarden([silence, silence], {
+      requestTimeoutMs: 200,
+      retry: { floorMs: 1, maxAttempts: 2 },
+    });
+    const activities: string[] = [];
+    const { code } = await garden.work({ onActivity: ({ type }) => activities.push(type) });
+    expect([code, activities]).toEqual(['MODEL_TIMEOUT', ['retry']]);
+  });
+
   test('asks for shorter answers after one that is too long, and fails when they are, too', async () => {
     const long = () => stops('max_tokens');
     const garden = await openGarden([long(), long(), long(), says('done')]);
