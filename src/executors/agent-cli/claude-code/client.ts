@@ -48,7 +48,10 @@ export const claudeCode: AgentClient = {
     const settings = await readClaudeSettings(cwd, environment);
     const permissionMode = permissionModeOf(execution, processEnv, settings);
     const mode = permissionMode ?? settings.defaultMode;
-    const { placeholders = [], ...added } = await sessionSettings({ environment, execution, tempDir }, mode);
+    const { placeholders = [], ...added } = await sessionSettings(
+      { environment, execution, processEnv, tempDir },
+      mode,
+    );
     const instructions = systemPrompt(execution, { reservations: 'cli', isStructured: schema !== undefined });
     const args = clientArguments({
       agent,

@@ -5,6 +5,7 @@ import { MAX_SOCKET_DIRECTORY_BYTES, socketRoot } from '../../../shell/files.ts'
 import { removeStalePlaceholders } from '../../../shell/placeholders.ts';
 import { grantedCommands } from '../../denials.ts';
 import type { ClientCall, ClientCommand } from '../client.ts';
+import { loginsDirectory } from '../confinement/access.ts';
 import { realPathOf, table } from '../settings-files.ts';
 import { checkoutSettings } from './checkout-settings.ts';
 import { grantHook } from './grant-hook.ts';
@@ -14,7 +15,7 @@ import { exactCommands, proxyScript, readRules, sandboxOf } from './sandbox.ts';
 import { readSandboxSettings, type SandboxSettings } from './sandbox-settings.ts';
 import { isRestrictive } from './settings.ts';
 
-type Call = Pick<ClientCall, 'environment' | 'execution' | 'tempDir'>;
+type Call = Pick<ClientCall, 'environment' | 'execution' | 'processEnv' | 'tempDir'>;
 
 interface Extras extends Pick<ClientCommand, 'environment' | 'files' | 'notices'> {
   /** The paths at which the client needs empty directories. */
@@ -44,7 +45,8 @@ export async function sessionSettings(
   return { ...extras, args: Object.keys(all).length === 0 ? [] : [`--settings=${JSON.stringify(all)}`] };
 }
 
-async function additionsOf({ environment, execution, tempDir }: Call, mode: string | undefined): Promise<Additions> {
+async function additionsOf(call: Call, mode: string | undefined): Promise<Additions> {
+  const { environment, execution } = call;
   const { cwd, sandbox: policy } = execution;
   // The hook would outrank the permission mode.
   const isRestricted = isRestrictive({ defaultMode: mode });
@@ -53,9 +55,11 @@ async function additionsOf({ environment, execution, tempDir }: Call, mode: stri
   const own = await readSandboxSettings(execution, environment);
   const isUnasked = policy.unasked && !isRestricted;
   if (policy.mode === 'strict') {
-    // The whole client is confined already.
-    const nested = own.enabledBy === undefined ? { sandbox: { enabled: false } } : {};
-    return { settings: { ...nested, ...grantHook({ commands, allowsAll: isUnasked && own.obstacle === undefined }) } };
+    // The whole client is confined already, but the user's rules for the login do not name its copy.
+    const unreadable = [loginsDirectory(call)];
+    const sandbox = own.enabledBy === undefined ? { enabled: false } : { filesystem: { denyRead: unreadable } };
+    const hook = grantHook({ commands, allowsAll: isUnasked && own.obstacle === undefined });
+    return { settings: { sandbox, ...readRules({ ...policy, unreadable }), ...hook } };
   }
   const withoutSandbox = { ...readRules(policy), ...grantHook({ commands }) };
   if (!isUnasked) return { settings: withoutSandbox };
@@ -68,12 +72,12 @@ async function additionsOf({ environment, execution, tempDir }: Call, mode: stri
     settings: { ...readRules(policy), ...sandboxOf(policy, execution, own) },
     notices: noticesOf(own),
     placeholders: missingPaths(execution, exactCommands(execution)),
-    ...sandboxVariables({ environment, tempDir }, script),
+    ...sandboxVariables(call, script),
   };
 }
 
 /** The client's sandbox listens on sockets in `TMPDIR`, and runs `script` before each command. */
-function sandboxVariables({ environment, tempDir }: Omit<Call, 'execution'>, script: string | undefined): Extras {
+function sandboxVariables({ environment, tempDir }: Call, script: string | undefined): Extras {
   const isTooLong = Buffer.byteLength(environment.TMPDIR ?? '') > MAX_SOCKET_DIRECTORY_BYTES;
   const temporary = isTooLong ? { TMPDIR: socketRoot() } : {};
   if (script === undefined || environment.CLAUDE_ENV_FILE !== undefined) return { environment: temporary };

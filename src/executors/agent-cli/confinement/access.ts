@@ -1,8 +1,10 @@
 /** What a client needs in addition to the task's policy when its whole process is confined. */
 import { existsSync } from 'node:fs';
-import { basename, isAbsolute } from 'node:path';
+import { basename, isAbsolute, join } from 'node:path';
+import { canonical } from '../../../sandbox/paths.ts';
 import { mkdir } from '../../../shell/files.ts';
-import type { ClientSession, Environment } from '../client.ts';
+import { trustFolder } from '../../../shell/user-folder.ts';
+import type { ClientCall, ClientSession, Environment } from '../client.ts';
 import { filesIn } from '../settings-files.ts';
 
 export interface ClientAccess {
@@ -58,6 +60,11 @@ export interface ClientHome {
 /** The entries of `directory` whose names do not match. Unknown ones stay readable, because they may be restrictions. */
 export async function entriesExcept(directory: string, hidden: RegExp): Promise<readonly string[]> {
   return (await filesIn(directory)).filter((path) => !hidden.test(basename(path)));
+}
+
+/** The directory with the copies of logins. It need not exist. */
+export function loginsDirectory({ environment, processEnv }: Pick<ClientCall, 'environment' | 'processEnv'>): string {
+  return canonical(join(trustFolder({ HOME: environment.HOME, ...processEnv }), 'logins'));
 }
 
 /** Creates a directory that only the user can read, and returns its path. */

@@ -4,11 +4,11 @@ import { clip } from '../../../protocol/text.ts';
 import { type Confined, confine } from '../../../sandbox/confine.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import { mkdir, writeFile } from '../../../shell/files.ts';
-import { trustFolder } from '../../../shell/user-folder.ts';
 import { covers, deniedRulesOf, editsOf } from '../../restrictions.ts';
 import type { AgentClient, ClientCall, ClientCommand, Launch, ShellRules } from '../client.ts';
 import { isExecutable } from '../find-client.ts';
 import { realPathOf } from '../settings-files.ts';
+import { loginsDirectory } from './access.ts';
 import { clientPolicy, HOMES, withoutWorktree } from './client-policy.ts';
 import { withoutCodexSandbox } from './codex.ts';
 import { LoginCopy } from './login-copy.ts';
@@ -48,7 +48,7 @@ export class CallSandbox {
     const access = await HOMES[this.#client.name]?.access({ user, session, cwd: realPathOf(execution.cwd) });
     const original = access?.copied;
     if (original !== undefined && existsSync(original.path)) {
-      this.#login ??= await LoginCopy.open(original, join(trustFolder(user), 'logins'));
+      this.#login ??= await LoginCopy.open(original, loginsDirectory(this.#call));
     }
     const base = isReadOnly ? withoutWorktree(execution.sandbox) : execution.sandbox;
     const { policy, prelude } = clientPolicy(base, {

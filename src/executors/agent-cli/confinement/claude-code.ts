@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { readSettingsLayers } from '../claude-code/settings.ts';
 import type { Environment } from '../client.ts';
 import { filesIn, homeOf, readSettingsFile, table } from '../settings-files.ts';
 import {
@@ -34,6 +35,11 @@ export const claudeCodeHome: ClientHome = {
     const { env } = await readSettingsFile(join(directory, 'settings.json'));
     const configured = Object.entries(table.parse(env)).map(([name, value]) => [name, String(value)]);
     const settings: Environment = { ...user, ...Object.fromEntries(configured) };
+    // The client would ignore the rules that keep its tools from the copy.
+    const hasManagedRulesOnly = (await readSettingsLayers(cwd, user)).some(
+      ({ content, source }) => source === 'managed' && content.allowManagedPermissionRulesOnly,
+    );
+    const shared = { variable: 'CLAUDE_SECURESTORAGE_CONFIG_DIR', readOnly: ['plugins'] };
     return {
       readable: [
         ...(await entriesExcept(directory, STATE)),
@@ -44,10 +50,7 @@ export const claudeCodeHome: ClientHome = {
         join(user.CLAUDE_CONFIG_DIR || homeOf(user), '.claude.json'),
         ...(settings.CLAUDE_CODE_USE_VERTEX ? googleKeyFile(user) : []),
       ],
-      copied: {
-        path: join(directory, LOGIN),
-        shared: { variable: 'CLAUDE_SECURESTORAGE_CONFIG_DIR', readOnly: ['plugins'] },
-      },
+      ...(!hasManagedRulesOnly && { copied: { path: join(directory, LOGIN), shared } }),
       // Versions without that variable write to the original.
       writable: [own, join(directory, LOGIN)],
       hosts: apiHosts(settings),

@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { closeSync, constants, fstatSync, readdirSync, readFileSync } from 'node:fs';
+import { closeSync, constants, fstatSync, lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, ifCode, isSystemError, orElse } from '../../../protocol/errors.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { hasCode, ifCode, isCode, isSystemError, orElse } from '../../../protocol/errors.ts';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { sha256Of } from '../../../shell/digest.ts';
-import { mkdirSync, openSync, renameSync, rmSync, writeFileSync } from '../../../shell/files.ts';
+import { mkdirSync, openSync, renameSync, rm, rmSync, writeFileSync } from '../../../shell/files.ts';
 import { processStart } from '../../../shell/processes.ts';
 import { lockFolder } from '../../../storage/folder-lock.ts';
 import { realPathOf, table } from '../settings-files.ts';
@@ -47,7 +48,7 @@ export class LoginCopy {
   /** `parent` must be hidden in all sandboxes. Copies that ended processes have left there are removed. */
   static async open(login: CopiedLogin, parent: string): Promise<LoginCopy> {
     const root = await privateDirectory(join(parent, `login-${sha256Of(realPathOf(login.path)).slice(0, 16)}`));
-    removeAbandoned(parent);
+    await removeAbandoned(parent);
     const copy = new LoginCopy(login, realPathOf(root));
     await copy.#withLock(() => copy.#create());
     copy.#timer = setInterval(() => copy.#poll(), SYNC_MS).unref();
@@ -79,9 +80,9 @@ export class LoginCopy {
     await this.#withLock(() => this.#saveAndRemove());
   }
 
-  #create(): void {
+  async #create(): Promise<void> {
     // A process that was killed may have left the only valid token.
-    this.#saveAndRemove();
+    await this.#saveAndRemove();
     for (const path of [this.#ownDirectory, this.#directory, ...(this.access.readOnly ?? [])]) {
       mkdirSync(path, { recursive: true, mode: 0o700 });
     }
@@ -90,11 +91,11 @@ export class LoginCopy {
     this.#sync();
   }
 
-  #saveAndRemove(): void {
-    if (this.#update()?.target === this.#original) this.#sync();
-    removeCopy(this.#ownDirectory);
-    removeAbandoned(this.#root);
-    if (!readdirSync(this.#root).some((name) => ownerOf(name) > 0)) removeCopy(this.#directory);
+  async #saveAndRemove(): Promise<void> {
+    if (this.#update()?.targets.includes(this.#original)) this.#sync();
+    await removeCopy(this.#ownDirectory);
+    await removeAbandoned(this.#root);
+    if (!readdirSync(this.#root).some((name) => ownerOf(name) > 0)) await removeCopy(this.#directory);
   }
 
   /** Takes the lock only if there is a change. `close` reports an error that persists. */
@@ -108,26 +109,34 @@ export class LoginCopy {
   #sync(): void {
     const update = this.#update();
     if (update === undefined) return;
-    replace(update.target, update.text);
+    if (update.targets.includes(this.#original)) saveOriginal(this.#original, update.text);
+    if (update.targets.includes(this.path)) {
+      // Removing a directory could follow a link that a running client puts into it.
+      if (entryAt(this.path)?.isDirectory()) renameSync(this.path, `${this.path}.${randomUUID()}`);
+      replace(this.path, update.text);
+    }
     replace(this.#agreedFile, update.text);
   }
 
-  /** The file that is behind. A change of the copy counts only if the user has not logged in or out meanwhile. */
-  #update(): { readonly target: string; readonly text: string } | undefined {
+  /** The files that are behind. A change of the copy counts only if the user has not logged in or out meanwhile. */
+  #update(): { readonly targets: readonly string[]; readonly text: string } | undefined {
     const [agreed, original, copy] = [this.#agreedFile, this.#original, this.path].map(readLogin);
     if (original === undefined) return undefined;
-    if (original !== agreed) return { target: this.path, text: original };
+    if (original !== agreed || entryAt(this.path)?.isFile() === false) {
+      const text = this.#login.shared && agreed && copy && mergedAccounts({ agreed, copy, original });
+      return text ? { targets: [this.#original, this.path], text } : { targets: [this.path], text: original };
+    }
     if (copy === undefined || copy === agreed) return undefined;
-    const isAccepted = this.#login.accepts?.(table.parse(parseJson(agreed)), table.parse(parseJson(copy))) ?? true;
-    return isAccepted ? { target: this.#original, text: copy } : undefined;
+    const isAccepted = this.#login.accepts?.(accountsOf(agreed), accountsOf(copy)) ?? true;
+    return isAccepted ? { targets: [this.#original], text: copy } : undefined;
   }
 
-  async #withLock(work: () => void): Promise<void> {
+  async #withLock(work: () => void | Promise<void>): Promise<void> {
     for (; ; await delay(LOCK_POLL_MS)) {
       const unlock = orElse(() => lockFolder(this.#root, LOCK_TTL_MS), ifCode('DATA_LOCKED'));
       if (unlock === undefined) continue;
       try {
-        return work();
+        return await work();
       } finally {
         unlock();
       }
@@ -135,18 +144,31 @@ export class LoginCopy {
   }
 }
 
+const accountsOf = (text: string) => table.parse(parseJson(text));
+
+/** `original` with the accounts that changed only in `copy`; undefined if there are none. */
+function mergedAccounts(texts: Record<'agreed' | 'copy' | 'original', string>): string | undefined {
+  const [agreed, original] = [accountsOf(texts.agreed), accountsOf(texts.original)];
+  const changed = Object.entries(accountsOf(texts.copy)).filter(
+    ([name, account]) => !isDeepStrictEqual(account, agreed[name]) && isDeepStrictEqual(original[name], agreed[name]),
+  );
+  return changed.length === 0 ? undefined : JSON.stringify({ ...original, ...Object.fromEntries(changed) });
+}
+
+const entryAt = (path: string) => orElse(() => lstatSync(path), ignoreSystemError);
+
 const agreedFileOf = (directory: string): string => `${directory}.agreed`;
 
 /** The pid at the start of a file name; NaN if it has none. */
 const ownerOf = (name: string): number => Number.parseInt(name, 10);
 
-function removeCopy(directory: string): void {
-  for (const path of [agreedFileOf(directory), directory]) rmSync(path, { recursive: true, force: true });
+async function removeCopy(directory: string): Promise<void> {
+  for (const path of [agreedFileOf(directory), directory]) await rm(path, { recursive: true, force: true });
 }
 
-function removeAbandoned(parent: string): void {
+async function removeAbandoned(parent: string): Promise<void> {
   for (const name of readdirSync(parent)) {
-    if (ownerOf(name) > 0 && processStart(ownerOf(name)) === undefined) removeCopy(join(parent, name));
+    if (ownerOf(name) > 0 && processStart(ownerOf(name)) === undefined) await removeCopy(join(parent, name));
   }
 }
 
@@ -163,7 +185,7 @@ function readLogin(path: string): string | undefined {
       try {
         const found = fstatSync(file);
         const text = found.isFile() && found.size <= MAX_LOGIN_BYTES ? readFileSync(file, 'utf8') : '';
-        return Object.keys(table.parse(parseJson(text))).length > 0 ? text : undefined;
+        return Object.keys(accountsOf(text)).length > 0 ? text : undefined;
       } finally {
         closeSync(file);
       }
@@ -172,8 +194,22 @@ function readLogin(path: string): string | undefined {
   );
 }
 
+/** A login that is mounted into a container, or is in a read-only directory, can only be written in place. */
+function saveOriginal(path: string, text: string): void {
+  try {
+    replace(path, text);
+  } catch (error) {
+    if (!isCode(error, 'EBUSY', 'EACCES', 'EROFS')) throw error;
+    writeFileSync(path, text);
+  }
+}
+
 function replace(path: string, text: string): void {
   const temporary = `${path}.${randomUUID()}`;
-  writeFileSync(temporary, text, { flag: 'wx', mode: 0o600 });
-  renameSync(temporary, path);
+  try {
+    writeFileSync(temporary, text, { flag: 'wx', mode: 0o600 });
+    renameSync(temporary, path);
+  } finally {
+    if (entryAt(temporary)?.isFile()) rmSync(temporary);
+  }
 }

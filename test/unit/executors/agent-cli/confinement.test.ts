@@ -1,5 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { clientPolicy, HOMES } from '../../../../src/executors/agent-cli/confinement/client-policy.ts';
@@ -181,6 +190,55 @@ describe('the copy of a login', () => {
     create(copy.path, home);
     await copy.close();
     expect(readFileSync(path, 'utf8')).toBe(account('oauth', 'old'));
+  });
+
+  describe('of Claude Code', () => {
+    const accounts = (model: string, mcp: string): string => JSON.stringify({ model, mcp });
+
+    async function openShared() {
+      const home = ownFolder();
+      const [path, parent] = [join(home, '.claude/.credentials.json'), join(home, 'copies')];
+      writeFiles(home, { '.claude/.credentials.json': accounts('old', 'old'), other: accounts('other', 'other') });
+      const access = await HOMES['claude-code']?.access({ cwd: home, session, user: { HOME: home } });
+      const openCopy = () => LoginCopy.open({ ...access?.copied, path }, parent);
+      return { home, path, parent, openCopy, copy: await openCopy() };
+    }
+
+    test.each(['link', 'directory'])('is restored for other clients if it has become a %s', async (kind) => {
+      const { copy, home, path } = await openShared();
+      const other = join(home, 'other');
+      rmSync(copy.path);
+      if (kind === 'link') symlinkSync(other, copy.path);
+      else mkdirSync(copy.path);
+      const texts = () => [copy.path, path, other].map((one) => readFileSync(one, 'utf8'));
+      const expected = ['old', 'old', 'other'].map((token) => accounts(token, token));
+      await vi.waitFor(() => expect(texts()).toEqual(expected), { timeout: 30_000 });
+      await copy.close();
+    });
+
+    test('keeps a refresh although the user has changed another account', async () => {
+      const { copy, openCopy, path } = await openShared();
+      writeFileSync(copy.path, accounts('new', 'new'));
+      writeFileSync(path, accounts('old', 'mine'));
+      const [next] = await Promise.all([openCopy(), copy.close()]);
+      expect([path, next.path].map((one) => readFileSync(one, 'utf8'))).toEqual(Array(2).fill(accounts('new', 'mine')));
+      await next.close();
+    });
+
+    test('is saved and removed despite read-only directories', async () => {
+      const { copy, home, parent, path } = await openShared();
+      writeFileSync(copy.path, accounts('new', 'old'));
+      for (const file of [path, copy.path]) chmodSync(join(file, '..'), 0o500);
+      await copy.close().finally(() => chmodSync(join(home, '.claude'), 0o700));
+      expect([readFileSync(path, 'utf8'), leftIn(parent)]).toEqual([accounts('new', 'old'), []]);
+    });
+
+    test('is not made if only managed rules apply', async () => {
+      const home = ownFolder();
+      writeFiles(home, { 'managed-settings.json': { allowManagedPermissionRulesOnly: true } });
+      const user = { HOME: home, CLAUDE_CODE_MANAGED_SETTINGS_PATH: home };
+      expect(await HOMES['claude-code']?.access({ cwd: home, session, user })).not.toHaveProperty('copied');
+    });
   });
 
   test('does not undo a logout', async () => {

@@ -169,6 +169,14 @@ describe('Claude Code', () => {
     expect([sandbox, decide('npx tsc').permissionDecision]).toEqual([{ enabled: false }, 'allow']);
   });
 
+  test("under strict denies the copy of the login to file tools and in the user's own sandbox", async () => {
+    const files = { 'home/.claude/settings.json': { sandbox: { enabled: true } } };
+    const processEnv = { RAFT_MANAGER_TRUST_DIR: '/trust' };
+    const { permissions, sandbox } = await settingsOf({ files, processEnv, policy: { mode: 'strict' } });
+    expect(permissions.deny).toEqual(['Read(//trust/logins)', 'Edit(//trust/logins)']);
+    expect(sandbox).toEqual({ filesystem: { denyRead: ['/trust/logins'] } });
+  });
+
   describe('placeholder directories', () => {
     test("leave the repository's files, links and what a granted command may create alone", async () => {
       const granted = ['echo {} > .mcp.json', 'git submodule add ../lib'];
