@@ -117,8 +117,8 @@ export async function moveForward(
   const { exitCode, output } = await runGit(merge, {
     cwd: checkout,
     exitCodes: [1, 128],
-    // A stash would come back with its staged changes unstaged, or with conflicts.
-    settings: ['merge.autoStash=false', `branch.${branch}.mergeOptions=`],
+    // A stash would come back with its staged changes unstaged, or with conflicts. `git -c` ends a key at `=`.
+    settings: ['merge.autoStash=false', ...(branch.includes('=') ? [] : [`branch.${branch}.mergeOptions=`])],
   });
   return exitCode === 0 ? undefined : { reason: `git merge failed in ${checkout}: ${output.trim()}`, command };
 }

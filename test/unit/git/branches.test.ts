@@ -40,6 +40,12 @@ test('a branch is created or moved only from the expected commit', async () => {
   expect(git('rev-parse', 'new/branch')).toBe(to);
 });
 
+test('a checked-out branch moves although its name has an equals sign', async () => {
+  const { from, git, place, to } = open();
+  git('checkout', '--quiet', '-b', 'fix/a=b');
+  expect(await advanceBranch(place, 'fix/a=b', { from, to })).toBe('moved');
+});
+
 test.each([
   ['merge.autoStash', 'true'],
   ['branch.main.mergeOptions', '--squash'],
@@ -60,6 +66,8 @@ test.each([
   { why: 'a staged directory where a file comes', named: 'new/x', script: 'mkdir new; echo mine >new/x; git add new' },
   { why: 'an untracked file where a directory comes', named: 'dir', script: 'echo mine >dir' },
   { why: 'an ignored file where a directory comes', named: 'dir', script: 'echo dir >.gitignore; echo mine >dir' },
+  { why: 'an ignored directory where a file comes', named: 'new', script: 'mkdir new; echo "*" >new/.gitignore' },
+  { why: 'an intent to add', named: 'new', script: 'echo mine >new; git add -N new' },
   { why: 'a rename', named: 'a.txt', script: 'git mv a.txt b.txt' },
   { why: 'a deletion', named: 'a.txt', script: 'rm a.txt' },
   { why: 'a hidden edit', named: 'a.txt', script: 'git update-index --assume-unchanged a.txt; echo mine >a.txt' },
