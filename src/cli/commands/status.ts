@@ -7,13 +7,14 @@ import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { crdt } from '../../siblings/crdt-synchronizer/client.ts';
 import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.ts';
 import type { ClusterStatus } from '../../swarm/client/status.ts';
-import { isUp as mayRespond } from '../../swarm/data-dir/discovery.ts';
+import { isUp as mayRespond, runFolders } from '../../swarm/data-dir/discovery.ts';
+import { hasLostHost, keyOfRun } from '../../swarm/data-dir/run-folder.ts';
 import type { Overview } from '../../swarm/port.ts';
 import { hasEnded, publicRun, type RunJson } from '../../tasks/run/run.ts';
 import { noTasks } from '../../tasks/task/task.ts';
 import { NO_USAGE } from '../../tasks/task/usage.ts';
-import { interruptionLines, shownQueue } from '../../views/interruption.ts';
-import { EXIT } from '../exit.ts';
+import { interruptionLine, interruptionLines, shownQueue } from '../../views/interruption.ts';
+import { EXIT, warn } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
 import {
@@ -63,6 +64,7 @@ const MAX_ENDED_SHOWN = 5;
 const MAX_NOTICES_SHOWN = 3;
 
 async function executeStatus(options: StatusOptions): Promise<void> {
+  if (options.brief) warnOfLostHosts(options);
   const folder = await folderOfSwarm(options).catch(async (error: unknown) => {
     // Runs with a swarm of their own leave no swarm in the project.
     const runs = hasCode(error, 'NOT_RUNNING') && !options.brief ? await currentRuns(options) : undefined;
@@ -83,6 +85,13 @@ async function executeStatus(options: StatusOptions): Promise<void> {
     process.exitCode = clusterStatus.quorum ? EXIT.ok : EXIT.unreachable;
     if (!options.watch) return;
     await delay(options.interval);
+  }
+}
+
+/** Reads no log, because hooks run `status --brief` for every task. */
+function warnOfLostHosts(options: ReachOptions): void {
+  for (const folder of runFolders(readContext(options).project).filter(hasLostHost)) {
+    warn(interruptionLine({ id: keyOfRun(folder) }, ownCommand()));
   }
 }
 

@@ -53,7 +53,7 @@ test('after a reboot every view says "interrupted", with a command that resumes 
   const taskViews = ['list', 'show b', 'logs b', 'watch', 'watch b', `watch --run ${run.id}`].map(
     (view) => `task ${view}`,
   );
-  for (const view of ['status', 'runs list', 'runs show', 'review', 'doctor', ...taskViews]) {
+  for (const view of ['status', 'status --brief', 'runs list', 'runs show', 'review', 'doctor', ...taskViews]) {
     const { stderr, stdout } = await story.command(...view.split(' '));
     expect(stdout + stderr, view).toMatch(hint);
     expect(stdout + stderr, view).not.toMatch(/(?<!no swarm is )running|held by/);
