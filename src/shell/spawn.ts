@@ -24,7 +24,9 @@ const MAX_STARTS = 10;
  * CPU time to every command and to every hook of Claude Code. `status` is null after any signal, real-time ones included.
  */
 export const spawnSync = ((program: string, args: readonly string[], options: SpawnSyncOptions) => {
-  if (!isHangupIgnored() || options.stdio === 'inherit') return spawnAndWait(program, args, options);
+  // A query can be repeated even if it had started. A pager or an editor, which gets our input, cannot.
+  const isInteractive = options.stdio === 'inherit' || options.stdio?.[0] === 0;
+  if (!isHangupIgnored() || isInteractive) return spawnAndWait(program, args, options);
   const inNewSession = { ...options, detached: true };
   for (let starts = 1; ; starts += 1) {
     const result = spawnAndWait(program, args, inNewSession);
