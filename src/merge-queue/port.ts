@@ -58,6 +58,8 @@ export interface TestHistory {
   add(checked: Checked, run: VerifyRun): Promise<void>;
   /** False if nothing suggests that `verify` reports tests on this commit. Does not run it. */
   mayRunTests(checked: Checked, signal: AbortSignal): Promise<boolean>;
+  /** Whether the files of the commit let turbo or Nx hide the output of tests. */
+  mayHideOutput(checked: Checked): Promise<boolean>;
   /**
    * The names of the user's variables that `verify` does not get, and that the tests or `output` mention. Undefined if it
    * gets all that can matter.

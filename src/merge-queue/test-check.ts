@@ -62,14 +62,24 @@ export class TestCheck {
    * Turns the pass of `commit` into a failure with the code TESTS_LOST if it has lost tests. Keeps the results of a commit
    * that can become a parent. The candidate should be released first, so that its checkout is free.
    */
-  async conclude(commit: string, outcome: CheckOutcome): Promise<ComparedOutcome> {
+  async conclude(commit: string, reported: CheckOutcome): Promise<ComparedOutcome> {
     const { batch, workspace } = this.#options;
     const { requests, task } = batch;
-    if (task.worktree.verify === undefined) return outcome;
+    if (task.worktree.verify === undefined) return reported;
+    const outcome = await this.#confirmHiding(commit, reported);
     const isBase = requests.length === 0;
     const compared = isBase || outcome.kind === 'failed' ? outcome : await this.#compare(commit, outcome);
     if (isBase || compared.kind === 'passed') await workspace.tests.add({ commit, task }, this.#runOf(outcome));
     return compared;
+  }
+
+  /** Any test can print the phrases of turbo or Nx, so the visible results count unless the files explain them. */
+  async #confirmHiding(commit: string, outcome: CheckOutcome): Promise<CheckOutcome> {
+    const { batch, workspace } = this.#options;
+    const { tests, ...uncounted } = outcome;
+    if (!tests?.isPartial || (await workspace.tests.mayHideOutput({ commit, task: batch.task }))) return outcome;
+    const { isPartial: _unconfirmed, ...visible } = tests;
+    return visible.runners.length === 0 ? uncounted : { ...uncounted, tests: visible };
   }
 
   async #compare(commit: string, outcome: Passed): Promise<ComparedOutcome> {
@@ -171,7 +181,8 @@ export class TestCheck {
     onOutput(`verifying ${commit.slice(0, 12)}, to compare its tests (its output is not shown)\n`);
     const candidate = await workspace.stack({ parent: commit, batch: { task, requests: [] }, signal });
     const options = { onOutput: () => undefined, onWait, signal, taskIds: this.#taskIds };
-    const run = this.#runOf(await candidate.verify(options).finally(() => candidate.release()));
+    const outcome = await candidate.verify(options).finally(() => candidate.release());
+    const run = this.#runOf(await this.#confirmHiding(commit, outcome));
     await workspace.tests.add({ commit, task }, run);
     return { commit, runs: [...runs, run] };
   }

@@ -5,6 +5,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { isTestFile } from '../checks/earlier-tests/test-files.ts';
+import { compareTrees } from '../checks/weakened/trees.ts';
 import { gitAt, type RunPlace, treeOf } from '../git/place.ts';
 import { type Environment, lackingVariable } from '../hooks/environment.ts';
 import { hasCode, ifMissing, ifSwarmError, isSystemError } from '../protocol/errors.ts';
@@ -97,6 +98,13 @@ export class StoredTestHistory implements TestHistory {
     if (isPlain || !TEST_COMMAND.test(verify)) return false;
     const { stdout } = await gitAt(await this.#place(), ['ls-tree', '-r', '-z', '--name-only', commit], { signal });
     return stdout.split('\0').some(isTestFile);
+  }
+
+  async mayHideOutput({ commit, task }: Checked): Promise<boolean> {
+    const { before } = await compareTrees(await this.#place(), { from: commit, to: commit });
+    // The parsers would slow down the start of every instance.
+    const { expectsHiddenOutput } = await import('../checks/weakened/compare.ts');
+    return expectsHiddenOutput(before, task.worktree);
   }
 
   async withheld(

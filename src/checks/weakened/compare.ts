@@ -34,7 +34,7 @@ export async function compareChecks(comparison: Comparison, verification: Verifi
     await stepsOf(comparison.before, verify, directory),
     await stepsOf(comparison.after, verify, directory),
   ];
-  const reporting = was.filter((step) => countedFiles(step) !== undefined && !step.isRedirected);
+  const reporting = was.filter(reportsTests);
   const hasReport = verify !== '' && testReport !== undefined;
   const hidingIn = async (tree: Tree, reached: readonly Step[]) =>
     hasReport || reporting.length === 0 ? undefined : findOutputHiding(tree, { directory, steps: reached, verify });
@@ -66,6 +66,20 @@ export async function compareChecks(comparison: Comparison, verification: Verifi
     ...(await findWeakenedTestMains(comparison, isCounted)),
   ];
   return [...limited('tests', tests), ...limited('checks', checks)];
+}
+
+/** Whether the files explain hidden output. Only then does `compareChecks` leave no test to the counts. */
+export async function expectsHiddenOutput(
+  tree: Tree,
+  { directory = '.', verify = '' }: Verification,
+): Promise<boolean> {
+  const steps = await stepsOf(tree, verify, directory);
+  if (steps.some(reportsTests)) return (await findOutputHiding(tree, { directory, steps, verify })) !== undefined;
+  return [...(await tree.paths())].some((path) => /(?:^|\/)(?:turbo|nx)\.jsonc?$/.test(path));
+}
+
+function reportsTests(step: Step): boolean {
+  return countedFiles(step) !== undefined && !step.isRedirected;
 }
 
 function runs(runner: string): (step: Step) => boolean {

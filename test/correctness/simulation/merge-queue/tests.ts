@@ -47,6 +47,10 @@ export class ModelTests implements TestHistory {
     return task.worktree.verify !== PLAIN_VERIFY;
   }
 
+  async mayHideOutput(): Promise<boolean> {
+    return false;
+  }
+
   async withheld(): Promise<undefined> {
     return undefined;
   }

@@ -185,9 +185,17 @@ test.each([
   expect(await withReviewer(work, verdicts)).toEqual({ calls: verdicts.length, seen, state });
 });
 
+test("turbo's phrase hides no loss in a project without turbo", async () => {
+  const verify = 'node --test && echo "a:test: cache hit, suppressing logs 7d"';
+  const { a } = await new WorktreeSwarm({ files, verify }).work({ a: turnsOff });
+  expect(a).toMatchObject({ state: 'parked', reason: expect.stringContaining('halves') });
+});
+
 test('tests whose output is hidden are not counted, and not lost', async () => {
-  const verify = 'if [ -e new.test.js ]; then echo "a:test: cache hit, suppressing logs 7d"; else node --test; fi';
-  const { a } = await new WorktreeSwarm({ files, verify }).work({ a: adds(RUNS) });
+  const verify =
+    'if [ -e new.test.js ]; then echo "a:test: cache hit, suppressing logs 7d"; else node --test; fi # turbo';
+  const turbo = { 'turbo.json': '{"tasks":{"test":{"outputLogs":"new-only"}}}' };
+  const { a } = await new WorktreeSwarm({ files: { ...files, ...turbo }, verify }).work({ a: adds(RUNS) });
   expect(a?.state).toBe('completed');
   expect(a?.evidence?.verification).not.toHaveProperty('tests');
 });
