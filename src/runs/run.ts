@@ -1,4 +1,5 @@
 /** Reads and changes one run, wherever its log is. What hosts a run is loaded on demand, because reading must start fast. */
+
 import { hasCode } from '../protocol/errors.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import { findRun } from '../swarm/client/run-scope.ts';
@@ -16,6 +17,7 @@ import type { SwarmLog } from './read/log-reader.ts';
 import { pollRun, type RunChange, subscribe, type WaitOptions, type WatchEnd, watchRun } from './read/watch.ts';
 import type { AddRequest, Submission } from './submit/add.ts';
 import { targetOf } from './submit/submit-target.ts';
+import { checkUnattendedKeys } from './unattended-keys.ts';
 
 /**
  * Whether a run that is stopped after a change is resumed. `if-needed-review`: not one that the user has interrupted.
@@ -139,7 +141,10 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   /** Validates a command, and executes it as in `connect`. */
   async execute<C extends TaskCommand>(command: C, options?: ExecuteOptions): Promise<ResultValues[C['kind']]> {
     const valid = parseCommand(command) as C;
-    return this.connect((client) => client.execute(valid, options));
+    return this.connect(async (client) => {
+      if (valid.kind === 'configure') await checkUnattendedKeys(client, [valid]);
+      return client.execute(valid, options);
+    });
   }
 
   /** Sends a query as in `connect`. */

@@ -10,15 +10,18 @@ import { realPathOf, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { executorOf, loadRoster } from '../../swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import { BOOTSTRAP_DEFAULTS, workforceFrom } from '../../swarm/hosting/bootstrap.ts';
+import type { Swarm } from '../../swarm/port.ts';
 import { admitTasks } from '../../task-file/admit.ts';
 import { type Fields, type KeyOf, keysOf, pickFields, taskDefaults } from '../../task-file/fields.ts';
 import { type InlineTask, inlineInput } from '../../task-file/inline-tasks.ts';
 import type { PlanSource } from '../../task-file/source.ts';
 import { openTasks } from '../../task-file/source.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { RUN_LEVEL } from '../../tasks/run/run.ts';
 import type { ReviewSpec } from '../../tasks/task/evidence.ts';
 import { isPrompt } from '../../tasks/task/task.ts';
 import type { PlanOptions } from '../host/plan.ts';
+import { settledLevel } from '../unattended-keys.ts';
 
 /** Either `tasks` or `file`. The other fields are those of `raft-manager run`. */
 export interface DelegatedPlan extends Fields<KeyOf<'mcpRun'>>, Pick<PlanOptions, 'agents' | 'withBase'> {
@@ -83,6 +86,20 @@ function swarmWorkers(project: ProjectFolder): Partial<PlanOptions> {
     maxTurns: roster.maxTurns,
     requireHooks: roster.requireHooks ? (true as const) : undefined,
   });
+}
+
+/** The packaged skill always passes `reviewWhen`, so it must not fail at level 6. Below that, a run gets its own swarm. */
+export async function withSupportedReview(
+  plan: DelegatedPlan,
+  swarm: Pick<Swarm, 'query'>,
+  warn: (text: string) => void,
+): Promise<DelegatedPlan> {
+  const { reviewWhen, ...supported } = plan;
+  if (reviewWhen === undefined || (await settledLevel(swarm)) !== RUN_LEVEL) return plan;
+  warn(
+    'ignoring `reviewWhen`, which requires log level 7; upgrade all members of the swarm, or set `review` to review every task',
+  );
+  return supported;
 }
 
 /** Applies `reviewWhen` if the plan has work to review. */

@@ -22,6 +22,7 @@ import {
   type WorkerChoice,
   withDefaultReview,
   withPromptExecutor,
+  withSupportedReview,
 } from './delegated-plan.ts';
 import { checkNotWorker } from './own-work.ts';
 import { type Revert, startRevert } from './revert.ts';
@@ -132,7 +133,8 @@ export class DelegatedRuns {
   async #plan(plan: DelegatedPlan): Promise<PlannedRun> {
     const { cwd, project, warn } = this.#context;
     const source = sourceOf(plan, cwd);
-    const options = await withDefaultReview(optionsOf(plan, project, this.#delegate.workers), source, plan);
+    const supported = await withSupportedReview(plan, this.#delegate.swarm, warn);
+    const options = await withDefaultReview(optionsOf(plan, project, this.#delegate.workers), source, supported);
     const planned = await planRun(source, await withPromptExecutor(options, source), this.#context);
     checkAgentVariables(planned.tasks);
     if (planned.tasks.some((task) => isPrompt(task) && task.worktree === undefined)) {

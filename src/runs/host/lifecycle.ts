@@ -17,6 +17,7 @@ import { saveRunCosts } from '../../swarm/data-dir/run-costs.ts';
 import { type RunOrder, readRunOrder, removeRun, runFolderOf, saveRunOrder } from '../../swarm/data-dir/run-folder.ts';
 import { refreshSchemaCopy } from '../../swarm/data-dir/schema-comment.ts';
 import { type Host, openHost } from '../../swarm/hosting/host.ts';
+import { supervisorOf } from '../../swarm/hosting/launch.ts';
 import { withStartLock } from '../../swarm/hosting/start-lock.ts';
 import { withoutRepeatedWarnings } from '../../swarm/hosting/supervisor.ts';
 import type { RunFence } from '../../tasks/commands/command.ts';
@@ -42,7 +43,16 @@ import { placeRun } from './placement.ts';
 import type { PlannedRun } from './plan.ts';
 import { type RunReport, readPatches, saveFailureOutput, summaryOf } from './report.ts';
 import { outageLimitOf, worktreesOf } from './settings.ts';
-import { checkRunBudget, PATIENT, queueTasks, type Review, recordStart, takenNames, tasksInRun } from './start.ts';
+import {
+  checkRunBudget,
+  checkRunLevel,
+  PATIENT,
+  queueTasks,
+  type Review,
+  recordStart,
+  takenNames,
+  tasksInRun,
+} from './start.ts';
 
 export interface RunOptions {
   /** Limits for all tasks together; an absent limit keeps its stored value. */
@@ -224,6 +234,7 @@ class HostedRun {
     const { budget, context, haltSignal, onEvent } = this.#execution;
     const run = this.#run;
     const { folder: swarm, isCreated } = await placeRun(run, context);
+    const startsSwarm = supervisorOf(swarm) === undefined;
     const taken = await takenNames(run, swarm.root, context);
     const client: ClusterClient = subscribe({ ...context.identity, folder: swarm }, (change) =>
       change.type === 'resync' ? follower.onReconnected() : follower.onNotice(change),
@@ -255,6 +266,7 @@ class HostedRun {
     onEvent({ type: 'launched' });
     const open = async (): Promise<RunFence> => {
       await client.watch(PATIENT.timeoutMs);
+      await checkRunLevel(client, run, { budget, context, startsSwarm, taken });
       // From here on the log may have the run, so its tasks must be on disk. Edits are saved once the log has them.
       this.#saveOrder(readRunOrder(this.#folder)?.tasks ?? run.tasks);
       return recordStart(client, run, { budget, context, taken });

@@ -8,8 +8,9 @@ import type { ClusterClient } from '../../swarm/client/client.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
 import { readReleasedRun, runFolderOf, upgradeReleasedRun } from '../../swarm/data-dir/run-folder.ts';
 import type { ExecuteOptions } from '../../swarm/port.ts';
-import type { RunFence, TaskSpec } from '../../tasks/commands/command.ts';
+import type { CommandOf, RunFence, TaskSpec } from '../../tasks/commands/command.ts';
 import { parseCommand } from '../../tasks/commands/schema.ts';
+import { RUN_LEVEL } from '../../tasks/run/run.ts';
 import { choicesOf, commandFor, type Decisions, waitsForPerson } from '../../tasks/task/decision.ts';
 import { ABANDONED } from '../../tasks/task/submission.ts';
 import { waitsForSubmission } from '../../tasks/task/submission-gate.ts';
@@ -17,6 +18,7 @@ import { hardBudgetError, limitsOf, type UsageLimits } from '../../tasks/task/us
 import { pushResult } from '../../worktree/result/remote.ts';
 import type { RunContext } from '../context.ts';
 import { Catalog } from '../read/catalog.ts';
+import { checkUnattendedKeys, unattendedKeyOf } from '../unattended-keys.ts';
 import type { PlannedRun } from './plan.ts';
 import { encodeSettings } from './settings.ts';
 
@@ -39,32 +41,51 @@ export function checkRunBudget(run: PlannedRun, budget: UsageLimits): void {
   if (error !== undefined) throw new SwarmError('BAD_INPUT', error);
 }
 
-/** Creates or resumes the run's record, and scopes `client` to it. An absent limit of `budget` keeps its value. */
-export async function recordStart(
+interface StartOptions {
+  readonly budget: UsageLimits;
+  readonly context: RunContext;
+  readonly taken: readonly string[];
+}
+
+/**
+ * Waits for the log level that the keys of the run require; only briefly unless the swarm starts with the run.
+ *
+ * @throws SwarmError LEVEL_TOO_LOW
+ */
+export async function checkRunLevel(
   client: ClusterClient,
   run: PlannedRun,
-  {
-    budget,
-    context,
-    taken,
-  }: { readonly budget: UsageLimits; readonly context: RunContext; readonly taken: readonly string[] },
-): Promise<RunFence> {
+  options: StartOptions & { readonly startsSwarm: boolean },
+): Promise<void> {
+  const given = [limitsAtStart(run, options.budget), ...run.tasks.flatMap((task) => [task, task.worktree])];
+  if (!options.startsSwarm) return checkUnattendedKeys(client, given);
+  if (run.staleFence !== undefined && given.some(unattendedKeyOf)) {
+    // Leases from before a crash keep the log at its level until the workers register, which needs a new fence.
+    const { level } = await client.query({ kind: 'overview' }, PATIENT);
+    if (level === RUN_LEVEL)
+      await client.execute({ ...startCommand(run, options), paused: 'upgrading the log' }, PATIENT);
+  }
+  return checkUnattendedKeys(client, given, PATIENT.timeoutMs);
+}
+
+function startCommand(run: PlannedRun, { context, taken }: StartOptions): CommandOf<'start-run'> {
   const { base, file, into, key, name, settings } = run;
-  const folder = runFolderOf(context.project, key);
   const plan = {
     settings: encodeSettings(context.project, key, settings),
     leaseMs: settings.roster.leaseMs,
     ...present({ base, file, into, sharesBudget: settings.sharesBudget }),
   };
-  const adopt = readReleasedRun(folder) !== undefined;
-  const limits = limitsAtStart(run, budget);
+  const adopt = readReleasedRun(runFolderOf(context.project, key)) !== undefined;
+  return { kind: 'start-run', key, name, taken, plan, adopt };
+}
+
+/** Creates or resumes the run's record, and scopes `client` to it. An absent limit of `budget` keeps its value. */
+export async function recordStart(client: ClusterClient, run: PlannedRun, options: StartOptions): Promise<RunFence> {
+  const limits = limitsAtStart(run, options.budget);
   // Otherwise an interrupted task could start again in its old form.
   const paused = run.changed.length === 0 ? {} : { paused: 'applying the edits to the task file' };
-  const held = await client.execute(
-    { kind: 'start-run', key, name, taken, plan, adopt, ...limits, ...paused },
-    PATIENT,
-  );
-  upgradeReleasedRun(folder);
+  const held = await client.execute({ ...startCommand(run, options), ...limits, ...paused }, PATIENT);
+  upgradeReleasedRun(runFolderOf(options.context.project, run.key));
   client.scopeTo(held.runId);
   return held;
 }

@@ -12,7 +12,6 @@ import { openTasks, type PlanSource } from '../../task-file/source.ts';
 import type { SubmitCommand, TaskSpec } from '../../tasks/commands/command.ts';
 import { parseCommand } from '../../tasks/commands/schema.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '../../tasks/task/directory.ts';
-import { sandboxSpecOf } from '../../tasks/task/sandbox.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
 import { qualifiedId } from '../../tasks/task/task-id.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
@@ -77,7 +76,7 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
   const file = isInline(request.tasks) ? undefined : input.name;
   await checkLevelForChecks(
     target,
-    tasks.map(({ spec, steps }) => ({ ...(steps ?? spec.worktree), ...sandboxSpecOf(spec) })),
+    tasks.map(({ spec, steps }) => ({ ...spec, ...(steps ?? spec.worktree) })),
   );
   const merging = { ...mergeOptionsOf(admitted), ...mergeOptionsOf(request) };
   const joined = request.renewsBase ? tasks.find(({ spec }) => spec.worktree !== undefined)?.spec.worktree : undefined;

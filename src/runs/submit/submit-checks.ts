@@ -10,6 +10,7 @@ import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { RUN_LEVEL } from '../../tasks/run/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '../../tasks/task/sandbox.ts';
 import { isInsideTask } from '../act/own-work.ts';
+import { checkUnattendedKeys, type UnattendedKeys } from '../unattended-keys.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
 import { defaultsOf } from './submit-worktrees.ts';
 
@@ -77,8 +78,9 @@ function loosenedStep({ worktree }: TaskSpec, { maxFileBytes, verify }: TaskDefa
 /** @throws SwarmError LEVEL_TOO_LOW if a task has a key that a member of the swarm would not apply. */
 export async function checkLevelForChecks(
   target: Target,
-  specs: readonly ((CheckSpec & SandboxSpec) | undefined)[],
+  specs: readonly ((CheckSpec & SandboxSpec & UnattendedKeys) | undefined)[],
 ): Promise<void> {
+  await checkUnattendedKeys(target.client, specs);
   const keys = [...CHECK_KEYS, 'sandbox', 'sandboxHosts'] as const;
   const key = keys.find((name) => specs.some((spec) => spec?.[name] !== undefined));
   const level = key === undefined ? undefined : await olderLevelOf(target);

@@ -73,6 +73,22 @@ describe('a claimed task in a worktree', () => {
     expect(await client.task('t')).toMatchObject({ state: 'completed', merged: true, evidence: { reviews } });
   });
 
+  test('is reviewed under `when: findings` only if it has a finding', async () => {
+    const { client, repository, start } = await openProject({});
+    const script = `echo "VERDICT $RAFT_REVIEW_ID:" '{"verdict":"approve","summary":"read","comments":[]}'`;
+    const review = { executor: 'exec: sh review.sh', when: 'findings' } as const;
+    const worktree = { run: 'r1', base: repository.commit({ 'review.sh': script }), review };
+    for (const [id, call, reviews] of [
+      ['runs', 'test', []],
+      ['skips', 'test.skip', [{ verdict: 'approve' }]],
+    ] as const) {
+      const claim = await start(id, { worktree });
+      write(claim.path, { [`${id}.test.js`]: `${call}('${id}', () => {});\n` });
+      await client.complete(claim);
+      expect(await client.task(id)).toMatchObject({ merged: true, evidence: { reviews } });
+    }
+  });
+
   test('is completed only when its changes pass verify, and is then merged', async () => {
     const verify = 'grep -q "$WANTED $TASK_ID" a.txt || { echo "a.txt is wrong"; exit 1; }';
     const { client, repository, start } = await openProject({ setup: 'echo ready > installed', verify });

@@ -1,0 +1,48 @@
+/** Rejects the keys of log level 7 by name, because a member of an older release only calls their commands malformed. */
+import { setTimeout } from 'node:timers/promises';
+import { SwarmError } from '../protocol/errors.ts';
+import type { Swarm } from '../swarm/port.ts';
+import type { ReviewSpec } from '../tasks/task/evidence.ts';
+import { UNATTENDED_LEVEL } from '../tasks/task/unattended-level.ts';
+
+type Log = Pick<Swarm, 'query'>;
+
+/** A swarm that has just started raises its level once it has heard from every member. */
+const RAISE_MS = 3_000;
+const POLL_MS = 100;
+
+export interface UnattendedKeys {
+  readonly hardBudget?: boolean;
+  readonly review?: ReviewSpec;
+  readonly stallMs?: number;
+}
+
+/** The first one that is set, as in a task file. */
+export function unattendedKeyOf({ hardBudget, review, stallMs }: UnattendedKeys = {}): string | undefined {
+  if (hardBudget !== undefined) return 'hardBudget';
+  if (stallMs !== undefined) return 'stall';
+  return review?.when && `review: {when: ${review.when}}`;
+}
+
+/** The log level, after waiting up to `waitMs` for level 7. */
+export async function settledLevel(log: Log, waitMs = RAISE_MS): Promise<number> {
+  for (let left = waitMs; ; left -= POLL_MS) {
+    const { level } = await log.query({ kind: 'overview' }, waitMs > RAISE_MS ? { timeoutMs: waitMs } : {});
+    if (level >= UNATTENDED_LEVEL || left <= 0) return level;
+    await setTimeout(POLL_MS);
+  }
+}
+
+/** @throws SwarmError LEVEL_TOO_LOW if one of the keys is set, and the log stays below level 7. */
+export async function checkUnattendedKeys(
+  log: Log,
+  given: readonly (UnattendedKeys | undefined)[],
+  waitMs?: number,
+): Promise<void> {
+  const key = given.map(unattendedKeyOf).find((name) => name !== undefined);
+  if (key === undefined) return;
+  const level = await settledLevel(log, waitMs);
+  if (level >= UNATTENDED_LEVEL) return;
+  const message = `\`${key}\` requires log level ${UNATTENDED_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;
+  throw new SwarmError('LEVEL_TOO_LOW', message);
+}
