@@ -45,10 +45,10 @@ const TOKENS: Readonly<Record<Syntax, string>> = {
   hash: `(?<comment>#.*)|${TRIPLE}|${QUOTES}`,
   cpp: String.raw`${SLASHES}|\b(?:u8|[uUL])?R"(?<mark>[^\s()\\]{0,16})\([^]*?(?:\)\k<mark>"|$)|${QUOTES}`,
   csharp: String.raw`${SLASHES}|@\$?"(?:""|[^"])*"?|(?<mark>"{3,8})[^]*?(?:\k<mark>|$)|${QUOTES}`,
-  elixir: String.raw`(?<comment>#.*)|\B\?\\?["'#]|~[a-zA-Z](?:${BRACKETED}|/(?:\\.|[^/\\\n])*/)|${TRIPLE}|${LONG_QUOTES}|${QUOTES}`,
+  elixir: String.raw`(?<comment>#.*)|\B\?\\?["'#]|~[a-zA-Z](?:${BRACKETED}|/(?:\\.|[^/\\\n])*/|\|[^|\n]*\|)|${TRIPLE}|${LONG_QUOTES}|${QUOTES}`,
   php: String.raw`(?<comment>(?://|#(?!\[)).*|/\*[^]*?(?:\*/|$))|${hereDocument('<<< ?')}|${LONG_QUOTES}|${QUOTES}`,
   ruby: String.raw`(?<comment>#.*|(?<!.)=begin\b[^]*?(?:\n=end|$))|\B[?$]["']|%(?:[qQwWiIr]|(?<=[=(,] ?%))(?:${BRACKETED})|${RUBY_EXPRESSION}|${hereDocument('<<(?:[~-]|(?=.?[A-Z]))')}|${LONG_QUOTES}|${QUOTES}`,
-  shell: String.raw`(?<comment>(?<![^\s;])#.*)|\\["']|${hereDocument(String.raw`<<-? ?\\?`)}|'[^'\n]*'|${LONG_QUOTES}|${QUOTES}`,
+  shell: String.raw`(?<comment>(?<![^\s;])#.*)|\\["']|${hereDocument(String.raw`<<-? ?\\?`)}|\$'(?:\\.|[^'\\\n])*'|'[^'\n]*'|${LONG_QUOTES}|${QUOTES}`,
 };
 
 /** The rest of a template literal, up to its end or its next substitution. */
@@ -56,7 +56,7 @@ const TEMPLATE = /(?:\\[\s\S]|\$(?!\{)|[^`\\$])*(`|\$\{)?/y;
 
 /** Scans in linear time. Text in JSX, and a here-document without an end, count as code. */
 export function scan(source: string, syntax: Syntax): SourceText {
-  const documents = new HereDocuments(source);
+  const documents = new HereDocuments(source, syntax);
   const tokens = new RegExp(TOKENS[syntax] + (TOKENS[syntax].includes('<tag>') ? '|\n' : ''), 'g');
   const comments: { offset: number; text: string }[] = [];
   const parts: string[] = [];
@@ -94,12 +94,15 @@ export function scan(source: string, syntax: Syntax): SourceText {
 /** The here-documents that start in one line. Their texts follow that line in turn. */
 class HereDocuments {
   readonly #source: string;
+  readonly #endPattern: RegExp;
   readonly #tags: string[] = [];
   /** The offsets after the words that could end one, last first. */
   #ends: Map<string, number[]> | undefined;
 
-  constructor(source: string) {
+  constructor(source: string, syntax: Syntax) {
     this.#source = source;
+    // Only PHP allows code after the tag. Elsewhere that is a variable, and `<<` was an operator.
+    this.#endPattern = syntax === 'php' ? /^[ \t]*(\w+)(?=[ \t]*(?:$|[^\w\s]))/gm : /^[ \t]*(\w+)$/gm;
   }
 
   open(tag: string): void {
@@ -120,9 +123,7 @@ class HereDocuments {
 
   #findEnds(): Map<string, number[]> {
     const ends = new Map<string, number[]>();
-    for (const { 0: text, 1: word = '', index } of [
-      ...this.#source.matchAll(/^[ \t]*(\w+)(?=[ \t]*(?:$|[^\w\s]))/gm),
-    ].reverse()) {
+    for (const { 0: text, 1: word = '', index } of [...this.#source.matchAll(this.#endPattern)].reverse()) {
       if (!ends.has(word)) ends.set(word, []);
       ends.get(word)?.push(index + text.length);
     }
