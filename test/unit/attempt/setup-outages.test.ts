@@ -44,7 +44,7 @@ test('a file that a user adds while the first setup waits is kept', async () => 
     if (command.kind !== 'report-phase' || command.waitsFor === undefined) return;
     write(readFileSync(join(swarm.repository.folder, 'cwd'), 'utf8'), { notes: 'mine' });
   };
-  const { a } = await swarm.work({ a: ({ cwd }) => readFileSync(join(cwd, 'notes'), 'utf8') });
+  const { a } = await swarm.work({ a: ({ cwd }) => readFileSync(join(cwd, 'notes'), 'utf8') }, { a: { retries: 0 } });
   expect(a).toMatchObject(UNHARMED);
 });
 
