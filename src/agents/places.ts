@@ -102,6 +102,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '2585b3ef627bc4248c978b9649915048cb60fe1efd0a1dea569f05e3c95e510f',
     'ae3455f58f4959d3180c53d157b9b1feab342ee6191bd2aa87073201318c040e',
     '713d03cedf06d40b062ccd4036abe3c133ac6dfa55dbe8502678474a9e4bcd17',
+    '5311c6c9d5bb0673f4ccf05774442c06d0badd9399871772cec3656d723a97e5',
   ],
   'reviewer.md': ['eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7'],
   'security-manager.md': [
