@@ -74,7 +74,6 @@ test('20 tasks end in 20 commits without a decision, despite outages, a stall, c
   project.env.ANTHROPIC_BASE_URL = api.url;
   const tasks = [...OPTIONS, ...FILES].map((id) => ({
     id,
-    title: id,
     prompt: `Write ${id} now.`,
     dependsOn: FILES.includes(id) ? OPTIONS : [],
     ...(id === 'stalls' ? { stall: '5s' } : {}),
@@ -113,7 +112,7 @@ test('20 tasks end in 20 commits without a decision, despite outages, a stall, c
   expect(report.tasks).toMatchObject(Array(20).fill({ state: 'completed', merged: true, failures: 0 }));
   const result = repository.in(remote, 'for-each-ref', '--format=%(refname)', 'refs/heads/raft');
   const subjects = repository.in(remote, 'log', '--format=%s', `main..${result}`).split('\n');
-  expect(subjects.sort()).toEqual([...OPTIONS, ...FILES].sort());
+  expect(subjects.sort()).toEqual(tasks.map(({ id }) => `Write ${id} now`).sort());
   expect(repository.in(remote, 'show', `${result}:base.txt`).split('\n')).toEqual(['base', ...OPTIONS]);
   expect(project.read('repairs').trim().split('\n')).toHaveLength(OPTIONS.length - 1);
   const told = JSON.stringify(api.requests.map(({ body }) => body));

@@ -48,7 +48,8 @@ test('a change of a script that verify reaches through the package.json of the d
   );
   expect(a).toMatchObject({
     state: 'parked',
-    reason: 'packages/web/check.sh:1: verify no longer runs "test -e installed"',
+    reason:
+      'packages/web/check.sh:1: verify no longer runs "test -e installed" (with `review: {when: findings}`, a reviewer agent decides first)',
   });
 });
 
