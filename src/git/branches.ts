@@ -113,12 +113,12 @@ export async function moveForward(
   if (stdout !== `${from}\nrefs/heads/${branch}\n`)
     throw externalError('contention', `HEAD of ${checkout} has changed meanwhile`);
   // By default git replaces an ignored file of the user with a committed one of the same name.
-  const merge = ['merge', '--quiet', '--ff-only', '--no-overwrite-ignore', to];
+  const merge = ['merge', '--quiet', '--ff-only', '--no-squash', '--no-overwrite-ignore', to];
   const { exitCode, output } = await runGit(merge, {
     cwd: checkout,
     exitCodes: [1, 128],
-    // A stash would come back with its staged changes unstaged, or with conflicts. `git -c` ends a key at `=`.
-    settings: ['merge.autoStash=false', ...(branch.includes('=') ? [] : [`branch.${branch}.mergeOptions=`])],
+    // A stash would come back with its staged changes unstaged, or with conflicts.
+    settings: ['merge.autoStash=false'],
   });
   return exitCode === 0 ? undefined : { reason: `git merge failed in ${checkout}: ${output.trim()}`, command };
 }

@@ -46,6 +46,13 @@ test('a checked-out branch moves although its name has an equals sign', async ()
   expect(await advanceBranch(place, 'fix/a=b', { from, to })).toBe('moved');
 });
 
+test('a branch that requires signatures does not move to an unsigned commit', async () => {
+  const { from, git, place, to } = open();
+  git('config', 'branch.main.mergeOptions', '--verify-signatures');
+  expect(JSON.stringify(await advanceBranch(place, 'main', { from, to }))).toContain('signature');
+  expect(git('rev-parse', 'main')).toBe(from);
+});
+
 test.each([
   ['merge.autoStash', 'true'],
   ['branch.main.mergeOptions', '--squash'],
