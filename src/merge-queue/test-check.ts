@@ -22,6 +22,15 @@ export type ComparedOutcome =
   | (Passed & { readonly parentTests?: TestCounts })
   | Extract<CheckOutcome, { readonly kind: 'failed' }>;
 
+const NOT_COMPARED: ComparedOutcome = {
+  kind: 'failed',
+  failure: {
+    code: 'VERIFY_FAILED',
+    reason: 'the tests could not be counted, because other work has hidden their output',
+    output: 'This needs no change. Report your result again, so that the sources of the tests are compared instead.',
+  },
+};
+
 interface TestCheckOptions {
   readonly workspace: MergeWorkspace;
   readonly parent: string;
@@ -82,12 +91,21 @@ export class TestCheck {
     return visible.runners.length === 0 ? uncounted : { ...uncounted, tests: visible };
   }
 
+  /** The gate compares the sources of tests only for work whose own files hide their output. */
+  async #wereSourcesCompared(): Promise<boolean> {
+    const { batch, workspace } = this.#options;
+    for (const { work } of batch.requests) {
+      if (work.commit === work.start || work.tests === 'may-lose') continue;
+      if (!(await workspace.tests.mayHideOutput({ commit: work.commit, task: batch.task }))) return false;
+    }
+    return true;
+  }
+
   async #compare(commit: string, outcome: Passed): Promise<ComparedOutcome> {
     const { batch, parent, signal, workspace } = this.#options;
     const { onto, requests, task } = batch;
     const { tests, ...uncounted } = outcome;
-    // The gate has compared the sources of the tests instead.
-    if (tests?.isPartial) return uncounted;
+    if (tests?.isPartial) return (await this.#wereSourcesCompared()) ? uncounted : NOT_COMPARED;
     const commits = onto === undefined ? [parent] : await this.#stacked([]);
     const references = await Promise.all(commits.map((one) => this.#recall(one)));
     // The verdict does not depend on the parent then.

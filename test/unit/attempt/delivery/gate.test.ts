@@ -200,6 +200,29 @@ test('tests whose output is hidden are not counted, and not lost', async () => {
   expect(a?.evidence?.verification).not.toHaveProperty('tests');
 });
 
+test('a deleted test is held although other work has hidden the output since its task began', async () => {
+  const verify =
+    'if [ -e turbo.json ]; then echo "a:test: cache hit, suppressing logs 7d"; else node --test; fi # turbo';
+  const half = "const { test } = require('node:test');\ntest('halves', () => require('./math.js').half(4));\n";
+  const swarm = new WorktreeSwarm({ files: { ...files, 'half.test.js': half }, verify, agents: 2 });
+  const stateOf = (id: string) => swarm.log.machine.tasks.get(id)?.phase.state;
+  const { a } = await swarm.work({
+    a: async ({ cwd }, round) => {
+      if (round > 1) return 'done';
+      await expect.poll(() => stateOf('hides')).toBe('parked');
+      await swarm.execute({ kind: 'approve', taskId: 'hides', by: 'user' });
+      await expect.poll(() => stateOf('hides')).toBe('completed');
+      rmSync(join(cwd, 'half.test.js'));
+      return 'done';
+    },
+    hides: ({ cwd }) => {
+      write(cwd, { 'turbo.json': '{"tasks":{"test":{"outputLogs":"new-only"}}}' });
+      return 'done';
+    },
+  });
+  expect(a).toMatchObject({ state: 'parked', reason: expect.stringContaining('half.test.js') });
+});
+
 test.each([
   { why: 'added lines', level: 7, text: `// sums\n${files['sum.test.js']}// more\n`, isEdited: false },
   { why: 'a changed line', level: 7, text: testOf('adds', 'ok(true)'), isEdited: true },
