@@ -247,7 +247,7 @@ class Driver {
     if (outage !== undefined) return (await this.#outage.pause(outage)) ? undefined : 'stop';
     this.#errors += 1;
     const waitsFor = lineOf(`retrying after an error: ${messageOf(error)}`);
-    // A slow log does not end an outage, and the host would time it anew after another reason.
+    // A slow log does not end an outage, and the host would restart its timer after another reason.
     const keepsReason = this.#isOutageShown && isRetriable(error);
     // The log rejects a decision for work that has just left the queue, which is no delay.
     if (!keepsReason && !hasCode(error, 'WRONG_STATE')) await report({ waitsFor }).catch(() => undefined);

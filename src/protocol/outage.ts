@@ -1,5 +1,5 @@
 /**
- * The one policy for outages: failures that are not the work's fault. Whoever meets one keeps what it has, such as its
+ * The one policy for outages: failures that are not the work's fault. A step that meets one keeps what it has, such as its
  * lease and conversation, shows an `outageReason` (`reasons.ts`), and tries again after `outageDelayMs`.
  * `node/outage-wait.ts` does that.
  *
