@@ -2,12 +2,12 @@
 import { resolve } from 'node:path';
 import * as z from 'zod';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../agents/executor-name.ts';
-import { isNotifyTarget } from '../integrations/notifications/senders.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import * as limits from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import type { PlanOptions } from '../runs/host/plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/hosting/bootstrap.ts';
+import { isNotifyTarget } from '../task-file/notify-target.ts';
 import type { PlanSource } from '../task-file/source.ts';
 import { readOptions, shapeOf } from '../task-file/surface-schemas.ts';
 import { GRANT_SCOPES } from '../tasks/task/denial.ts';
@@ -99,7 +99,7 @@ export function planOptionsOf(options: RunPlanOptions, cwd: string): PlanOptions
     ...BOOTSTRAP_DEFAULTS,
     ...present({ agents, maxTurns, model, remote, verifyJobs }),
     ...present({ agentFile: agentFiles?.map((file) => resolve(cwd, file)), executor: name, worker: workers }),
-    ...present({ lease: leaseMs, pr: pr === true ? pr : undefined, prePush, withBase }),
+    ...present({ lease: leaseMs, pr, prePush, withBase }),
     ...readOptions('api', options),
   };
 }

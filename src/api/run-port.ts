@@ -34,23 +34,18 @@ export interface OpenRunOptions extends ProjectOptions {
 }
 
 /** Keys of the plan replace those at its top level. `review: false` also applies to tasks that have their own. */
-export interface RunPlanOptions extends Omit<OpenRunOptions, 'executor'>, Omit<TaskPlan, 'tasks'> {
+export interface RunPlanOptions
+  extends Omit<OpenRunOptions, 'executor'>,
+    Omit<TaskPlan, 'budgetTokens' | 'budgetUsd' | 'env' | 'envFrom' | 'tasks' | 'timeout'> {
   /** For a plan that is an object: the start of the run's id. Default: `plan`. */
   readonly name?: string;
   /** Default: that of the agent file, else `command`. */
   readonly executor?: ExecutorChoice;
-  /** The number of workers, 1 to 64. Default: 3. */
-  readonly agents?: number;
   /** One executor for each worker, instead of `executor` and `agents`. */
   readonly workers?: readonly ExecutorName[];
   /** Assigned to the workers round-robin. Default: the bundled raft-manager agent, or coder for worktrees. */
   readonly agentFiles?: readonly string[];
-  /** `model` and `maxTurns` apply to prompts without their own. */
-  readonly model?: string;
-  readonly maxTurns?: number;
   readonly budget?: RunBudget;
-  /** Opens a pull request against `into` instead of updating that branch. */
-  readonly pr?: boolean;
   /** False skips the user's pre-push hook for a pull request. */
   readonly prePush?: boolean;
   /** Also land the commits that the run builds on and the target lacks. */

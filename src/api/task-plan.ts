@@ -5,7 +5,7 @@ import type { Priority } from '../tasks/commands/command.ts';
 import type { ReviewSpec } from '../tasks/task/evidence.ts';
 import type { SandboxSpec } from '../tasks/task/sandbox.ts';
 
-/** Where a task works, and how its changes are checked. */
+/** Where and with what a task works, and how its changes are checked. */
 interface WorkspaceKeys extends SandboxSpec {
   /** `worktree`: in a separate git worktree, whose changes are committed, verified and merged. Default: `shared`. */
   readonly workspace?: 'shared' | 'worktree';
@@ -33,6 +33,16 @@ interface WorkspaceKeys extends SandboxSpec {
    * Default: `10m`; `off` for `exec:`, functions and scripts.
    */
   readonly stall?: number | string;
+  /** For the script, or each call of the agent: seconds, or a duration such as `5m`. Default: one hour. */
+  readonly timeout?: number | string;
+  /** Stored in the log. Use `envFrom` for secrets. A task adds to the variables of its plan. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Names of variables to take from the worker's environment. */
+  readonly envFrom?: readonly string[];
+  /** For prompts: an alias such as `sonnet`, or a full id. */
+  readonly model?: string;
+  /** The most exchanges with the model in one attempt. */
+  readonly maxTurns?: number;
 }
 
 /** A task with the keys of the task file. It requires `prompt` or `run`. */
@@ -55,16 +65,8 @@ export interface PlanTask extends WorkspaceKeys {
   readonly priority?: Priority;
   /** Ids of tasks in the same run that must be completed first. */
   readonly dependsOn?: readonly string[];
-  /** For one attempt: seconds, or a duration such as `5m`. Default: one hour. */
-  readonly timeout?: number | string;
   /** Additional attempts after a failure. Default: 2. */
   readonly retries?: number;
-  /** Stored in the log. Use `envFrom` for secrets. */
-  readonly env?: Readonly<Record<string, string>>;
-  /** Names of variables to take from the worker's environment. */
-  readonly envFrom?: readonly string[];
-  readonly model?: string;
-  readonly maxTurns?: number;
   readonly maxTokens?: number;
   readonly maxCostUsd?: number;
 }
@@ -83,6 +85,16 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly batch?: number;
   /** The run stops, resumably, after an outage of this length: seconds, or a duration such as `30m`. Default: `8h`. */
   readonly outageLimit?: number | string;
+  /** Opens a pull request against `into` instead of updating that branch. */
+  readonly pr?: boolean;
+  /** Where notifications go: `desktop`, the URL of a webhook, or `$NAME` for a variable that has it. */
+  readonly notify?: string | false;
+  /** The number of workers, 1 to 64. Default: 3. */
+  readonly agents?: number;
+  /** No task starts once the run has cost this many US dollars. */
+  readonly budgetUsd?: number;
+  /** No task starts once the run has used this many tokens, including cached ones. */
+  readonly budgetTokens?: number;
   /** Whether `budget`, which is then required, also stops running agents. They continue after `resume`. Default: `false`. */
   readonly hardBudget?: boolean;
 }

@@ -3,7 +3,6 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import * as z from 'zod';
 import { EXECUTOR_NAMES } from '../agents/executor-name.ts';
-import { isNotifyTarget } from '../integrations/notifications/senders.ts';
 import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
@@ -18,6 +17,7 @@ import { planResume } from '../runs/host/resume.ts';
 import { landEndedRun } from '../runs/land/land-ended.ts';
 import { Project } from '../runs/project.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/hosting/bootstrap.ts';
+import { isNotifyTarget } from '../task-file/notify-target.ts';
 import type { PlanSource } from '../task-file/source.ts';
 import { readOptions, shapeOf } from '../task-file/surface-schemas.ts';
 import { type PublicRun, publicRun } from '../tasks/run/run.ts';
@@ -94,7 +94,7 @@ export function startRun(actor: Actor, body: unknown): Promise<StartedRun> {
         ...BOOTSTRAP_DEFAULTS,
         ...options,
         ...readOptions('board', options),
-        ...(pr === true && { pr }),
+        ...present({ pr }),
       },
       context,
     ),

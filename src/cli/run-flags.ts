@@ -2,8 +2,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { isNotifyTarget } from '../integrations/notifications/senders.ts';
 import { SwarmError } from '../protocol/errors.ts';
+import { isNotifyTarget } from '../task-file/notify-target.ts';
 import { detachOption } from './options.ts';
 
 export function withRunFlags(command: Command): Command {

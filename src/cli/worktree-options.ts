@@ -2,14 +2,17 @@
 import { type Command, Option } from 'commander';
 import { MAX_VERIFY_JOBS } from '../protocol/limits.ts';
 import { MERGE_KEYS, namesOf, SHARED_KEYS } from '../task-file/fields.ts';
-import { FILE_ONLY } from '../task-file/keys.ts';
+import { EXECUTION, FILE_ONLY } from '../task-file/keys.ts';
 import { withKeyFlags } from './key-flags.ts';
 import { parseInteger } from './options.ts';
 
 /** Adds the flags that set defaults for tasks. */
 export function withSteps(command: Command): Command {
   // `task import` has no `--retries`.
-  return withKeyFlags(command, [...SHARED_KEYS.filter((key) => key !== 'retries'), ...MERGE_KEYS]);
+  return withKeyFlags(command, [
+    ...SHARED_KEYS.filter((key) => key !== 'retries' && !(key in EXECUTION)),
+    ...MERGE_KEYS,
+  ]);
 }
 
 /** `--no-pre-push`. */
@@ -21,7 +24,6 @@ export function prePushOption(): Option {
 export function withWorktrees(command: Command): Command {
   const runKeys = namesOf(FILE_ONLY).filter((key) => !MERGE_KEYS.some((name) => name === key));
   withKeyFlags(command, runKeys)
-    .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
     .addOption(prePushOption())
     .option('--with-base', 'also land the commits of the current branch that the target lacks')
     .option('--worktrees <directory>', 'parent directory of the worktrees (default: <repository>.worktrees)')

@@ -1,5 +1,5 @@
 /** Turns the tasks of any surface into those of the log. */
-import type { YamlValue } from '../agents/yaml.ts';
+import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
@@ -59,7 +59,7 @@ export function admitTasks(input: TaskInput, { given = {}, known = [], otherwise
   const problems = [...(input.problems ?? [])];
   const { entries, fields = {} } = (root && readTopLevel(root, problems)) ?? {};
   const { $schema: _forEditors, tasks: items = [], ...runFields } = pickFields(namesOf(FILE_ONLY), fields);
-  const defaults = overlay(overlay(otherwise, pickFields(SHARED_KEYS, fields)), given);
+  const defaults = withOptions(overlay(otherwise, pickFields(SHARED_KEYS, fields)), given);
   const tasks = Array.from(isInline ? items : whileFew(problems, items), (item, index) => {
     const task = readTask(item, { defaults, isInline }, problems);
     return task === undefined ? [] : withOverrides(task, given, logFields?.[index]);
@@ -67,6 +67,7 @@ export function admitTasks(input: TaskInput, { given = {}, known = [], otherwise
   if (isInline) refuseInline(problems);
   else {
     checkHostsAllowed(tasks, given, problems);
+    checkWebhookAllowed(entries?.get('notify'), given, problems);
     const areAllShared = tasks.length > 0 && tasks.every(({ steps }) => steps === undefined);
     if (entries !== undefined && areAllShared) rejectWorktreeKeys(entries, FILE_KEYS, problems);
     checkGraph(tasks, { known, place }, problems);
@@ -85,6 +86,13 @@ function readTopLevel(root: YamlValue, problems: Problem[]): ReturnType<typeof r
   return map;
 }
 
+/** The options `model` and `maxTurns` configure the workers, so they apply once the file's values are removed. */
+function withOptions(inFile: TaskDefaults, given: TaskDefaults): TaskDefaults {
+  const defaults = { ...overlay(inFile, given) };
+  for (const key of ['maxTurns', 'model'] as const) if (given[key] !== undefined) delete defaults[key];
+  return defaults;
+}
+
 /** Applies what wins over the keys of a task. The sandbox of the options does, so that no file can widen it. */
 function withOverrides({ steps, ...task }: PlacedTask, given: TaskDefaults, logFields?: Partial<TaskSpec>): PlacedTask {
   const spec = { ...task.spec, ...logFields, ...sandboxSpecOf(given) };
@@ -101,6 +109,14 @@ function checkHostsAllowed(tasks: readonly PlacedTask[], given: TaskDefaults, pr
   const flags = (task.spec.sandboxHosts ?? []).map((host) => quoted(`--sandbox-host ${host}`)).join(', ');
   const message = `task ${quoted(task.spec.id)} has \`sandboxHosts\`, which a file cannot add to --sandbox strict; remove the key, or allow the hosts with ${flags}`;
   problems.push({ at: task.at, message });
+}
+
+/** Notifications contain the output of tasks, which `strict` keeps from hosts that the user has not allowed. */
+function checkWebhookAllowed(notify: YamlEntry | undefined, { sandbox }: TaskDefaults, problems: Problem[]): void {
+  if (sandbox !== 'strict' || notify?.value.kind !== 'scalar') return;
+  if (notify.value.value === false || notify.value.text === 'desktop') return;
+  const message = 'a task file cannot add a webhook to the sandbox `strict`; remove `notify`, and use --notify';
+  problems.push({ at: notify.keyAt, message });
 }
 
 /** A value that a comment has swallowed may explain another problem. */

@@ -43,11 +43,27 @@ export function worktreeStepsOf(keys: Fields<StepKey | CheckKey>): WorktreeSteps
   return { ...pickFields(STEP_KEYS, keys), ...checkSpecOf(keys) };
 }
 
-/** The keys of `upper` replace those of `lower`, except that `review: true` or a lone `when` keeps the reviewer of `lower`. */
-export function overlay<Keys extends CheckKeys>(lower: Keys, upper: Keys): Keys {
+type Variables = Fields<'env' | 'envFrom'>;
+
+/**
+ * The keys of `upper` replace those of `lower`, except that variables are replaced one by one, and that `review: true` or a
+ * lone `when` keeps the reviewer of `lower`.
+ */
+export function overlay<Keys extends CheckKeys & Variables>(lower: Keys, upper: Keys): Keys {
   const { review } = upper;
-  if (!review || !keepsReviewer(review) || typeof lower.review !== 'object') return { ...lower, ...upper };
-  return { ...lower, ...upper, review: { ...reviewerOf(lower.review), ...reviewSpecOf(review) } };
+  const keys = { ...lower, ...upper, ...overlayVariables(lower, upper) };
+  if (!review || !keepsReviewer(review) || typeof lower.review !== 'object') return keys;
+  return { ...keys, review: { ...reviewerOf(lower.review), ...reviewSpecOf(review) } };
+}
+
+/** A variable in either key of `upper` replaces the one in either key of `lower`. */
+function overlayVariables(lower: Variables, { env = {}, envFrom = [] }: Variables): Variables {
+  const isInherited = (name: string): boolean => !Object.hasOwn(env, name) && !envFrom.includes(name);
+  const values = Object.entries(lower.env ?? {}).filter(([name]) => isInherited(name));
+  return {
+    ...(lower.env && { env: { ...Object.fromEntries(values), ...env } }),
+    ...(lower.envFrom && { envFrom: [...lower.envFrom.filter(isInherited), ...envFrom] }),
+  };
 }
 
 /** `worktree` with `keys` in place of its own. */

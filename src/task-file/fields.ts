@@ -1,6 +1,6 @@
 /** The sets of keys that follow from their declarations, and the types of their values. */
 import { SwarmError } from '../protocol/errors.ts';
-import { FILE_ONLY, type Key, SHARED, type Surface, TASK_ONLY } from './keys.ts';
+import { EXECUTION, FILE_ONLY, type Key, SHARED, type Surface, TASK_ONLY } from './keys.ts';
 import type { ValueType } from './value-types.ts';
 
 type Rows = typeof FILE_ONLY & typeof SHARED & typeof TASK_ONLY;
@@ -14,7 +14,8 @@ type SurfacesOf<Row> = Row extends { surfaces: readonly (infer Names)[] } ? Name
 export type KeyOf<Where> = { [Name in KeyName]: Where extends SurfacesOf<Rows[Name]> ? Name : never }[KeyName];
 export type CheckKey = KeyWith<{ worktree: 'check' }>;
 export type StepKey = SharedKey & KeyWith<{ worktree: 'setting' }>;
-type OptionKey = FileKey & (KeyWith<{ flag: unknown }> | KeyOf<'api' | 'board' | 'mcpRun'>);
+export type ExecutionKey = keyof typeof EXECUTION;
+type OptionKey = Exclude<FileKey, ExecutionKey> & (KeyWith<{ flag: unknown }> | KeyOf<'api' | 'board' | 'mcpRun'>);
 type FieldOf<Name extends KeyName> = Rows[Name] extends { field: infer Field extends string } ? Field : Name;
 
 /** Keys as a user writes them: `timeout: '5m'`. */
@@ -35,6 +36,8 @@ export type KeyOptions = Fields<OptionKey>;
 
 /** How the merge queue adds work to a result. These keys apply to the whole result, so a task cannot set them. */
 export type MergeOptions = Fields<(typeof MERGE_KEYS)[number]>;
+
+export type StartFields = Fields<(typeof START_KEYS)[number]>;
 
 export const KEYS: Readonly<Record<KeyName, Key>> = { ...TASK_ONLY, ...SHARED, ...FILE_ONLY };
 
@@ -57,6 +60,9 @@ export const FILE_KEYS = namesOf({ ...SHARED, ...FILE_ONLY }, [
 ]);
 
 export const SHARED_KEYS = namesOf(SHARED);
+export const EXECUTION_KEYS = namesOf(EXECUTION);
+/** Keys that a run reads only when it first starts. */
+export const START_KEYS = ['agents', 'budgetTokens', 'budgetUsd', 'pr'] as const;
 export const MERGE_KEYS = ['history', 'batch'] as const;
 export const CHECK_KEYS = FILE_KEYS.filter((name): name is CheckKey => KEYS[name].worktree === 'check');
 export const STEP_KEYS = SHARED_KEYS.filter((name): name is StepKey => KEYS[name].worktree === 'setting');
@@ -67,7 +73,9 @@ export const WORKTREE_KEYS = namesOf(KEYS, ['verify', 'setup', ...STEP_KEYS, ...
 );
 
 const RUN_OPTIONS: readonly KeyName[] = [...keysOf('api'), ...keysOf('board'), ...keysOf('mcpRun')];
-const OPTION_KEYS = FILE_KEYS.filter((name): name is OptionKey => 'flag' in KEYS[name] || RUN_OPTIONS.includes(name));
+const OPTION_KEYS = FILE_KEYS.filter(
+  (name): name is OptionKey => !(name in EXECUTION) && ('flag' in KEYS[name] || RUN_OPTIONS.includes(name)),
+);
 
 /** The keys that `surface` accepts, starting with those among `first`. */
 export function keysOf<Where extends Surface>(surface: Where, first: readonly KeyName[] = []): readonly KeyOf<Where>[] {

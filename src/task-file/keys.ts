@@ -114,7 +114,7 @@ export const FILE_ONLY = {
   },
   batch: {
     type: types.integer(1, limits.MAX_MERGE_BATCH),
-    default: String(limits.MAX_MERGE_BATCH),
+    default: 'adaptive, starting at 32',
     description: 'The most tasks that the merge queue verifies together. With 1, each task is verified by itself.',
     page: 'internals/merge-queue.md',
     worktree: 'setting',
@@ -134,7 +134,40 @@ export const FILE_ONLY = {
     ],
     surfaces: ['api', 'mcpRun'],
   },
-  // Its flag is with those of the budget, which swarms have too.
+  pr: {
+    type: types.BOOLEAN,
+    default: '`false`',
+    description: 'Whether the result is pushed and opened as a pull request, with `into` as its base.',
+    page: 'guides/landing.md',
+    worktree: 'setting',
+    aliases: ['pullRequest'],
+    flag: ['--pr', 'push the result and open or update a pull request with gh; --into sets its base'],
+    negatedFlag: ['--no-pr', 'open no pull request, even if a file asks for one'],
+  },
+  notify: {
+    type: types.NOTIFY_TARGET,
+    default: '`false`',
+    description: 'Where notifications go. The URL of a webhook is a secret, so name a variable that has it.',
+    page: 'reference/notifications.md',
+    aliases: ['notifications', 'webhook'],
+  },
+  // The flags of the next four keys are declared with those that swarms have too.
+  agents: {
+    type: types.integer(1, limits.MAX_LOCAL_INSTANCES),
+    default: String(limits.DEFAULT_INSTANCES),
+    description: 'The number of agents that work concurrently.',
+    aliases: ['workers', 'concurrency', 'jobs'],
+  },
+  budgetUsd: {
+    type: types.DOLLARS,
+    description: 'A budget in US dollars for the whole run. No task starts once it is reached.',
+    aliases: ['budget', 'maxCostUsd'],
+  },
+  budgetTokens: {
+    type: types.integer(1, limits.MAX_USAGE),
+    description: 'A budget in tokens for the whole run, including cached tokens.',
+    aliases: ['maxTokens'],
+  },
   hardBudget: {
     type: types.BOOLEAN,
     default: '`false`',
@@ -146,6 +179,60 @@ export const FILE_ONLY = {
   $schema: {
     type: types.WORK,
     description: 'The location of the JSON Schema, for editors. raft-manager does not read it.',
+  },
+} satisfies Keys;
+
+/** The keys of `SHARED` whose flags are only those of `task add`, for a single task. */
+export const EXECUTION = {
+  timeout: {
+    type: types.DURATION,
+    default: `\`${limits.DEFAULT_TASK_TIMEOUT_MS / 3_600_000}h\``,
+    description:
+      'The time limit for the script, or for each call of the agent. It does not cover `setup` and `verify`.',
+    field: 'timeoutMs',
+    flag: ['--task-timeout <time>', 'time limit for the command, or for each call of the agent (default: 1h)'],
+    surfaces: ['mcpTask'],
+    hint: 'such as 5m',
+  },
+  env: {
+    type: types.VARIABLES,
+    description:
+      "Variables for the task's commands. They are stored in the log, so use `envFrom` for secrets. A task adds to those of the top level.",
+    page: 'reference/environment.md',
+    aliases: ['environment'],
+    isFreeText: true,
+    flag: [
+      '--env <name=value>',
+      'set an environment variable; stored in the log as plain text, so do not use it for secrets; repeatable',
+    ],
+    surfaces: ['mcpTask'],
+  },
+  envFrom: {
+    type: types.VARIABLE_NAMES,
+    description:
+      "Variables to take from the worker's environment. The log stores only their names. A task adds to those of the top level.",
+    flag: [
+      '--env-from <name>',
+      "pass a variable from the worker's environment; only its name is stored in the log; repeatable",
+    ],
+    surfaces: ['mcpTask'],
+    hint: "names of the worker's variables",
+  },
+  model: {
+    type: types.NAME,
+    default: 'that of the agent file or the executor',
+    description:
+      'The model for the prompt: an alias such as `sonnet`, or a full id. `--model` replaces that of the top level.',
+    flag: ['--model <model>', 'model alias or id for the prompt'],
+    surfaces: ['mcpTask'],
+  },
+  maxTurns: {
+    type: types.integer(1, limits.MAX_TURNS),
+    default: 'that of the executor',
+    description: 'The most exchanges with the model in one attempt. `--max-turns` replaces that of the top level.',
+    flag: ['--max-turns <n>', 'maximum number of model turns per attempt'],
+    surfaces: ['mcpTask'],
+    forms: { mcpTask: { kind: 'integer' } },
   },
 } satisfies Keys;
 
@@ -294,6 +381,7 @@ export const SHARED = {
     field: 'stallMs',
     surfaces: ['api', 'mcpTask'],
   },
+  ...EXECUTION,
 } satisfies Keys;
 
 /** Keys that only a task has. */
@@ -377,53 +465,6 @@ export const TASK_ONLY = {
     flag: ['--requires <capability>', 'run only on instances with this capability; repeatable'],
     surfaces: ['mcpTask'],
     hint: 'worker capabilities',
-  },
-  timeout: {
-    type: types.DURATION,
-    default: `\`${limits.DEFAULT_TASK_TIMEOUT_MS / 3_600_000}h\``,
-    description:
-      'The time limit for the script, or for each call of the agent. It does not cover `setup` and `verify`.',
-    field: 'timeoutMs',
-    flag: ['--task-timeout <time>', 'time limit for the command, or for each call of the agent (default: 1h)'],
-    surfaces: ['mcpTask'],
-    hint: 'such as 5m',
-  },
-  env: {
-    type: types.VARIABLES,
-    description: "Variables for the task's commands. They are stored in the log, so use `envFrom` for secrets.",
-    page: 'reference/environment.md',
-    aliases: ['environment'],
-    isFreeText: true,
-    flag: [
-      '--env <name=value>',
-      'set an environment variable; stored in the log as plain text, so do not use it for secrets; repeatable',
-    ],
-    surfaces: ['mcpTask'],
-  },
-  envFrom: {
-    type: types.VARIABLE_NAMES,
-    description: "Variables to take from the worker's environment. The log stores only their names.",
-    flag: [
-      '--env-from <name>',
-      "pass a variable from the worker's environment; only its name is stored in the log; repeatable",
-    ],
-    surfaces: ['mcpTask'],
-    hint: "names of the worker's variables",
-  },
-  model: {
-    type: types.NAME,
-    default: '`--model`, otherwise that of the agent file or the executor',
-    description: 'The model for the prompt: an alias such as `sonnet`, or a full id.',
-    flag: ['--model <model>', 'model alias or id for the prompt'],
-    surfaces: ['mcpTask'],
-  },
-  maxTurns: {
-    type: types.integer(1, limits.MAX_TURNS),
-    default: '`--max-turns`, otherwise that of the executor',
-    description: 'The most exchanges with the model in one attempt.',
-    flag: ['--max-turns <n>', 'maximum number of model turns per attempt'],
-    surfaces: ['mcpTask'],
-    forms: { mcpTask: { kind: 'integer' } },
   },
   maxTokens: {
     type: types.integer(1, limits.MAX_USAGE),

@@ -1,6 +1,6 @@
 /** Reads the maps of a task file by the declarations of their keys. */
 import type { YamlEntries, YamlValue } from '../agents/yaml.ts';
-import { MAX_WORK_CHARS } from '../protocol/limits.ts';
+import { MAX_ENV_VARIABLES, MAX_WORK_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { overlay, type WorktreeSteps, worktreeStepsOf } from './checks.ts';
@@ -75,7 +75,8 @@ export function readTask(
   const map = readMap(value, { what: 'a task', keys: TASK_KEYS, isInline }, problems);
   if (map === undefined) return undefined;
   const { entries } = map;
-  const keys = overlay<Fields<TaskKey>>(defaults, map.fields);
+  const { maxTurns: _maxTurns, model: _model, ...scriptDefaults } = defaults;
+  const keys = overlay<Fields<TaskKey>>(entries.has('prompt') ? defaults : scriptDefaults, map.fields);
   const { acceptance: _acceptance, goal, id = '', workspace, ...fields } = pickFields(SPEC_KEYS, keys);
   const idEntry = entries.get('id');
   const at = idEntry?.value.kind === 'scalar' ? idEntry.value.at : value.at;
@@ -87,6 +88,10 @@ export function readTask(
     const message = `${task} has nothing to do; add \`run\` (a shell command) or \`prompt\` (instructions for a model)`;
     problems.push({ at, message });
   }
+  if (hasTooManyVariables(keys) && !hasTooManyVariables(map.fields)) {
+    const message = `with the inherited ones, \`env\` or \`envFrom\` has more than ${MAX_ENV_VARIABLES} variables; remove some`;
+    problems.push({ at, message });
+  }
   if (workspace !== 'worktree') rejectWorktreeKeys(entries, TASK_KEYS, problems);
   const spec: TaskSpec = {
     ...{ id, title: id, requires: [], priority: 'normal', dependsOn: [], env: {} },
@@ -96,6 +101,10 @@ export function readTask(
   };
   const places = { at, dependsOn: placedNames(entries, 'dependsOn'), requires: placedNames(entries, 'requires') };
   return { spec, ...places, ...(workspace === 'worktree' && { steps: worktreeStepsOf(keys) }) };
+}
+
+function hasTooManyVariables({ env = {}, envFrom = [] }: TaskDefaults): boolean {
+  return Math.max(Object.keys(env).length, envFrom.length) > MAX_ENV_VARIABLES;
 }
 
 /** For a map with `keys` that applies to no task in a worktree. */

@@ -16,6 +16,7 @@ import type { ReviewSpec } from '../tasks/task/evidence.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '../tasks/task/sandbox.ts';
 import { microsOf, usdOf } from '../tasks/task/usage.ts';
 import { parseFileSize } from './file-size.ts';
+import { isNotifyTarget, notifyVariableOf } from './notify-target.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 import {
   checkText,
@@ -211,6 +212,19 @@ export const BOOLEAN: ValueType<boolean> = {
     const scalar = scalarOf(value);
     if (typeof scalar === 'boolean') return scalar;
     return reject(value, `\`${key}\` must be ${BOOLEAN.name}, got ${kindName(value)}`, problems);
+  },
+};
+
+export const NOTIFY_TARGET: ValueType<string | false> = {
+  name: '`desktop`, `$VARIABLE`, an HTTP or HTTPS URL without credentials, or `false`',
+  schema: { anyOf: [{ type: 'string', pattern: '^desktop$|^\\$\\w+$|:' }, { const: false }] },
+  form: { kind: 'text' },
+  read({ key, value }, problems) {
+    const target = scalarOf(value);
+    if (target === false) return false;
+    if (typeof target === 'string' && (isNotifyTarget(target) || notifyVariableOf(target))) return target;
+    // The value may be a secret.
+    return reject(value, `\`${key}\` must be ${NOTIFY_TARGET.name}`, problems);
   },
 };
 

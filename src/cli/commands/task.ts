@@ -7,7 +7,7 @@ import { Project } from '../../runs/project.ts';
 import { withBareIds } from '../../swarm/client/run-view.ts';
 import { type Fields, KEYS, keyOptionsOf, namesOf, pickFields, TASK_KEYS } from '../../task-file/fields.ts';
 import type { InlineTask } from '../../task-file/inline-tasks.ts';
-import { TASK_ONLY } from '../../task-file/keys.ts';
+import { EXECUTION, TASK_ONLY } from '../../task-file/keys.ts';
 import { warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';
 import { type ReachOptions, withExamples, withReach } from '../options.ts';
@@ -36,13 +36,16 @@ export function defineTask(task: Command): void {
   withExamples(task, 'raft-manager task add build --run "npm run build"');
 }
 
+/** The keys whose flags describe one task, and are not defaults for those of a file. */
+const SINGLE_TASK = { ...TASK_ONLY, ...EXECUTION };
+
 function addCommand(): Command {
   const command = new Command('add')
     .description('submit a task, or all tasks in a file, and print their ids')
     .argument('[id]', 'task id, or RUN/TASK (default: generated)')
     .option('--in <run>', 'add to this run (default: the swarm of "up", or the only active run)')
     .option('--file <file>', 'submit the tasks in a task file; "-" reads standard input');
-  const keys = namesOf(KEYS, ['title', 'run', ...TASK_KEYS]).filter((key) => key in TASK_ONLY || key === 'retries');
+  const keys = namesOf(KEYS, ['title', 'run', ...TASK_KEYS]).filter((key) => key in SINGLE_TASK || key === 'retries');
   withKeyFlags(command, keys)
     .option('--remote <name>', 'git remote for sharing worktree branches with members on other machines')
     .option('--gate <who>', 'hold the task until it is approved with "task approve"')
@@ -63,7 +66,7 @@ Examples:
   return withSteps(command);
 }
 
-interface AddOptions extends ReachOptions, WorktreeOptions, Fields<Exclude<keyof typeof TASK_ONLY, 'env'>> {
+interface AddOptions extends ReachOptions, WorktreeOptions, Fields<Exclude<keyof typeof SINGLE_TASK, 'env'>> {
   readonly in?: string;
   readonly file?: string;
   readonly env?: readonly string[];
@@ -100,7 +103,7 @@ async function singleTask(id: string | undefined, options: AddOptions): Promise<
     throw new SwarmError('BAD_INPUT', 'specify --run COMMAND, --prompt TEXT or --file FILE');
   }
   return present({
-    ...pickFields(namesOf(TASK_ONLY), fields),
+    ...pickFields(namesOf(SINGLE_TASK), fields),
     id,
     gate,
     run: run && (await textOf(run)),

@@ -249,11 +249,7 @@ async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise
     '',
     ...choiceLines(plan.choices.filter(({ what }) => what !== 'client')),
     ...ownCommandLines(plan),
-    ...settingLines([
-      ...(await runSettings(run, flags, context.environment)),
-      ...usageSettings(plan),
-      ['file', flags.out],
-    ]),
+    ...settingLines([...(await runSettings(run, context.environment)), ...usageSettings(plan), ['file', flags.out]]),
     ...[...new Set(warnings)].map((warning) => `warning: ${plain(warning)}`),
     '',
   ];

@@ -6,19 +6,15 @@ import type { PlannedRun } from '../../runs/host/plan.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import { usdText } from '../../tasks/task/usage.ts';
-import type { BudgetOptions } from '../options.ts';
 import { type Setting, targetSetting } from '../view/plan.ts';
 
-export async function runSettings(
-  run: PlannedRun,
-  { budgetTokens, budgetUsd }: BudgetOptions,
-  environment: NodeJS.ProcessEnv,
-): Promise<readonly Setting[]> {
+export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEnv): Promise<readonly Setting[]> {
   const { roster, worktrees } = run.settings;
   const executors = counted(roster.nodes.map((node) => executorOf(roster, node)));
+  const { maxCostMicros, maxTokens } = roster;
   const limits = [
-    ...(budgetUsd === undefined ? [] : [usdText(budgetUsd)]),
-    ...(budgetTokens === undefined ? [] : [`${budgetTokens} tokens`]),
+    ...(maxCostMicros === undefined ? [] : [usdText(maxCostMicros)]),
+    ...(maxTokens === undefined ? [] : [`${maxTokens} tokens`]),
     ...(run.hardBudget ? ['hard'] : []),
   ];
   return [

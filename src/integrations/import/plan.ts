@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { present } from '../../protocol/present.ts';
 import {
   type CheckKey,
+  EXECUTION_KEYS,
+  type ExecutionKey,
   type Fields,
   type FileKey,
   KEYS,
@@ -26,11 +28,12 @@ export type KnownWork = Pick<
   | ('files' | 'goal' | 'sandbox' | 'sandboxHosts' | 'stallMs')
 >;
 
-type ImportedKey = Exclude<FileKey & TaskKey, CheckKey | StepKey | 'goal' | 'retries' | 'workspace'>;
+type ImportedKey = Exclude<FileKey & TaskKey, CheckKey | ExecutionKey | StepKey | 'goal' | 'retries' | 'workspace'>;
 type ImportedFields = Fields<ImportedKey>;
 
 const IMPORTED_KEYS = SHARED_KEYS.filter(
-  (key): key is ImportedKey => !KEYS[key].worktree && !['goal', 'retries', 'workspace'].includes(key),
+  (key): key is ImportedKey =>
+    !KEYS[key].worktree && ![...EXECUTION_KEYS, 'goal', 'retries', 'workspace'].includes(key),
 );
 
 /** The defaults that an import stores in its tasks, outside their worktrees. */
@@ -67,6 +70,8 @@ export interface Placement {
   ofKnown(worktree: WorktreeSpec | undefined): WorktreeSpec | undefined;
   /** What new tasks get besides a worktree, such as their sandbox. */
   readonly fieldsOfNew?: ImportedFields;
+  /** The defaults of the run for variables, models and time limits. Revised tasks get them too, unless they have their own. */
+  readonly execution?: Fields<ExecutionKey>;
   /** Replace those of existing tasks. */
   readonly givenFields?: ImportedFields;
 }
@@ -82,7 +87,7 @@ export function planImport(
   parsed: ParsedSource,
   tasks: readonly KnownTask[],
   details: ReadonlyMap<string, KnownWork>,
-  { givenFields, ofKnown, ofNew, fieldsOfNew }: Placement = UNCHANGED,
+  { execution, givenFields, ofKnown, ofNew, fieldsOfNew }: Placement = UNCHANGED,
 ): ImportPlan {
   const { done, leftOut, origin } = parsed;
   const own = ownTasks(parsed, tasks);
@@ -100,7 +105,17 @@ export function planImport(
   const taskOf = ({ after, key, priority, prompt, title }: Item): TaskSpec => {
     const dependsOn = after.filter((other) => !done.has(other)).flatMap((other) => ids.get(other) ?? []);
     const id = ids.get(key) ?? key;
-    return { id, title, source: sourceOf(origin, key), prompt, requires: [], priority, dependsOn, env: {} };
+    return {
+      id,
+      title,
+      source: sourceOf(origin, key),
+      prompt,
+      requires: [],
+      priority,
+      dependsOn,
+      env: {},
+      ...execution,
+    };
   };
   const known = items.flatMap((item) => {
     const task = own.get(item.key);

@@ -14,14 +14,6 @@ export type Send = (message: Message, retry?: RetryOptions) => Promise<void>;
 
 const TIMEOUT_MS = 5_000;
 
-/** Whether `text` is `desktop`, or an HTTP or HTTPS URL without credentials. */
-export function isNotifyTarget(text: string): boolean {
-  if (text === 'desktop') return true;
-  if (!URL.canParse(text)) return false;
-  const { password, protocol, username } = new URL(text);
-  return (protocol === 'http:' || protocol === 'https:') && username === '' && password === '';
-}
-
 /** The sender for a valid target, or the reason why it is not available on this machine. */
 export function senderTo(target: string, path = process.env.PATH): Send | string {
   if (target !== 'desktop') return (message, retry) => post(target, message, retry);

@@ -63,7 +63,7 @@ export interface RunOptions {
   readonly withPatches: boolean;
   /** Whether a user can log in to an agent's account while the run waits. */
   readonly isAttended: boolean;
-  /** Where to send notifications: `desktop` or a URL. Default: where they were sent before the run was resumed. */
+  /** Where to send notifications: `desktop` or a URL. Default: where they were sent before the run was resumed, or that of the file. */
   readonly notify?: string;
   /** For a resumed run: apply these decisions instead of retrying all failed and parked tasks. */
   readonly review?: Review;
@@ -100,7 +100,7 @@ export async function executeRun(
   try {
     if (run.file !== undefined) refreshSchemaCopy(run.file, context.project);
     const stored: Partial<RunOrder> = readRunOrder(folder) ?? {};
-    const { notify = stored.notify } = options;
+    const { notify = stored.notify ?? run.notify } = options;
     const keep = options.keep || stored.keep === true;
     notifier =
       notify === undefined

@@ -12,7 +12,7 @@ import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
 import { stepsIn } from '../../swarm/hosting/agent-commands.ts';
 import { type BootstrapOptions, planFromOptions, workforceFrom } from '../../swarm/hosting/bootstrap.ts';
 import { admitTasks, type TaskFile } from '../../task-file/admit.ts';
-import { taskDefaults } from '../../task-file/fields.ts';
+import { pickFields, START_KEYS, taskDefaults } from '../../task-file/fields.ts';
 import { openTasks, type PlanSource } from '../../task-file/source.ts';
 import { checkCapabilities, checkVariables, checkWork } from '../../task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
@@ -23,6 +23,7 @@ import { executorFor } from '../planning/executor-choice.ts';
 import { checkReviews, noReviewerWarning } from '../submit/review-preflight.ts';
 import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
+import { notifyTargetIn, workerOptionsIn } from './file-options.ts';
 import type { RunSettings } from './settings.ts';
 import { planWorktrees, runName, type WorktreeOptions } from './worktree-plan.ts';
 
@@ -54,6 +55,8 @@ export interface PlannedRun {
   readonly changed: readonly TaskSpec[];
   /** The options or the task file make its budget hard. */
   readonly hardBudget?: true;
+  /** Where the file sends notifications. */
+  readonly notify?: string;
   /** The value of `--compact-etcd`. */
   readonly retentionMs?: Millis;
 }
@@ -64,16 +67,17 @@ export interface PlannedRun {
  */
 export async function planRun(source: PlanSource, given: PlanOptions, context: RunContext): Promise<PlannedRun> {
   const { cwd, environment, warn } = context;
-  const agents = given.worker?.length ?? given.agents ?? DEFAULT_INSTANCES;
   const otherwise = { ...(await stepsIn(given.agentFile ?? [])), ...present({ review: given.defaultReview }) };
-  const besides = { given: taskDefaults(given), otherwise };
+  const besides = { given: { ...taskDefaults(given), ...pickFields(['maxTurns', 'model'], given) }, otherwise };
   const input = await openTasks(source);
   const name = runName(input.name, new Date());
   const parsed = admitTasks(input, besides);
   // A function takes both scripts and prompts.
   const isEmbedded = context.embedWorkers === undefined ? undefined : (true as const);
   const executor = isEmbedded ? undefined : await executorFor(parsed, given, context);
-  const options = { ...given, ...present({ executor }) };
+  const options = { ...workerOptionsIn(parsed, given), ...given, ...present({ executor }) };
+  const agents = options.worker?.length ?? options.agents ?? DEFAULT_INSTANCES;
+  const notify = notifyTargetIn(parsed, context);
   const file = 'path' in source && source.path !== '-' ? resolve(source.path) : undefined;
   const { taskFile, base, into, merging, worktrees } = await planWorktrees(parsed, {
     cwd,
@@ -93,7 +97,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   const key = newRunKey();
   const swarmOptions =
     worktrees === undefined ? options : { ...options, agentFile: options.agentFile ?? [WORKTREE_AGENT] };
-  const { hardBudget, isHardInRoster } = hardBudgetOf(given, parsed);
+  const { hardBudget, isHardInRoster } = hardBudgetOf(options, parsed);
   const planned = await planFromOptions(
     { ...swarmOptions, hardBudget: isHardInRoster },
     { ...context, name: key, secured: false },
@@ -107,6 +111,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     besides,
     defaults: parsed.defaults,
     outageLimitMs,
+    startKeys: pickFields(START_KEYS, parsed),
     ...present({ isEmbedded, merging, worktrees }),
   };
   await checkReviews(taskFile.tasks, settings, environment);
@@ -120,11 +125,11 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     settings,
     tasks: taskFile.tasks,
     changed: [],
-    ...present({ base, file, hardBudget, into, retentionMs }),
+    ...present({ base, file, hardBudget, into, notify, retentionMs }),
   };
 }
 
-/** The roster has only the limits of the command line. Other surfaces give theirs when the run starts. */
+/** The roster has only the limits of the command line and the file. Other surfaces give theirs when the run starts. */
 function hardBudgetOf(
   given: PlanOptions,
   file: TaskFile,

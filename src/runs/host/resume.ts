@@ -23,6 +23,7 @@ import { Catalog, type RunEntry } from '../read/catalog.ts';
 import { checkReviews } from '../submit/review-preflight.ts';
 import { checkStrict, checkStrictKept } from '../submit/strict-checks.ts';
 import { checkDirectories } from '../submit/task-directories.ts';
+import { ignoredEdits } from './file-options.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 import { type RunSettings, settingsOf } from './settings.ts';
 import { findPullRequestTarget } from './worktree-plan.ts';
@@ -53,7 +54,7 @@ export async function planResume(
   const { environment, project } = context;
   const { log, run } = await findStopped(new Catalog(context), which, context);
   const stored = withOutageLimit(withPrePush(settingsOf(project, run), options), options);
-  const settings = options.pr ? await withPullRequest(stored, run) : stored;
+  const settings = options.pr ? await withPullRequest(stored, run) : withoutPullRequest(stored, options);
   const { roster } = settings;
   const retentionMs = chooseRetention(options, { ...roster, isNew: false }, environment);
   const workforce = await workforceFor(run, settings, context);
@@ -178,7 +179,7 @@ async function withEdits(
     return run;
   }
   const read = await readTaskFile(file, settings.besides);
-  for (const warning of read.warnings) warn(warning);
+  for (const warning of [...read.warnings, ...ignoredEdits(settings.startKeys ?? {}, read)]) warn(warning);
   const { directory, remote, repository } = settings.worktrees ?? {};
   const merging = mergingAfter(read, settings, warn);
   const taskFile =
@@ -224,6 +225,12 @@ function withPrePush(settings: RunSettings, { prePush }: ResumeOptions): RunSett
   return prePush === false && worktrees !== undefined
     ? { ...settings, worktrees: { ...worktrees, prePush } }
     : settings;
+}
+
+function withoutPullRequest(settings: RunSettings, { pr }: ResumeOptions): RunSettings {
+  if (pr !== false || settings.worktrees === undefined) return settings;
+  const { pullRequest: _pullRequest, ...worktrees } = settings.worktrees;
+  return { ...settings, worktrees };
 }
 
 async function withPullRequest(settings: RunSettings, { into }: RunJson): Promise<RunSettings> {

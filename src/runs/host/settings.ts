@@ -10,7 +10,7 @@ import { isWithin } from '../../shell/files.ts';
 import type { ProjectPlace } from '../../shell/state-layout.ts';
 import { fromStored, parseRoster, type Roster, toStored } from '../../swarm/data-dir/roster.ts';
 import { type RunWorktrees, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import type { MergeOptions, TaskDefaults } from '../../task-file/fields.ts';
+import { type MergeOptions, START_KEYS, type StartFields, type TaskDefaults } from '../../task-file/fields.ts';
 import { FILE_ONLY, type Keys, REVIEWER, SHARED } from '../../task-file/keys.ts';
 import type { Form } from '../../task-file/value-types.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
@@ -40,6 +40,7 @@ function storedFields<Stored>(keys: Keys): z.ZodMiniType<Stored> {
 
 const defaults = storedFields<TaskDefaults>(SHARED);
 const merging = storedFields<MergeOptions>({ history: FILE_ONLY.history, batch: FILE_ONLY.batch });
+const startKeys = storedFields<StartFields>(Object.fromEntries(START_KEYS.map((key) => [key, FILE_ONLY[key]])));
 
 const schema = z.object({
   roster: z.unknown(),
@@ -53,6 +54,8 @@ const schema = z.object({
   merging: z.exactOptional(z.object({ given: merging, effective: merging })),
   /** `outageLimit` as an option has `given` it, and as the task file has it. */
   outageLimitMs: z.exactOptional(z.object({ given: z.optional(z.number()), inFile: z.optional(z.number()) })),
+  /** What the task file had when the run started, to report edits that do not apply. */
+  startKeys: z.exactOptional(startKeys),
   /** A function executes its tasks, so only a program can resume it. */
   isEmbedded: z.exactOptional(z.literal(true)),
   /** For a run that was started to revert a task of an ended run: the key of the first run with that result. */

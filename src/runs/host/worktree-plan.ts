@@ -26,8 +26,6 @@ import type { RunSettings } from './settings.ts';
 export interface WorktreeOptions extends KeyOptions {
   /** The git remote through which instances on several machines share branches. */
   readonly remote?: string;
-  /** Open a pull request for the result, with `into` as its base. */
-  readonly pr?: true;
   /** False skips the user's pre-push hook for the pull request. */
   readonly prePush?: boolean;
   /** Also land the commits of the run's base that `into` lacks when the run starts. */
@@ -90,7 +88,7 @@ export async function planWorktrees(
   const { prePush, remote } = options;
   const into = options.into ?? file.into;
   if (into !== undefined) await checkBranchName({ repository }, into);
-  const pullRequest = options.pr ? await findPullRequestTarget(repository, into) : undefined;
+  const pullRequest = (options.pr ?? file.pr) ? await findPullRequestTarget(repository, into) : undefined;
   const given = mergeOptionsOf(options);
   const effective = { ...mergeOptionsOf(file), ...given };
   const branch = await currentBranch({ repository });

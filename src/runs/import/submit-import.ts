@@ -19,6 +19,7 @@ import { present } from '../../protocol/present.ts';
 import { checkSpecOf, overlay, withChecks, worktreeStepsOf } from '../../task-file/checks.ts';
 import {
   CHECK_KEYS,
+  EXECUTION_KEYS,
   mergeOptionsOf,
   pickFields,
   STEP_KEYS,
@@ -215,5 +216,6 @@ async function placementOf(
     if (own !== undefined) return withChecks({ ...own, ...given }, checks);
     return request.workspace === 'worktree' ? ofNew : undefined;
   };
-  return { placement: { ofNew, ofKnown, fieldsOfNew, givenFields }, isChosen, notes: branches?.notes ?? [] };
+  const execution = pickFields(EXECUTION_KEYS, defaults);
+  return { placement: { execution, ofNew, ofKnown, fieldsOfNew, givenFields }, isChosen, notes: branches?.notes ?? [] };
 }

@@ -6,7 +6,7 @@ import { isLarge, keyOf } from '../../swarm/client/large-submission.ts';
 import { recordOf } from '../../swarm/client/task-requests.ts';
 import { admitTasks, type Besides, type TaskFile, type TaskInput } from '../../task-file/admit.ts';
 import { withRunChecks, worktreeStepsOf } from '../../task-file/checks.ts';
-import { type KeyOptions, mergeOptionsOf, taskDefaults } from '../../task-file/fields.ts';
+import { type KeyOptions, mergeOptionsOf, START_KEYS, taskDefaults } from '../../task-file/fields.ts';
 import type { InlineTask } from '../../task-file/inline-tasks.ts';
 import { openTasks, type PlanSource } from '../../task-file/source.ts';
 import type { SubmitCommand, TaskSpec } from '../../tasks/commands/command.ts';
@@ -103,6 +103,9 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
       ? []
       : [`results will not be merged into ${into}; only "run" does that`]),
     ...(executor === undefined ? [] : ['`executor` is ignored: added tasks go to the existing workers']),
+    ...[...START_KEYS, 'notify' as const]
+      .filter((key) => admitted[key])
+      .map((key) => `\`${key}\` is ignored: it applies only when "run" starts a new run`),
     ...(repeated ? [secretWarning(specs) ?? []].flat() : await warningsAbout(command.tasks, target, context)),
   ];
   const runId = target.run?.id ?? null;

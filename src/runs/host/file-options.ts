@@ -1,0 +1,54 @@
+/** The options of a run that its file can supply. An option that the user gives takes precedence. */
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import type { TaskFile } from '../../task-file/admit.ts';
+import { type Fields, pickFields, START_KEYS, type StartFields } from '../../task-file/fields.ts';
+import { isNotifyTarget, notifyVariableOf } from '../../task-file/notify-target.ts';
+import type { RunContext } from '../context.ts';
+
+/** The options for the workers and their budget. `worker` lists instances, so it replaces `agents`. */
+export function workerOptionsIn(
+  file: TaskFile,
+  given: { readonly worker?: readonly string[] },
+): Fields<'agents' | 'budgetTokens' | 'budgetUsd' | 'model'> {
+  return {
+    ...pickFields(['budgetTokens', 'budgetUsd'], file),
+    // The reviewer uses the model of the worker.
+    ...present({ agents: given.worker === undefined ? file.agents : undefined, model: file.defaults.model }),
+  };
+}
+
+/**
+ * Where the file sends notifications. A file is shared by people who may have no webhook, so an unset variable only warns.
+ *
+ * @throws SwarmError BAD_INPUT if the variable has an invalid value.
+ */
+export function notifyTargetIn(
+  { notify }: TaskFile,
+  { environment, warn }: Pick<RunContext, 'environment' | 'warn'>,
+): string | undefined {
+  if (!notify) return undefined;
+  const variable = notifyVariableOf(notify);
+  if (variable === undefined) return notify;
+  const target = environment[variable];
+  if (!target) {
+    warn(`\`notify\` has no effect, because ${variable} is not set`);
+    return undefined;
+  }
+  if (isNotifyTarget(target)) return target;
+  const message = `\`notify\`: ${variable} must be "desktop", or an http:// or https:// URL without credentials`;
+  throw new SwarmError('BAD_INPUT', message);
+}
+
+const REMEDIES: Readonly<Record<keyof StartFields, string>> = {
+  agents: 'a run keeps its workers',
+  budgetTokens: 'resume with --budget-tokens',
+  budgetUsd: 'resume with --budget-usd',
+  pr: 'resume with --pr or --no-pr',
+};
+
+/** A model may edit a task file and resume its run, so an edit cannot raise the budget or change the delivery. */
+export function ignoredEdits(atStart: StartFields, file: TaskFile): readonly string[] {
+  const edited = START_KEYS.filter((key) => atStart[key] !== file[key]);
+  return edited.map((key) => `ignoring the change of \`${key}\` in the task file; ${REMEDIES[key]}`);
+}
