@@ -152,3 +152,22 @@ test('a detached run outlives its terminal, notifies, and opens a pull request w
   expect(await (await board.send(`/api/runs/${id}/land`, { pr: false })).json()).toMatchObject({ into: 'main' });
   expect(repository.git('show', 'main:b.txt')).toBe('b');
 });
+
+test('the top level of a task file supplies the options of its run, unless flags replace them', async () => {
+  const repository = new TestRepository();
+  repository.commit({ 'a.txt': 'a\n' });
+  const opened = openProject();
+  const project = { ...opened, run: (args: readonly string[]) => opened.run(args, { cwd: repository.top }) };
+  const { events, url } = await openWebhook();
+  Object.assign(project.env, { HOOK: url, DATABASE: 'test' });
+  const keys = { workspace: 'worktree', agents: 1, budgetUsd: 2, budgetTokens: 5, pr: true, notify: '$HOOK' };
+  const checks = { envFrom: ['DATABASE'], verify: 'test "$DATABASE" = test' };
+  const tasks = [{ id: 'b', run: 'echo b > b.txt' }];
+  const plan = project.write('plan.json', JSON.stringify({ ...keys, ...checks, tasks }));
+
+  // The repository has no remote for a pull request.
+  expect(await project.run(['run', plan])).toMatchObject({ code: 2, stderr: expect.stringContaining('--pr') });
+  await ok(project, ['run', plan, '--no-pr', '--budget-tokens', '7']);
+  expect(await json(project, ['runs', 'list'])).toMatchObject([{ budget: { maxCostUsd: 2, maxTokens: 7 } }]);
+  expect(events).toMatchObject([{ type: 'run-ended', state: 'finished' }]);
+});

@@ -104,7 +104,7 @@ test.each([
   { why: 'a blank prompt', text: withTask('prompt: " "'), ...INVALID },
   { why: 'the stored name of the budget', text: withTask('maxCostMicros: 5'), ...INVALID },
   { why: 'a key of the top level in a task', text: withTask('batch: 1'), ...INVALID },
-  { why: 'a key of a task at the top level', text: `timeout: 5m\n${TASKS}`, ...INVALID },
+  { why: 'a key of a task at the top level', text: `priority: high\n${TASKS}`, ...INVALID },
   { why: 'a name in place of a list', text: withTask('dependsOn: a'), ...INVALID },
   { why: 'a quoted number', text: withTask('retries: "1"'), ...INVALID },
   { why: 'too many retries', text: withTask('retries: 100'), ...INVALID },
