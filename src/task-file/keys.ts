@@ -173,7 +173,7 @@ export const FILE_ONLY = {
     default: '`false`',
     description:
       'Whether the budget of the run also stops running agents, as with `--hard-budget`. It requires a budget.',
-    page: 'reference/hard-budget.md',
+    page: 'guides/costs.md',
     surfaces: ['api', 'board', 'mcpRun'],
   },
   $schema: {
