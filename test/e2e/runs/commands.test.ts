@@ -166,7 +166,7 @@ test('the top level of a task file supplies the options of its run, unless flags
   const plan = project.write('plan.json', JSON.stringify({ ...keys, ...checks, tasks }));
 
   // The repository has no remote for a pull request.
-  expect(await project.run(['run', plan])).toMatchObject({ code: 2, stderr: expect.stringContaining('--pr') });
+  expect(await project.run(['run', plan])).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('--pr') });
   await ok(project, ['run', plan, '--no-pr', '--budget-tokens', '7']);
   expect(await json(project, ['runs', 'list'])).toMatchObject([{ budget: { maxCostUsd: 2, maxTokens: 7 } }]);
   expect(events).toMatchObject([{ type: 'run-ended', state: 'finished' }]);
