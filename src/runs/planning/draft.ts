@@ -142,6 +142,10 @@ async function newDraft(planning: Planning, { client, directory, goal, specifica
     const given = found.what === 'client' ? undefined : planning[found.what];
     return given === undefined ? found : { what: found.what, value: given.trim() || null, reason: 'as requested' };
   });
+  for (const { leftOut, value } of commands) {
+    if (leftOut === undefined || value === null) continue;
+    planning.warn(`verify leaves out ${leftOut.join(', ')}. Set verify, or run: raft-manager config --init`);
+  }
   const choices = [client, ...commands];
   const text = emptyPlan({ ...planning, name: planning.out, goal, directory, choices });
   return { text, choices, ...present({ specification }) };

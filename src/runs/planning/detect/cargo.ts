@@ -13,7 +13,7 @@ import {
 } from './ecosystem.ts';
 import { upwardsFrom } from './tree.ts';
 
-export const cargo: Ecosystem = { manifests: ['Cargo.toml'], detect };
+export const cargo: Ecosystem = { language: 'Rust', manifests: ['Cargo.toml'], detect };
 
 async function detect(site: Site): Promise<Findings> {
   const { tree, directory, from } = site;

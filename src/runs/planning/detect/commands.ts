@@ -7,6 +7,7 @@ import { absolutePath } from '../../../shell/program.ts';
 import { findRepository } from '../../../worktree/open/check.ts';
 import { cargo } from './cargo.ts';
 import type { Choice } from './choice.ts';
+import { AUXILIARY, findUntestedParts, type TestedProject } from './coverage.ts';
 import type { Ecosystem, Finding, Findings, Site, Step } from './ecosystem.ts';
 import { go } from './go.ts';
 import { make } from './make.ts';
@@ -16,12 +17,12 @@ import { python } from './python.ts';
 import { Tree, upwardsFrom } from './tree.ts';
 
 const LANGUAGES: readonly Ecosystem[] = [node, python, cargo, go, maven];
-const MANIFESTS = ['package.json', 'pyproject.toml', 'Cargo.toml', 'go.mod', 'pom.xml', 'Makefile'];
+const MANIFESTS = ['package.json', 'pyproject.toml', 'requirements.txt', 'Cargo.toml', 'go.mod', 'pom.xml', 'Makefile'];
 
-/** Subdirectories whose projects are not the repository's own code. */
-const AUXILIARY = /^(?:[._].*|docs?|website|examples?|samples?|fixtures|testdata|vendor|third[-_]party|node_modules)$/i;
 /** With more projects than this side by side, the user has to say which matter. */
 const MAX_SUBPROJECTS = 4;
+
+type Project = Findings & TestedProject;
 
 interface Search extends Pick<Site, 'isInstalled' | 'tree'> {
   /** The directory in which the commands will start. */
@@ -47,20 +48,23 @@ export async function detectCommands(
   const uncommitted = MANIFESTS.filter((name) => !tree.has(start, name) && existsSync(join(directory, name)));
   if (uncommitted.length > 0) remarks.push(`not committed, and so not in worktrees: ${uncommitted.join(', ')}`);
   if (projects.length + remarks.length === 0) remarks.push(`found none of ${MANIFESTS.join(', ')}`);
+  const leftOut = findUntestedParts(tree, start, projects.filter(hasTests));
   return (['setup', 'verify'] as const).map((what) => {
     const findings = projects.map((project) => project[what]);
     const value = commandLine(
       findings.flatMap(({ steps }) => steps),
       start,
     );
-    return { what, value, reason: reasonOf(findings, what === 'verify' || value === null ? remarks : []) };
+    const reason = reasonOf(findings, what === 'verify' || value === null ? remarks : []);
+    if (what === 'setup' || leftOut.length === 0) return { what, value, reason };
+    return { what, value, reason: `${reason}; no test command for ${leftOut.join(', ')}`, leftOut };
   });
 }
 
 /** The projects in the nearest directory at or above the start that has one; if they have no tests, also those below it. */
-async function findProjects(search: Search): Promise<{ projects: Findings[]; remarks: string[] }> {
+async function findProjects(search: Search): Promise<{ projects: Project[]; remarks: string[] }> {
   const { start, tree } = search;
-  const projects: Findings[] = [];
+  const projects: Project[] = [];
   const hasManifest = (directory: string): boolean =>
     LANGUAGES.some(({ manifests }) => manifests.some((name) => tree.has(directory, name)));
   for (const directory of upwardsFrom(start)) {
@@ -81,11 +85,13 @@ async function findProjects(search: Search): Promise<{ projects: Findings[]; rem
 }
 
 /** A Makefile counts only if no language has tests: its targets often need more than the language's own tools. */
-async function projectsIn(directory: string, { isInstalled, start, tree }: Search): Promise<Findings[]> {
+async function projectsIn(directory: string, { isInstalled, start, tree }: Search): Promise<Project[]> {
   const from = upwardsFrom(start).includes(directory) ? start : directory;
-  const detect = async (ecosystem: Ecosystem): Promise<Findings[]> => {
+  const detect = async (ecosystem: Ecosystem): Promise<Project[]> => {
     const manifest = ecosystem.manifests.find((name) => tree.has(directory, name));
-    return manifest === undefined ? [] : [await ecosystem.detect({ tree, directory, from, manifest, isInstalled })];
+    if (manifest === undefined) return [];
+    const findings = await ecosystem.detect({ tree, directory, from, manifest, isInstalled });
+    return [{ ...findings, directory, language: ecosystem.language }];
   };
   const projects = (await Promise.all(LANGUAGES.map(detect))).flat();
   return projects.some(hasTests) ? projects : [...projects, ...(await detect(make))];

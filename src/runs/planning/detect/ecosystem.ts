@@ -1,6 +1,7 @@
 /** What the detectors of the ecosystems have in common. */
 import { posix } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
+import type { Language } from './coverage.ts';
 import type { Tree } from './tree.ts';
 
 /** A directory to examine. Paths are relative to the top of the repository. */
@@ -31,6 +32,8 @@ export interface Findings {
 }
 
 export interface Ecosystem {
+  /** Absent if its commands may test any. */
+  readonly language?: Language;
   /** File names that mark a project. */
   readonly manifests: readonly string[];
   detect(site: Site): Promise<Findings>;

@@ -12,7 +12,7 @@ import {
   type Site,
 } from './ecosystem.ts';
 
-export const go: Ecosystem = { manifests: ['go.work', 'go.mod'], detect };
+export const go: Ecosystem = { language: 'Go', manifests: ['go.work', 'go.mod'], detect };
 
 async function detect(site: Site): Promise<Findings> {
   const { tree, directory } = site;

@@ -4,7 +4,10 @@ import { shellWord } from '../../../shell/processes.ts';
 import { type Ecosystem, type Findings, found, manifestPath, none, notInstalled, type Site } from './ecosystem.ts';
 import { upwardsFrom } from './tree.ts';
 
-export const maven: Ecosystem = { manifests: ['pom.xml'], detect };
+export const maven: Ecosystem = { language: 'JVM', manifests: ['pom.xml'], detect };
+
+/** By default, Maven 3.9 locks its local repository only against its own threads. Earlier releases ignore these. */
+const FILE_LOCKS = '-Daether.syncContext.named.factory=file-lock -Daether.syncContext.named.nameMapper=file-gav';
 
 async function detect(site: Site): Promise<Findings> {
   const { tree, directory } = site;
@@ -18,7 +21,7 @@ async function detect(site: Site): Promise<Findings> {
   const reason = hasWrapper ? `${manifestPath(site)} and ${posix.join(root, 'mvnw')}` : manifestPath(site);
   return {
     setup: none('Maven downloads dependencies when it builds'),
-    verify: found(root, `${hasWrapper ? wrapper : 'mvn'} -B test${selection}`, reason),
+    verify: found(root, `${hasWrapper ? wrapper : 'mvn'} -B test${selection} ${FILE_LOCKS}`, reason),
   };
 }
 

@@ -16,7 +16,7 @@ import {
 import { type TestScript, testScriptOf } from './node-scripts.ts';
 import { membersOf, readPackage, workspaceRootOf } from './node-workspace.ts';
 
-export const node: Ecosystem = { manifests: ['package.json'], detect };
+export const node: Ecosystem = { language: 'JavaScript', manifests: ['package.json'], detect };
 
 /** In order of preference: a stray `npm install` leaves a lock file in projects of the other managers. */
 const LOCK_FILES = [
@@ -28,9 +28,18 @@ const LOCK_FILES = [
   { file: 'bun.lockb', program: 'bun' },
 ];
 
+/**
+ * Concurrent installs corrupt the cache of Yarn 1. The lock is in that cache, which sandboxes share, unlike the port of
+ * `--mutex network`. With colors, Yarn would print escape sequences before the path.
+ */
+const YARN_MUTEX = '--mutex "file:$(FORCE_COLOR=0 yarn -s cache dir)/.mutex"';
+
 const INSTALL = {
   npm: { locked: 'npm ci', unlocked: 'npm install --no-package-lock' },
-  yarn: { locked: 'yarn install --frozen-lockfile', unlocked: 'yarn install --no-lockfile' },
+  yarn: {
+    locked: `yarn install --frozen-lockfile ${YARN_MUTEX}`,
+    unlocked: `yarn install --no-lockfile ${YARN_MUTEX}`,
+  },
   // These two would write a missing lock file when they run the tests. Files that `setup` creates are not committed.
   pnpm: { locked: 'pnpm install --frozen-lockfile', unlocked: 'pnpm install --no-frozen-lockfile' },
   berry: { locked: 'yarn install --immutable', unlocked: 'yarn install --no-immutable' },

@@ -1,4 +1,4 @@
-/** Python projects that uv manages. */
+/** Python projects that uv, Poetry or pip installs. */
 import { posix } from 'node:path';
 import { shellWord } from '../../../shell/processes.ts';
 import {
@@ -15,65 +15,115 @@ import {
   type Table,
   tableAt,
 } from './ecosystem.ts';
+import { pipSetup, poetrySetup, requirementsFiles, type TestDependencies, VENV_PYTHON } from './python-venv.ts';
 import { upwardsFrom } from './tree.ts';
 
-export const python: Ecosystem = { manifests: ['pyproject.toml'], detect };
+export const python: Ecosystem = {
+  language: 'Python',
+  manifests: ['pyproject.toml', 'setup.py', 'requirements.txt', 'manage.py'],
+  detect,
+};
 
-const OTHER_LOCK_FILES = ['poetry.lock', 'pdm.lock', 'Pipfile.lock', 'pixi.lock'];
-const REQUIREMENTS_FILES = ['requirements-test.txt', 'requirements-dev.txt', 'requirements.txt'];
+const OTHER_LOCK_FILES = ['pdm.lock', 'Pipfile.lock', 'pixi.lock'];
 /** Unlike the `pytest` program, this can import modules from the project's directory. */
-const PYTEST_COMMAND = 'python -m pytest -v';
+const PYTEST_ARGUMENTS = '-m pytest -v';
 const TEST_FILE = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests)\.py$/;
 /** Also matches plugins such as pytest-cov, which depend on pytest. */
 const PYTEST = /^pytest(?![a-z0-9])/i;
 /** The number of test files that are read to tell unittest from pytest. */
 const SAMPLE_SIZE = 50;
 
+/** How to run the tests. */
+interface Runner {
+  /** Those of `python`; undefined if there are no tests. */
+  readonly arguments?: string | undefined;
+  readonly reason: string;
+  /** The requirements file that lists pytest. */
+  readonly requirements?: string;
+  readonly addsPytest?: boolean;
+}
+
 async function detect(site: Site): Promise<Findings> {
   const { tree, directory } = site;
   const path = manifestPath(site);
-  const project = await readToml(tree, directory, site.manifest);
+  const project = await readToml(tree, directory, 'pyproject.toml');
   if (project === undefined) return neither(`${path} is not valid TOML`);
   const lock = await lockFileOf(site);
   const other = OTHER_LOCK_FILES.find((name) => tree.has(directory, name));
   if (lock === undefined && other !== undefined)
-    return neither(`${posix.join(directory, other)} is not a lock file of uv`);
-  const isWorkspace = tableAt(project, 'tool', 'uv', 'workspace') !== undefined;
-  if (tableAt(project, 'project') === undefined && !isWorkspace) return neither(`${path} has no [project] table`);
-  if (!site.isInstalled('uv')) return notInstalled('uv', lock ?? path);
-  const source = pytestSource(project);
-  const options = `${isWorkspace ? ' --all-packages' : ''}${source?.option ?? ''}`;
-  const setup = found(
-    site.from,
-    `uv sync${lock === undefined ? '' : ' --locked'}${options}`,
-    lock ?? `${path} without a committed lock file`,
-  );
-  const { command, reason } =
-    source === undefined ? await unlistedRunner(site) : { command: PYTEST_COMMAND, reason: `pytest in ${path}` };
+    return neither(`the commands for ${posix.join(directory, other)} are not detected`);
+  const program = installerOf(site, project, lock);
+  if (!site.isInstalled(program)) return notInstalled(program, lock ?? path);
+  const { dependencies, listsPytest } = await testDependenciesOf(site, project);
+  const runner: Runner = listsPytest
+    ? { arguments: PYTEST_ARGUMENTS, reason: `pytest in ${path}` }
+    : await unlistedRunner(site);
+  if (program === 'uv') return uvCommands(site, { dependencies, lock, project, runner });
+  if (runner.arguments === undefined) return neither(runner.reason);
+  const addsPytest = runner.addsPytest ?? (program === 'poetry' && runner.requirements !== undefined);
   return {
-    setup,
-    verify: command === undefined ? none(reason) : found(directory, `uv run${options} ${command}`, reason),
+    setup: await (program === 'poetry' ? poetrySetup : pipSetup)(site, { addsPytest, dependencies, project }),
+    verify: found(directory, `${VENV_PYTHON} ${runner.arguments}`, runner.reason),
   };
 }
 
-/** The arguments of `uv run` for a project whose manifest does not list pytest. */
-async function unlistedRunner(site: Site): Promise<{ readonly command?: string; readonly reason: string }> {
+function installerOf(site: Site, project: Table, uvLock: string | undefined): 'uv' | 'poetry' | 'python3' {
+  const hasPoetry = site.tree.has(site.directory, 'poetry.lock') || tableAt(project, 'tool', 'poetry') !== undefined;
+  if (uvLock === undefined && hasPoetry) return 'poetry';
+  // pip ignores these keys, and would look for private packages in the public index.
+  const settings = tableAt(project, 'tool', 'uv') ?? {};
+  const needsUv = ['workspace', 'sources', 'index', 'index-url', 'extra-index-url', 'dev-dependencies'].some(
+    (key) => key in settings,
+  );
+  const isMember = uvLock !== undefined && posix.dirname(uvLock) !== site.directory;
+  return needsUv || isMember || (tableAt(project, 'project') !== undefined && site.isInstalled('uv'))
+    ? 'uv'
+    : 'python3';
+}
+
+interface UvProject {
+  readonly dependencies: TestDependencies | undefined;
+  readonly lock: string | undefined;
+  readonly project: Table;
+  readonly runner: Runner;
+}
+
+function uvCommands(site: Site, { dependencies, lock, project, runner }: UvProject): Findings {
+  const isDefault = dependencies === undefined || (dependencies.kind === 'group' && dependencies.name === 'dev');
+  const selection = isDefault ? '' : ` --${dependencies.kind} ${shellWord(dependencies.name)}`;
+  const options = `${tableAt(project, 'tool', 'uv', 'workspace') === undefined ? '' : ' --all-packages'}${selection}`;
+  const requirements = runner.requirements === undefined ? '' : ` --with-requirements ${runner.requirements}`;
+  const run = `uv run${options}${runner.addsPytest ? ' --with pytest' : requirements} python`;
+  return {
+    setup: found(
+      site.from,
+      `uv sync${lock === undefined ? '' : ' --locked'}${options}`,
+      lock ?? `${manifestPath(site)} without a committed lock file`,
+    ),
+    verify:
+      runner.arguments === undefined
+        ? none(runner.reason)
+        : found(site.directory, `${run} ${runner.arguments}`, runner.reason),
+  };
+}
+
+/** For a project whose manifest does not list pytest. */
+async function unlistedRunner(site: Site): Promise<Runner> {
   const { tree, directory } = site;
-  for (const file of REQUIREMENTS_FILES) {
-    if (!(await tree.read(directory, file)).split('\n').some((line) => PYTEST.test(line))) continue;
-    return {
-      command: `--with-requirements ${file} ${PYTEST_COMMAND}`,
-      reason: `pytest in ${posix.join(directory, file)}`,
-    };
+  for (const requirements of requirementsFiles(site).toReversed()) {
+    if (!(await tree.read(directory, requirements)).split('\n').some((line) => PYTEST.test(line))) continue;
+    return { arguments: PYTEST_ARGUMENTS, reason: `pytest in ${posix.join(directory, requirements)}`, requirements };
   }
   const unlisted = `${manifestPath(site)} does not list pytest`;
   const tests = tree.below(directory).filter((file) => TEST_FILE.test(file));
   const [first] = tests;
   if (first === undefined) return { reason: `${unlisted}, and there is no test_*.py` };
-  const unittest = await unittestCommand(site, tests);
+  if (/django/i.test(await tree.read(directory, 'manage.py')))
+    return { arguments: 'manage.py test --noinput -v 2', reason: `Django in ${posix.join(directory, 'manage.py')}` };
+  const unittest = await unittestArguments(site, tests);
   const example = posix.join(directory, first);
-  if (unittest !== undefined) return { command: unittest, reason: `unittest in ${example}` };
-  return { command: `--with pytest ${PYTEST_COMMAND}`, reason: `${example}; ${unlisted}` };
+  if (unittest !== undefined) return { arguments: unittest, reason: `unittest in ${example}` };
+  return { arguments: PYTEST_ARGUMENTS, reason: `${example}; ${unlisted}`, addsPytest: true };
 }
 
 /** The members of a workspace share the lock file at its root. */
@@ -85,30 +135,40 @@ async function lockFileOf({ tree, directory }: Site): Promise<string | undefined
   return isMember ? posix.join(root, 'uv.lock') : undefined;
 }
 
-/** The option with which uv installs pytest; undefined if the project does not list it. */
-function pytestSource(project: Table): { readonly option: string } | undefined {
-  const hasPytest = (list: unknown): boolean => stringsIn(list).some((requirement) => PYTEST.test(requirement));
-  const groups = tableAt(project, 'dependency-groups') ?? {};
-  const defaults = [
-    tableAt(project, 'project')?.dependencies,
-    groups.dev,
-    tableAt(project, 'tool', 'uv')?.['dev-dependencies'],
-  ];
-  if (defaults.some(hasPytest)) return { option: '' };
+/** The group or extra that has pytest, or else is named after tests. */
+async function testDependenciesOf(
+  { tree, directory }: Site,
+  project: Table,
+): Promise<{ readonly dependencies?: TestDependencies | undefined; readonly listsPytest: boolean }> {
+  // Poetry has tables in place of lists.
+  const hasPytest = (list: unknown): boolean =>
+    [...stringsIn(list), ...Object.keys(tableAt(list, 'dependencies') ?? tableAt(list) ?? {})].some((name) =>
+      PYTEST.test(name),
+    );
+  const owners = [tableAt(project, 'project'), tableAt(project, 'tool', 'uv'), tableAt(project, 'tool', 'poetry')];
+  if (owners.some((owner) => hasPytest(owner?.dependencies) || hasPytest(owner?.['dev-dependencies'])))
+    return { listsPytest: true };
+  const groups = { ...tableAt(project, 'dependency-groups'), ...tableAt(project, 'tool', 'poetry', 'group') };
+  if (hasPytest(groups.dev)) return { dependencies: { kind: 'group', name: 'dev' }, listsPytest: true };
   const extras = tableAt(project, 'project', 'optional-dependencies') ?? {};
-  for (const [option, lists] of [
-    ['--group', groups],
-    ['--extra', extras],
-  ] as const) {
-    const names = Object.keys(lists).filter((key) => /^\w/.test(key) && hasPytest(lists[key]));
-    const name = names.find((one) => /^test(?:s|ing)?$/.test(one)) ?? names[0];
-    if (name !== undefined) return { option: ` ${option} ${shellWord(name)}` };
-  }
-  return undefined;
+  const lists = [
+    ...Object.entries(groups).map(([name, list]) => ({ kind: 'group' as const, name, list })),
+    ...Object.entries(extras).map(([name, list]) => ({ kind: 'extra' as const, name, list })),
+  ].filter(({ name }) => /^\w/.test(name));
+  const isForTests = ({ name }: TestDependencies): boolean => /^test(?:s|ing)?$/.test(name);
+  const withPytest = lists.filter(({ list }) => hasPytest(list));
+  const dependencies = withPytest.find(isForTests) ?? withPytest[0] ?? lists.find(isForTests);
+  if (dependencies !== undefined) return { dependencies, listsPytest: withPytest.length > 0 };
+  const setuptools = `${await tree.read(directory, 'setup.cfg')}\n${await tree.read(directory, 'setup.py')}`;
+  const [, declarations = ''] = setuptools.split('extras_require');
+  const extra = ['test', 'tests', 'testing', 'dev'].find((one) =>
+    new RegExp(`\\b${one}["']? *[:=]`).test(declarations),
+  );
+  return { dependencies: extra === undefined ? undefined : { kind: 'extra', name: extra }, listsPytest: false };
 }
 
 /** Undefined unless the tests need only the standard library's runner, and it would find them all. */
-async function unittestCommand({ tree, directory }: Site, tests: readonly string[]): Promise<string | undefined> {
+async function unittestArguments({ tree, directory }: Site, tests: readonly string[]): Promise<string | undefined> {
   const sample = tests.slice(0, SAMPLE_SIZE);
   await tree.load(sample.map((file) => posix.join(directory, file)));
   const texts = await Promise.all(sample.map((file) => tree.read(directory, file)));
@@ -118,6 +178,6 @@ async function unittestCommand({ tree, directory }: Site, tests: readonly string
   // Discovery enters packages only.
   const isPackage = (folder: string): boolean =>
     folder === '.' || tree.has(posix.join(directory, folder), '__init__.py');
-  if (folders.every((folder) => upwardsFrom(folder).every(isPackage))) return 'python -m unittest discover -v';
-  return folders.length === 1 ? `python -m unittest discover -v -s ${shellWord(`./${folders[0]}`)}` : undefined;
+  if (folders.every((folder) => upwardsFrom(folder).every(isPackage))) return '-m unittest discover -v';
+  return folders.length === 1 ? `-m unittest discover -v -s ${shellWord(`./${folders[0]}`)}` : undefined;
 }

@@ -16,13 +16,17 @@ interface Case {
   readonly reason?: string;
 }
 
-const PROGRAMS = ['npm', 'pnpm', 'yarn', 'uv', 'cargo', 'go', 'mvn', 'make'];
+const PROGRAMS = ['npm', 'pnpm', 'yarn', 'uv', 'python3', 'poetry', 'cargo', 'go', 'mvn', 'make'];
 
-async function detect(repository: TestRepository, { missing, start = '.' }: Pick<Case, 'missing' | 'start'> = {}) {
+function choose(repository: TestRepository, { missing, start = '.' }: Pick<Case, 'missing' | 'start'> = {}) {
   const bin = join(repository.folder, 'bin');
   mkdirSync(bin, { recursive: true });
   for (const name of PROGRAMS.filter((one) => one !== missing)) writeFileSync(join(bin, name), '', { mode: 0o755 });
-  const choices = await detectCommands(join(repository.top, start), { PATH: bin });
+  return detectCommands(join(repository.top, start), { PATH: bin });
+}
+
+async function detect(...request: Parameters<typeof choose>) {
+  const choices = await choose(...request);
   return { commands: choices.map(({ value }) => value), reasons: choices.map(({ reason }) => reason).join('\n') };
 }
 
@@ -39,6 +43,11 @@ const WORKSPACE = {
 };
 const PROJECT = '[project]\nname = "x"\n';
 const UNITTEST = 'import unittest\n';
+const VENV_PYTEST = '.venv/bin/python -m pytest -v';
+const MAVEN_LOCKS = '-Daether.syncContext.named.factory=file-lock -Daether.syncContext.named.nameMapper=file-gav';
+
+const pip = (...installs: readonly string[]): string =>
+  ['python3 -m venv .venv', ...installs].join(' && .venv/bin/python -m pip install ');
 
 const CASES: readonly Case[] = [
   { why: 'npm', files: NPM, commands: ['npm ci', 'npm test'], reason: 'package-lock.json' },
@@ -68,7 +77,7 @@ const CASES: readonly Case[] = [
   {
     why: 'Yarn 1',
     files: { 'package.json': pkg(), 'yarn.lock': '# yarn lockfile v1\n' },
-    commands: ['yarn install --frozen-lockfile', 'yarn test'],
+    commands: ['yarn install --frozen-lockfile --mutex "file:$(FORCE_COLOR=0 yarn -s cache dir)/.mutex"', 'yarn test'],
   },
   {
     why: 'a manager that is not installed',
@@ -157,10 +166,55 @@ const CASES: readonly Case[] = [
     commands: ['uv sync', 'uv run --with pytest python -m pytest -v'],
   },
   {
-    why: 'Poetry falls back on make',
-    files: { 'pyproject.toml': PROJECT, 'poetry.lock': '', Makefile: 'deps:\ninstall:\ncheck: lint\n' },
+    why: 'pip with an extra',
+    files: { 'pyproject.toml': `${PROJECT}[project.optional-dependencies]\ntests = ["pytest"]\n` },
+    missing: 'uv',
+    commands: [pip("-e '.[tests]'"), VENV_PYTEST],
+  },
+  {
+    why: 'pip with a group',
+    files: { 'pyproject.toml': `${PROJECT}[dependency-groups]\ndev = ["pytest"]\n`, 'uv.lock': '' },
+    missing: 'uv',
+    commands: [pip('-e .', "'pip>=25.1'", '--group dev'), VENV_PYTEST],
+    reason: 'not uv.lock',
+  },
+  {
+    why: 'sources that pip would look for in the public index',
+    files: { 'pyproject.toml': `${PROJECT}[tool.uv.sources]\n`, 'test_a.py': '' },
+    missing: 'uv',
+    commands: [null, null],
+    reason: 'requires uv',
+  },
+  {
+    why: 'requirements files',
+    files: { 'requirements.txt': '', 'requirements/dev.txt': 'pytest\n' },
+    commands: [pip('-r requirements.txt', '-r requirements/dev.txt'), VENV_PYTEST],
+  },
+  {
+    why: 'requirements without tests',
+    files: { ...NPM, 'requirements.txt': 'mkdocs' },
+    commands: ['npm ci', 'npm test'],
+  },
+  {
+    why: 'setup.py',
+    files: { 'setup.py': 'setup(extras_require={"dev": DEV})', 'test_a.py': '' },
+    commands: [pip("-e '.[dev]'", 'pytest'), VENV_PYTEST],
+  },
+  {
+    why: 'Django',
+    files: { 'requirements.txt': '', 'manage.py': 'import django', 'shop/tests.py': '' },
+    commands: [pip('-r requirements.txt'), '.venv/bin/python manage.py test --noinput -v 2'],
+  },
+  {
+    why: 'Poetry',
+    files: { 'pyproject.toml': '[tool.poetry.group.test.dependencies]\npytest = "*"\n' },
+    commands: [`${pip()} && VIRTUAL_ENV="$PWD/.venv" poetry install --with test`, VENV_PYTEST],
+  },
+  {
+    why: 'PDM falls back on make',
+    files: { 'pyproject.toml': PROJECT, 'pdm.lock': '', Makefile: 'deps:\ninstall:\ncheck: lint\n' },
     commands: ['make deps', 'make check'],
-    reason: 'poetry.lock',
+    reason: 'pdm.lock',
   },
   {
     why: 'a Cargo workspace outranks make',
@@ -182,7 +236,7 @@ const CASES: readonly Case[] = [
     why: 'a Maven module',
     files: { 'pom.xml': '<module>core</module>', 'core/pom.xml': '' },
     start: 'core',
-    commands: [null, '(cd .. && mvn -B test -pl ./core -am)'],
+    commands: [null, `(cd .. && mvn -B test -pl ./core -am ${MAVEN_LOCKS})`],
   },
   {
     why: 'a target that a directory shadows',
@@ -204,6 +258,29 @@ test.each(CASES)('$why', async ({ commands, files, reason = '', ...where }) => {
   expect(await detect(repository, where)).toEqual({ commands, reasons: expect.stringContaining(reason) });
 });
 
+test.each([
+  { why: 'Gradle', paths: 'build.gradle src/com/example/A.java', leftOut: 'JVM code (build.gradle, 1 of 5' },
+  {
+    why: 'a project far below',
+    paths: 'apps/api/Gemfile apps/api/a.rb',
+    leftOut: 'Ruby code (apps/api/Gemfile, 1 of 5',
+  },
+  { why: 'a tool that is missing', paths: 'go.mod a.go', leftOut: 'Go code (go.mod, 1 of 5' },
+  { why: 'much code without a manifest', paths: 'a.c b.c', leftOut: 'C or C++ code (2 of 6' },
+  {
+    why: 'a separate package',
+    paths: 'api/package.json api/yarn.lock api/a.ts api/b.ts',
+    leftOut: 'JavaScript code (api/package.json, 2 of 6',
+  },
+  { why: 'a member', paths: 'api/package.json api/a.ts api/b.ts' },
+  { why: 'scripts and examples', paths: 'release.py Gemfile examples/a.rb' },
+])('what npm test leaves out: $why', async ({ leftOut, paths }) => {
+  const files = Object.fromEntries(`a.js b.js c.js d.js ${paths}`.split(' ').map((path) => [path, '']));
+  const [, verify] = await choose(TestRepository.withFiles({ ...NPM, ...files }), { missing: 'go' });
+  expect(verify?.leftOut).toEqual(leftOut && [`${leftOut} source files)`]);
+  expect(verify).toMatchObject({ value: 'npm test', reason: expect.stringContaining(leftOut ?? '') });
+});
+
 test('only committed files count', async () => {
   const repository = TestRepository.withFiles({ 'package.json': pkg() });
   write(repository.top, { 'package.json': '{}', 'package-lock.json': '{}', 'go.mod': '' });
@@ -215,10 +292,10 @@ test('only committed files count', async () => {
 
 test('the Maven wrapper needs neither Maven nor its executable bit', async () => {
   const repository = TestRepository.withFiles({ 'pom.xml': '', mvnw: '', '.mvn/wrapper/maven-wrapper.properties': '' });
-  expect((await detect(repository, { missing: 'mvn' })).commands).toEqual([null, 'sh mvnw -B test']);
+  expect((await detect(repository, { missing: 'mvn' })).commands).toEqual([null, `sh mvnw -B test ${MAVEN_LOCKS}`]);
   chmodSync(join(repository.top, 'mvnw'), 0o755);
   repository.commit({});
-  expect((await detect(repository, { missing: 'mvn' })).commands).toEqual([null, './mvnw -B test']);
+  expect((await detect(repository, { missing: 'mvn' })).commands).toEqual([null, `./mvnw -B test ${MAVEN_LOCKS}`]);
 });
 
 test('a manifest may be a symbolic link', async () => {
