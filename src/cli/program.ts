@@ -34,6 +34,16 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     takes: '[options]',
     load: async () => (await import('./commands/review.ts')).defineReview,
   },
+  config: {
+    summary: "show the project's settings, and where each comes from",
+    takes: '[options] [file]',
+    load: async () => (await import('./commands/config.ts')).defineConfig,
+  },
+  trust: {
+    summary: 'allow raft-manager.yaml or an agent file on this machine, until it changes',
+    takes: '[options] <files...>',
+    load: async () => (await import('./commands/hooks.ts')).defineTrust,
+  },
   up: {
     summary: "start this project's swarm in the background",
     takes: '[options]',

@@ -1,4 +1,5 @@
 /** Turns the tasks of any surface into those of the log. */
+
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
@@ -9,6 +10,7 @@ import { FILE_KEYS, type Fields, type FileKey, namesOf, pickFields, SHARED_KEYS,
 import { checkGraph } from './graph.ts';
 import { FILE_ONLY } from './keys.ts';
 import { describe, MAX_TOLD, type Positions, type Problem, quoted, refuse, whileFew } from './problems.ts';
+import { keysForExecutor, PROJECT_KEYS, type ProjectKeys, skippedCheckWarnings } from './project-keys.ts';
 import { type PlacedTask, readMap, readTask, rejectWorktreeKeys } from './read-task.ts';
 import { reject } from './values.ts';
 
@@ -24,11 +26,12 @@ export interface TaskInput extends Positions {
 }
 
 /**
- * What the user has said besides the file: `given` wins over the defaults in the file, and those over `otherwise`. A given
- * `review: false` or sandbox also wins over the tasks' own values.
+ * What the user has said besides the file: `given` wins over the top level of the file, that over `project`, and that over
+ * `otherwise`. A given `review: false` or sandbox also wins over the tasks' own values.
  */
 export interface Besides {
   readonly given?: TaskDefaults;
+  readonly project?: ProjectKeys | undefined;
   readonly otherwise?: TaskDefaults;
   /** Ids of tasks outside the file that its tasks may depend on. `any`: they are not known yet. */
   readonly known?: readonly string[] | 'any';
@@ -41,6 +44,8 @@ export interface TaskFile extends RunFields {
   readonly tasks: readonly TaskSpec[];
   /** What applies to tasks without their own values: the keys of the file, combined with `besides`. */
   readonly defaults: TaskDefaults;
+  /** The settings that the file itself has. */
+  readonly topLevel: ProjectKeys;
   /** About text that is valid, but probably not read as intended: `file:line:column: problem; remedy`. */
   readonly warnings: readonly string[];
   /** For errors that depend on the swarm; see `checkCapabilities` and `checkWork`. */
@@ -53,20 +58,26 @@ export interface TaskFile extends RunFields {
  * @throws SwarmError BAD_INPUT with one line for each problem: `name:line:column: problem; remedy`, also in
  *   `details.problems`; or for inline tasks `tasks[INDEX]: problem; remedy`, also in `details.faults`.
  */
-export function admitTasks(input: TaskInput, { given = {}, known = [], otherwise = {} }: Besides = {}): TaskFile {
+export function admitTasks(input: TaskInput, besides: Besides = {}): TaskFile {
+  const { given = {}, known = [], otherwise = {} } = besides;
   const { cuts = [], logFields, name, place, root } = input;
   const isInline = logFields !== undefined;
   const problems = [...(input.problems ?? [])];
   const { entries, fields = {} } = (root && readTopLevel(root, problems)) ?? {};
-  const { $schema: _forEditors, tasks: items = [], ...runFields } = pickFields(namesOf(FILE_ONLY), fields);
-  const defaults = withOptions(overlay(otherwise, pickFields(SHARED_KEYS, fields)), given);
+  const project = keysForExecutor(besides.project ?? {}, fields.executor);
+  const {
+    $schema: _forEditors,
+    tasks: items = [],
+    ...runFields
+  } = pickFields(namesOf(FILE_ONLY), { ...project, ...fields });
+  const defaults = withOptions(overlay(withProject(otherwise, project), pickFields(SHARED_KEYS, fields)), given);
   const tasks = Array.from(isInline ? items : whileFew(problems, items), (item, index) => {
     const task = readTask(item, { defaults, isInline }, problems);
     return task === undefined ? [] : withOverrides(task, given, logFields?.[index]);
   }).flat();
   if (isInline) refuseInline(problems);
   else {
-    checkHostsAllowed(tasks, given, problems);
+    checkHostsAllowed(tasks, { given, project }, problems);
     checkWebhookAllowed(entries?.get('notify'), given, problems);
     const areAllShared = tasks.length > 0 && tasks.every(({ steps }) => steps === undefined);
     if (entries !== undefined && areAllShared) rejectWorktreeKeys(entries, FILE_KEYS, problems);
@@ -74,8 +85,17 @@ export function admitTasks(input: TaskInput, { given = {}, known = [], otherwise
     addEmptyCuts(cuts, problems);
     refuse(input, problems);
   }
-  const warnings = describe(input, cuts).lines;
-  return { ...runFields, tasks: tasks.map(({ spec }) => spec), defaults, warnings, origin: { name, place, tasks } };
+  const sharedIds = tasks.flatMap(({ spec, steps }) => ((steps ?? spec.worktree) === undefined ? spec.id : []));
+  const warnings = [...describe(input, cuts).lines, ...skippedCheckWarnings(project, sharedIds)];
+  const topLevel = pickFields(PROJECT_KEYS, fields);
+  return {
+    ...runFields,
+    tasks: tasks.map(({ spec }) => spec),
+    defaults,
+    topLevel,
+    warnings,
+    origin: { name, place, tasks },
+  };
 }
 
 function readTopLevel(root: YamlValue, problems: Problem[]): ReturnType<typeof readMap<FileKey>> {
@@ -84,6 +104,12 @@ function readTopLevel(root: YamlValue, problems: Problem[]): ReturnType<typeof r
   const map = readMap(root, { what: 'a task file', keys: FILE_KEYS }, problems);
   if (map?.entries.has('tasks') === false) reject(root, `missing \`tasks\`; ${remedy}`, problems);
   return map;
+}
+
+/** A default of the project does not lift the `strict` of an agent file. */
+function withProject(otherwise: TaskDefaults, project: ProjectKeys): TaskDefaults {
+  const defaults = overlay(otherwise, pickFields(SHARED_KEYS, project));
+  return otherwise.sandbox === 'strict' ? { ...defaults, sandbox: 'strict' } : defaults;
 }
 
 /** The options `model` and `maxTurns` configure the workers, so they apply once the file's values are removed. */
@@ -101,10 +127,10 @@ function withOverrides({ steps, ...task }: PlacedTask, given: TaskDefaults, logF
   return { ...task, spec, steps: given.review === false ? unreviewed : steps };
 }
 
-/** A user who asks for `strict` in the options has not allowed the hosts that a file lists. */
-function checkHostsAllowed(tasks: readonly PlacedTask[], given: TaskDefaults, problems: Problem[]): void {
+/** A user who asks for `strict` in the options has not allowed the hosts that a task file lists. */
+function checkHostsAllowed(tasks: readonly PlacedTask[], { given = {}, project }: Besides, problems: Problem[]): void {
   if (given.sandbox !== 'strict' || given.sandboxHosts !== undefined) return;
-  const task = tasks.find(({ spec }) => (spec.sandboxHosts ?? []).length > 0);
+  const task = tasks.find(({ spec }) => spec.sandboxHosts?.some((host) => !project?.sandboxHosts?.includes(host)));
   if (task === undefined) return;
   const flags = (task.spec.sandboxHosts ?? []).map((host) => quoted(`--sandbox-host ${host}`)).join(', ');
   const message = `task ${quoted(task.spec.id)} has \`sandboxHosts\`, which a file cannot add to --sandbox strict; remove the key, or allow the hosts with ${flags}`;

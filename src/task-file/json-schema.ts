@@ -1,4 +1,4 @@
-/** The JSON Schema of the task file, for editors. */
+/** The JSON Schema of the task file and of `raft-manager.yaml`, for editors. */
 import { FILE_ONLY, type Keys, REVIEWER, SHARED, TASK_ONLY } from './keys.ts';
 import type { JsonSchema } from './value-types.ts';
 
@@ -11,6 +11,9 @@ export function schemaText(): string {
     $schema: 'http://json-schema.org/draft-07/schema#',
     title: 'raft-manager task file',
     ...mapOf({ ...FILE_ONLY, ...SHARED }),
+    // A file with neither `tasks` nor `goal` is a project file.
+    required: undefined,
+    dependencies: { goal: ['tasks'] },
     definitions: {
       task: {
         ...mapOf({ ...TASK_ONLY, ...SHARED }),

@@ -31,3 +31,11 @@ function isSecret(name: string, value: string): boolean {
 function hasKey(text: string): boolean {
   return KEY.test(text) || URL_WITH_PASSWORD.test(text);
 }
+
+/** The value of the setting or variable `name`, for display. Hiding too much costs little here. */
+export function withoutSecret(name: string, value: string): string {
+  if (/^\$\w+$/.test(value)) return value;
+  const isWebhook = name === 'notify' && value !== 'desktop';
+  if (isWebhook || SECRET_NAME.test(name) || KEY.test(value)) return '[redacted]';
+  return value.replace(/(:\/\/[^\s/:@]*:)[^\s/]+@/g, '$1[redacted]@');
+}

@@ -1,28 +1,43 @@
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { AgentDefinition } from '../../agents/definition.ts';
 import { loadAgentFile } from '../../agents/load.ts';
 import { openTrustStore, runHooks } from '../../executors/trust/hook-policy.ts';
 import { SwarmError } from '../../protocol/errors.ts';
+import { allowProjectFile, readProjectFile } from '../../runs/config/project-file.ts';
 import { type RegistryFile, readRegistryFile } from '../../sandbox/repository-registries.ts';
 import { plainLines } from '../../shell/plain-text.ts';
+import { PROJECT_FILE_NAME } from '../../task-file/project-keys.ts';
 import { EXIT, warn } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
+import { projectKeyLines } from '../project-trust.ts';
 import { printJson, printLine, printLines, printResult, tableLines } from '../reach.ts';
+
+/** Allows files of a repository. */
+export function defineTrust(command: Command): void {
+  command
+    .argument('<files...>', `${PROJECT_FILE_NAME}, agent files, or files that name package registries, such as .npmrc`)
+    .addOption(jsonOption())
+    .addHelpText(
+      'after',
+      `\n"hooks deny" revokes this, and "hooks list" shows all decisions.\n\nExample:\n  raft-manager trust ${PROJECT_FILE_NAME}`,
+    )
+    .action(allowHooks);
+}
 
 /** Trust in the hooks of agent files, and running one by hand. */
 export function defineHooks(hooks: Command): void {
   hooks
     .command('allow')
-    .description('allow the hooks and sandbox settings of these files on this machine, until a file changes')
-    .argument('<files...>', 'agent files, or files that name package registries, such as .npmrc')
+    .description('the older name of "trust"')
+    .argument('<files...>', 'as for "trust"')
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  raft-manager hooks allow .claude/agents/builder.md')
     .action(allowHooks);
   hooks
     .command('deny')
-    .description('deny the hooks and sandbox settings of the current version of these files')
-    .argument('<files...>', 'agent files, or files that name package registries')
+    .description('deny the commands and settings of the current version of these files')
+    .argument('<files...>', 'as for "trust"')
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  raft-manager hooks deny .claude/agents/builder.md')
     .action(denyHooks);
@@ -58,6 +73,11 @@ interface Subject {
 }
 
 async function loadSubject(file: string): Promise<Subject> {
+  if (basename(file) === PROJECT_FILE_NAME) {
+    const source = await readProjectFile(resolve(file));
+    if (source !== undefined) return { source, lines: ['settings:', ...projectKeyLines(source)], details: {} };
+    throw new SwarmError('BAD_INPUT', `${file} has \`tasks\`, so it is a task file, which needs no permission`);
+  }
   const registries = readRegistryFile(resolve(file));
   if (registries !== undefined) {
     const { hosts } = registries;
@@ -75,7 +95,8 @@ async function allowHooks(files: readonly string[], options: PlaceOptions): Prom
   const store = openTrustStore();
   for (const { lines, source } of subjects) {
     if (!options.json) printLines(lines);
-    await store.allow(source);
+    if (basename(source.path) === PROJECT_FILE_NAME) await allowProjectFile(source, process.env);
+    else await store.allow(source);
     if (!options.json) printLine(`allowed: ${source.path}`);
   }
   if (options.json) printJson(subjects.map((one) => ({ ...decided(one, 'allowed'), ...one.details })));

@@ -13,11 +13,13 @@ import { stepsIn } from '../../swarm/hosting/agent-commands.ts';
 import { type BootstrapOptions, planFromOptions, workforceFrom } from '../../swarm/hosting/bootstrap.ts';
 import { admitTasks, type TaskFile } from '../../task-file/admit.ts';
 import { pickFields, START_KEYS, taskDefaults } from '../../task-file/fields.ts';
+import { keysForExecutor } from '../../task-file/project-keys.ts';
 import { openTasks, type PlanSource } from '../../task-file/source.ts';
 import { checkCapabilities, checkVariables, checkWork } from '../../task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { ReviewSpec } from '../../tasks/task/evidence.ts';
 import { secretWarning } from '../../views/secrets.ts';
+import { projectKeysForRun, sourcesText } from '../config/run-defaults.ts';
 import type { RunContext } from '../context.ts';
 import { executorFor } from '../planning/executor-choice.ts';
 import { checkReviews, noReviewerWarning } from '../submit/review-preflight.ts';
@@ -67,11 +69,8 @@ export interface PlannedRun {
  */
 export async function planRun(source: PlanSource, given: PlanOptions, context: RunContext): Promise<PlannedRun> {
   const { cwd, environment, warn } = context;
-  const otherwise = { ...(await stepsIn(given.agentFile ?? [])), ...present({ review: given.defaultReview }) };
-  const besides = { given: { ...taskDefaults(given), ...pickFields(['maxTurns', 'model'], given) }, otherwise };
-  const input = await openTasks(source);
-  const name = runName(input.name, new Date());
-  const parsed = admitTasks(input, besides);
+  const { besides, parsed } = await admitPlan(source, given, context);
+  const name = runName(parsed.origin.name, new Date());
   // A function takes both scripts and prompts.
   const isEmbedded = context.embedWorkers === undefined ? undefined : (true as const);
   const executor = isEmbedded ? undefined : await executorFor(parsed, given, context);
@@ -127,6 +126,26 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     changed: [],
     ...present({ base, file, hardBudget, into, notify, retentionMs }),
   };
+}
+
+/** `besides` is stored, so that a resumed run reads its task file with the same defaults. */
+async function admitPlan(
+  source: PlanSource,
+  given: PlanOptions,
+  context: RunContext,
+): Promise<{ readonly parsed: TaskFile } & Pick<RunSettings, 'besides'>> {
+  const { warn, inform = warn } = context;
+  const otherwise = { ...(await stepsIn(given.agentFile ?? [])), ...present({ review: given.defaultReview }) };
+  const besides = { given: { ...taskDefaults(given), ...pickFields(['maxTurns', 'model'], given) }, otherwise };
+  const input = await openTasks(source);
+  const keys = await projectKeysForRun(context);
+  if (keys === undefined) return { besides, parsed: admitTasks(input, besides) };
+  const project = keysForExecutor(keys, given.executor);
+  const parsed = admitTasks(input, { ...besides, project });
+  inform(sourcesText(parsed, { options: given, project }));
+  // The URL of a webhook is a secret, which must stay out of the log.
+  const { notify: _notify, ...storedKeys } = project;
+  return { besides: { ...besides, project: storedKeys }, parsed };
 }
 
 /** The roster has only the limits of the command line and the file. Other surfaces give theirs when the run starts. */

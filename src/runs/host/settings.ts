@@ -1,4 +1,5 @@
 /** The settings of a run, which the log stores as JSON so that any process of the project can resume it. */
+
 import { dirname, join, relative } from 'node:path';
 import * as z from 'zod/mini';
 import { SwarmError } from '../../protocol/errors.ts';
@@ -10,8 +11,9 @@ import { isWithin } from '../../shell/files.ts';
 import type { ProjectPlace } from '../../shell/state-layout.ts';
 import { fromStored, parseRoster, type Roster, toStored } from '../../swarm/data-dir/roster.ts';
 import { type RunWorktrees, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import { type MergeOptions, START_KEYS, type StartFields, type TaskDefaults } from '../../task-file/fields.ts';
+import { KEYS, type MergeOptions, START_KEYS, type StartFields, type TaskDefaults } from '../../task-file/fields.ts';
 import { FILE_ONLY, type Keys, REVIEWER, SHARED } from '../../task-file/keys.ts';
+import { PROJECT_KEYS, type ProjectKeys } from '../../task-file/project-keys.ts';
 import type { Form } from '../../task-file/value-types.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import { possibleRoots } from '../../worktree/open/directory-names.ts';
@@ -41,13 +43,14 @@ function storedFields<Stored>(keys: Keys): z.ZodMiniType<Stored> {
 const defaults = storedFields<TaskDefaults>(SHARED);
 const merging = storedFields<MergeOptions>({ history: FILE_ONLY.history, batch: FILE_ONLY.batch });
 const startKeys = storedFields<StartFields>(Object.fromEntries(START_KEYS.map((key) => [key, FILE_ONLY[key]])));
+const projectKeys = storedFields<ProjectKeys>(Object.fromEntries(PROJECT_KEYS.map((key) => [key, KEYS[key]])));
 
 const schema = z.object({
   roster: z.unknown(),
   /** The `runs` directory of the project that stored them. */
   storedIn: z.string(),
-  /** Defaults from options (`given`) and from agent files (`otherwise`), for reading the task file again. */
-  besides: z.object({ given: defaults, otherwise: defaults }),
+  /** Defaults from options (`given`), the project file and agent files (`otherwise`), for reading the task file again. */
+  besides: z.object({ given: defaults, project: z.exactOptional(projectKeys), otherwise: defaults }),
   /** `besides` combined with the keys of the task file, for tasks that are added later. Absent in runs of older releases. */
   defaults: z.exactOptional(defaults),
   /** `history` and `batch` as options have `given` them, and as they apply to the run's tasks. Absent if none is set. */

@@ -1,0 +1,30 @@
+/** Shows `raft-manager.yaml` to the user, who decides whether it applies. */
+import { ifBadInput } from '../protocol/errors.ts';
+import { isInsideTask } from '../runs/act/own-work.ts';
+import { allowProjectFile, findProjectFile, type ProjectFile } from '../runs/config/project-file.ts';
+import { writeKeys } from '../task-file/fields.ts';
+import { PROJECT_KEYS } from '../task-file/project-keys.ts';
+import { printable } from './exit.ts';
+import { confirm } from './prompt.ts';
+
+/** In a terminal, asks about a new or changed file. The service that needs the file rejects an invalid or unallowed one. */
+export async function askToTrustProject(): Promise<void> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY || isInsideTask(process.env)) return;
+  const file = await findProjectFile({ cwd: process.cwd(), environment: process.env }).catch(ifBadInput);
+  if (file === undefined || file.trust === 'allowed' || file.trust === 'denied') return;
+  const heading = `${printable(file.path)} ${file.trust === 'changed' ? 'has changed, and now sets' : 'sets'}:`;
+  process.stderr.write(`${[heading, ...projectKeyLines(file)].join('\n')}\n`);
+  if (await confirm('Allow these settings, and run their commands?')) await allowProjectFile(file, process.env);
+}
+
+/** The values as they were parsed, so that comments and control characters cannot hide one. */
+export function projectKeyLines({ keys }: ProjectFile): readonly string[] {
+  return Object.entries(writeKeys(PROJECT_KEYS, keys)).map(([key, value]) =>
+    printable(`  ${key}: ${valueText(value)}`),
+  );
+}
+
+/** The whole value on one line. */
+export function valueText(value: unknown): string {
+  return typeof value === 'string' && !value.includes('\n') ? value : JSON.stringify(value);
+}

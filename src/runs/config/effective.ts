@@ -1,0 +1,80 @@
+/** The value of every setting that new work would get, and where it comes from. */
+import { ifBadInput } from '../../protocol/errors.ts';
+import { admitTasks } from '../../task-file/admit.ts';
+import { overlay } from '../../task-file/checks.ts';
+import { KEYS, writeKeys } from '../../task-file/fields.ts';
+import { PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '../../task-file/project-keys.ts';
+import { openTasks } from '../../task-file/source.ts';
+import { withoutSecret } from '../../views/secrets.ts';
+import type { RunContext } from '../context.ts';
+import { detectClient } from '../planning/detect/client.ts';
+import { detectCommands } from '../planning/detect/commands.ts';
+import { findProjectFile, type ProjectFile, whyNotAllowed } from './project-file.ts';
+
+export interface Setting {
+  /** Each variable is a setting of its own: `env.NAME` or `envFrom.NAME`. */
+  readonly key: string;
+  /** As a file has it, without secrets. Null: not set. */
+  readonly value: unknown;
+  /** `detected` values are those that `plan` would choose. */
+  readonly source: 'task-file' | 'project-file' | 'detected' | 'default';
+  /** The evidence for a detected value, or a description of the default. */
+  readonly detail: string | null;
+}
+
+export interface EffectiveConfig {
+  /** Unless it is allowed, `settings` are those that would apply if it were. */
+  readonly projectFile: Pick<ProjectFile, 'path' | 'trust'> | null;
+  readonly settings: readonly Setting[];
+  readonly warnings: readonly string[];
+}
+
+type Context = Pick<RunContext, 'cwd' | 'environment'>;
+
+/** Runs nothing from the repository. @throws SwarmError BAD_INPUT if a file is invalid. */
+export async function effectiveConfig(context: Context, taskFile?: string): Promise<EffectiveConfig> {
+  const file = await findProjectFile(context);
+  const project = file?.keys ?? {};
+  const admitted = taskFile === undefined ? undefined : admitTasks(await openTasks({ path: taskFile }), { project });
+  const inTaskFile = admitted?.topLevel ?? {};
+  const [values, overrides] = [valuesOf(overlay<ProjectKeys>(project, inTaskFile)), valuesOf(inTaskFile)];
+  // `run` detects no commands, and a client only for a goal.
+  const choices = [
+    ...(admitted === undefined || admitted.defaults.goal !== undefined
+      ? [await detectClient(context.environment)]
+      : []),
+    ...(admitted === undefined
+      ? ((await detectCommands(context.cwd, context.environment).catch(ifBadInput)) ?? [])
+      : []),
+  ];
+  const unsetSetting = (key: ProjectKey): Setting => {
+    const choice = choices.find(({ what }) => (what === 'client' ? 'executor' : what) === key);
+    if (choice !== undefined) return { key, value: choice.value, source: 'detected', detail: choice.reason };
+    return { key, value: null, source: 'default', detail: KEYS[key].default?.replaceAll('`', '') ?? null };
+  };
+  const settings = PROJECT_KEYS.flatMap((name): Setting[] => {
+    const entries = [...values].filter(([key]) => key.split('.')[0] === name);
+    if (entries.length === 0) return [unsetSetting(name)];
+    return entries.map(([key, value]) => ({
+      key,
+      value,
+      source: overrides.has(key) ? 'task-file' : 'project-file',
+      detail: null,
+    }));
+  });
+  return {
+    projectFile: file === undefined ? null : { path: file.path, trust: file.trust },
+    settings,
+    warnings: [file?.warnings, admitted?.warnings, file && whyNotAllowed(file)].flatMap((texts) => texts ?? []),
+  };
+}
+
+function valuesOf(keys: ProjectKeys): ReadonlyMap<string, unknown> {
+  const { env = {}, envFrom = [], ...others } = writeKeys(PROJECT_KEYS, keys);
+  const entries = [
+    ...Object.entries(others),
+    ...Object.entries(env).map(([name, value]) => [`env.${name}`, value] as const),
+    ...envFrom.map((name) => [`envFrom.${name}`, `$${name}`] as const),
+  ];
+  return new Map(entries.map(([key, value]) => [key, typeof value === 'string' ? withoutSecret(key, value) : value]));
+}

@@ -1,0 +1,112 @@
+/** Finds, reads and allows `raft-manager.yaml`. The parser and the trust store are loaded only if there is one. */
+import { existsSync, lstatSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import type { Environment } from '../../hooks/environment.ts';
+import type { HookSource, TrustVerdict } from '../../hooks/trust.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { sha256Of } from '../../shell/digest.ts';
+import { isWithin } from '../../shell/files.ts';
+import { shellWord } from '../../shell/processes.ts';
+import { workingTreesAround } from '../../shell/state-layout.ts';
+import { realPathOf } from '../../swarm/data-dir/discovery.ts';
+import type { ProjectContent } from '../../task-file/project-file.ts';
+import { PROJECT_FILE_NAME } from '../../task-file/project-keys.ts';
+import { isInsideTask } from '../act/own-work.ts';
+
+export interface ProjectFile extends ProjectContent, HookSource {
+  /** The user's decision about this content. Its keys may apply only if that is `allowed`. */
+  readonly trust: Exclude<TrustVerdict, 'packaged'>;
+}
+
+interface Caller {
+  readonly cwd: string;
+  readonly environment: Environment;
+}
+
+/** Where the project file belongs: at the top of the checkout around `cwd`, or in `cwd` if there is none. */
+export function projectFilePath(cwd: string): string {
+  return join(workingTreesAround(resolve(cwd))[0]?.top ?? resolve(cwd), PROJECT_FILE_NAME);
+}
+
+function pathInMainCheckout(cwd: string): string {
+  return join(workingTreesAround(resolve(cwd))[0]?.home ?? resolve(cwd), PROJECT_FILE_NAME);
+}
+
+/** A linked worktree without the file uses that of the main checkout. A task prefers that one, as it can edit its own. */
+export function locateProjectFile({ cwd, environment }: Caller): string | undefined {
+  const paths = [projectFilePath(cwd), pathInMainCheckout(cwd)];
+  if (isInsideTask(environment)) paths.reverse();
+  return paths.find((path) => lstatSync(path, { throwIfNoEntry: false }) !== undefined);
+}
+
+/** The project file, allowed or not; undefined if there is none. @throws SwarmError as `readProjectFile` */
+export async function findProjectFile(caller: Caller): Promise<ProjectFile | undefined> {
+  const path = locateProjectFile(caller);
+  return path === undefined ? undefined : readProjectFile(path);
+}
+
+/**
+ * The project file whose keys apply to new work; undefined if there is none.
+ *
+ * @throws SwarmError HOOK_DENIED unless the user has allowed its content; otherwise as `readProjectFile`.
+ */
+export async function loadProjectFile(caller: Caller): Promise<ProjectFile | undefined> {
+  const file = await findProjectFile(caller);
+  const problem = file && whyNotAllowed(file);
+  if (problem !== undefined) throw new SwarmError('HOOK_DENIED', problem, { file: file?.path });
+  return file;
+}
+
+/** With the command that allows it; undefined if it is allowed. */
+export function whyNotAllowed({ path, trust }: ProjectFile): string | undefined {
+  if (trust === 'allowed') return undefined;
+  const state = {
+    changed: 'has changed since it was last allowed or denied',
+    denied: 'was denied on this machine',
+    unknown: 'has not been allowed on this machine',
+  }[trust];
+  return `${PROJECT_FILE_NAME} ${state}. It can run commands, so the user must review it, and then run: raft-manager trust ${shellWord(path)}`;
+}
+
+/**
+ * Undefined if the file at the absolute `path` is a task file.
+ *
+ * @throws SwarmError BAD_INPUT if it is unreadable or invalid; DATA_DAMAGED if the trust store cannot be read.
+ */
+export async function readProjectFile(path: string): Promise<ProjectFile | undefined> {
+  // Reading a device or a pipe may never end.
+  if (!existsSync(path) || !statSync(path).isFile()) {
+    throw new SwarmError('BAD_INPUT', `${path} does not exist or is not a regular file`);
+  }
+  const { readTaskText } = await import('../../task-file/task-file.ts');
+  const text = await readTaskText(path);
+  // Errors would quote the target, and a clone could borrow the trust of another project's file.
+  if (!isWithin(realPathOf(dirname(path)), realPathOf(path))) {
+    if (/^\s*"?tasks"?:/m.test(text)) return undefined;
+    throw new SwarmError('BAD_INPUT', `${path} links to a file outside the project; replace the link with a copy`);
+  }
+  const content = (await import('../../task-file/project-file.ts')).parseProjectFile(path, text);
+  const source = { path, sha256: sha256Of(text) };
+  return content && { ...content, ...source, trust: await trustOf(source) };
+}
+
+/** A decision in the main checkout holds for the same content in its linked worktrees. */
+async function trustOf({ path, sha256 }: HookSource): Promise<ProjectFile['trust']> {
+  const store = (await import('../../executors/trust/hook-policy.ts')).openTrustStore();
+  const paths = [path, pathInMainCheckout(dirname(path))].filter((one) => existsSync(one));
+  const verdicts = paths.map((one) => store.check({ path: one, sha256 }));
+  const decision = verdicts.find((verdict) => verdict === 'allowed' || verdict === 'denied');
+  return decision ?? (verdicts.includes('changed') ? 'changed' : 'unknown');
+}
+
+/**
+ * Records that the user allows the content with this hash, which is `sha256Of` its text.
+ *
+ * @throws SwarmError OWN_WORK if the caller is a task; DISK_FAILED.
+ */
+export async function allowProjectFile(source: HookSource, environment: Environment): Promise<void> {
+  if (isInsideTask(environment)) {
+    throw new SwarmError('OWN_WORK', `a task cannot allow ${PROJECT_FILE_NAME}; leave that to the user`);
+  }
+  await (await import('../../executors/trust/hook-policy.ts')).openTrustStore().allow(source);
+}
