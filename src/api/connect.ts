@@ -1,6 +1,7 @@
 import { removeLog } from '../compose.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import { locateProjectFile } from '../runs/config/project-file.ts';
 import { Project } from '../runs/project.ts';
 import { type RunChange, subscribe } from '../runs/read/watch.ts';
 import type { NamedRun, Run } from '../runs/run.ts';
@@ -47,6 +48,8 @@ export interface Connection {
   /** See `Project.current`. They are fixed when the connection opens. */
   readonly run: Run;
   readonly candidates: readonly string[];
+  /** Whether the swarm's repository had a `raft-manager.yaml` at the first call. */
+  hasProjectFile(): boolean;
   /** The project in the swarm's repository. A named `run` stays its current run; otherwise it chooses again. */
   projectOfSwarm(): Project;
   /** Opens another connection with the same view, even if other runs have started since. */
@@ -76,10 +79,15 @@ export async function openConnection(
     const { candidates, run } = await new Project(context, link).current();
     if (run.id !== null) client.scopeTo(run.id);
     isScoped = true;
+    let hasFile: boolean | undefined;
     return {
       swarm: swarmOf(client, run, candidates),
       run,
       candidates,
+      hasProjectFile() {
+        hasFile ??= locateProjectFile({ ...context, cwd: loadRoster(folder).workspace }) !== undefined;
+        return hasFile;
+      },
       projectOfSwarm() {
         const location = { cwd: loadRoster(folder).workspace, project: openProject({ dir: folder.root }) };
         const scope = run.record && { runId: run.record.id, candidates };

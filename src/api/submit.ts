@@ -19,7 +19,8 @@ export async function submitThrough(
   const { candidates, run, swarm } = connection;
   const { key = randomUUID(), onWarning = (text) => process.emitWarning(text) } = options;
   const specs = tasks.map(withId);
-  const isPlain = run.id === null && options.onWarning === undefined && !tasks.some(hasFileKey);
+  const isPlain =
+    run.id === null && options.onWarning === undefined && !tasks.some(hasFileKey) && !connection.hasProjectFile();
   // `execute` validates them by the rules of the log, which accepts more than `admitTasks`, such as the id `RUN/TASK`.
   if (isPlain) return (await swarm.execute({ kind: 'submit', key, tasks: specs as readonly TaskSpec[] })).taskIds;
   if (candidates.length > 0) throw severalRuns(candidates);

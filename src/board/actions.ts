@@ -1,19 +1,22 @@
 /** Translates requests about tasks into calls of the services that the CLI uses. */
+
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { checked } from '../protocol/checked.ts';
-import { SwarmError } from '../protocol/errors.ts';
+import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { changeTask } from '../runs/act/change-task.ts';
 import { decideOrChangeTask } from '../runs/act/decide.ts';
 import { checkSender } from '../runs/act/own-work.ts';
 import { tellTask } from '../runs/act/tell.ts';
+import { loadProjectFile } from '../runs/config/project-file.ts';
 import type { RunContext } from '../runs/context.ts';
 import { Project, type TaskLookup } from '../runs/project.ts';
 import type { Submission } from '../runs/submit/add.ts';
 import { submitTasks } from '../runs/submit/submit.ts';
 import { execute } from '../swarm/client/task-requests.ts';
 import type { InlineTask } from '../task-file/inline-tasks.ts';
+import type { ProjectKeys } from '../task-file/project-keys.ts';
 import type { TaskCommand } from '../tasks/commands/command.ts';
 import type { Decision } from '../tasks/task/decision.ts';
 import { GRANT_SCOPES } from '../tasks/task/denial.ts';
@@ -74,10 +77,16 @@ async function latestWorktree(run: ShownRun): Promise<WorktreeSpec | undefined> 
   return latest && ((await run.detail(latest.id)).worktree ?? undefined);
 }
 
-export async function taskDefaults(run: ShownRun): Promise<TaskDefaults> {
-  const worktree = await latestWorktree(run);
-  const { setup = null, verify = null } = worktree ?? {};
-  return { workspace: worktree === undefined ? 'shared' : 'worktree', setup, verify };
+/** The project file, if it chooses where the tasks of `run` work. Adding a task reports an invalid or unallowed one. */
+async function projectPlacement({ context }: Actor, run: ShownRun): Promise<ProjectKeys | undefined> {
+  const file = run.runId === null ? await loadProjectFile(context).catch(ifSwarmError) : undefined;
+  return file?.keys.workspace && file.keys;
+}
+
+export async function taskDefaults(actor: Actor, run: ShownRun): Promise<TaskDefaults> {
+  const [project, worktree] = [await projectPlacement(actor, run), await latestWorktree(run)];
+  const { setup = null, verify = null } = project ?? worktree ?? {};
+  return { workspace: project?.workspace ?? (worktree === undefined ? 'shared' : 'worktree'), setup, verify };
 }
 
 /** The name of a task for `Project.task`. In the default run, the id must not resolve to the task of another run. */
@@ -86,17 +95,18 @@ export async function taskNameOf(run: ShownRun, id: string): Promise<string> {
   return fullIdOf(run, id);
 }
 
-/** Submits a task. Unless it sets `workspace`, it works where the latest task does. */
-export async function addTask({ context }: Actor, run: ShownRun, body: unknown): Promise<Submission> {
+/** Submits a task. Unless it or the project file sets `workspace`, it works where the latest task does. */
+export async function addTask(actor: Actor, run: ShownRun, body: unknown): Promise<Submission> {
   const given = parseBody('task', body) as InlineTask;
   const { runId } = run;
   // Nothing would take the task, or it would be added to the run that has started the swarm.
   if (run.board.foot.runs.some(({ id, state }) => id === runId && state === 'stopped')) throw notRunning();
   const latest = await latestWorktree(run);
-  const task = { ...present({ id: given.title && idFor(given.title) }), ...placed(given, latest) };
-  const remote = given.workspace === 'worktree' ? latest?.remote : undefined;
+  const project = await projectPlacement(actor, run);
+  const task = { ...present({ id: given.title && idFor(given.title) }), ...(project ? given : placed(given, latest)) };
+  const remote = (given.workspace ?? project?.workspace) === 'worktree' ? latest?.remote : undefined;
   const request = { tasks: [task], renewsBase: true, renewsChecks: true };
-  return submitTasks(new Project(context), { ...request, ...present({ remote, run: runId ?? undefined }) });
+  return submitTasks(new Project(actor.context), { ...request, ...present({ remote, run: runId ?? undefined }) });
 }
 
 function placed(task: InlineTask, latest: WorktreeSpec | undefined): InlineTask {

@@ -114,7 +114,7 @@ const TASK_ROUTES: Routes = {
       return undefined;
     },
   },
-  'task-defaults/': { GET: async ({ name }, { runs }) => taskDefaults(await runs.find(name)) },
+  'task-defaults/': { GET: async ({ name }, { actor, runs }) => taskDefaults(actor, await runs.find(name)) },
   'tasks/': {
     async POST(call, services): Promise<AddedTask> {
       const { body, run } = await readChange(call, services);

@@ -10,10 +10,12 @@ import {
 import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import { loadProjectFile } from '../runs/config/project-file.ts';
 import { importTasks, importToTaskFile } from '../runs/import/submit-import.ts';
 import { keyOptionsOf } from '../task-file/fields.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import type { ReachOptions } from './options.ts';
+import { askToTrustProject } from './project-trust.ts';
 import { printJson, printLine, printLines, printResult, tableOptions } from './reach.ts';
 import { submitContext } from './task-requests.ts';
 import { followWarnings, importJson, planLines, summaryLines } from './view/import.ts';
@@ -70,8 +72,9 @@ function rejectStdin(file: string | undefined): void {
 }
 
 /** `stop` is aborted by Ctrl-C while items are written back. */
-function importFrom(source: Source, options: ImportOptions, stop = new AbortController()): Promise<void> {
+async function importFrom(source: Source, options: ImportOptions, stop = new AbortController()): Promise<void> {
   const { print, prune, run, to, writeBack } = options;
+  if (run === undefined) await askToTrustProject();
   if (to === undefined && !print) return submit(source, options, stop);
   if (writeBack || prune || run !== undefined) {
     throw new SwarmError(
@@ -85,7 +88,8 @@ function importFrom(source: Source, options: ImportOptions, stop = new AbortCont
 async function writeTaskFile(source: Source, options: ImportOptions): Promise<void> {
   const { dryRun, print, to: path = 'plan.yaml' } = options;
   const mode = print ? 'preview' : dryRun ? 'dry-run' : 'write';
-  const request = { cwd: process.cwd(), path, mode, defaults: keyOptionsOf(options) } as const;
+  const projectKeys = (await loadProjectFile({ cwd: process.cwd(), environment: process.env }))?.keys;
+  const request = { cwd: process.cwd(), path, mode, projectKeys, defaults: keyOptionsOf(options) } as const;
   const result = await importToTaskFile(source, request, () => submitContext(options));
   warnAll(result.warnings);
   if (print && !dryRun) {

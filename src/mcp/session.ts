@@ -129,7 +129,7 @@ export class Session {
     if (this.isWorker && request.run !== undefined && request.run !== ownRun) {
       throw new SwarmError('BAD_INPUT', 'run: a task can add tasks only to its own run; omit run');
     }
-    return submitTasks(this.#projectOf(await this.#options.link.linked()), request);
+    return submitTasks(this.#projectOf(await this.#options.link.linked()), { ...request, isDelegated: true });
   }
 
   /** The run that calls without one are about: the caller's own, or that of a separate swarm. */

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { PROJECT_FILE_NAME } from '../../task-file/project-keys.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { finding, lineOfWords } from './finding.ts';
 import { findWeakenedTestMains } from './go-main.ts';
@@ -59,6 +60,7 @@ export async function compareChecks(comparison: Comparison, verification: Verifi
     )),
     ...(mayRun(steps.was, 'pytest') ? await findOutcomeHooks(comparison) : []),
     ...(await findSuppressions(sources)),
+    ...(await findProjectFileChange(comparison)),
   ];
   const tests = [
     ...(await findWeakenedTests(sources, isCounted)),
@@ -66,6 +68,13 @@ export async function compareChecks(comparison: Comparison, verification: Verifi
     ...(await findWeakenedTestMains(comparison, isCounted)),
   ];
   return [...limited('tests', tests), ...limited('checks', checks)];
+}
+
+/** The user must allow an edited file again, but would not notice one that is deleted or has become a task file. */
+async function findProjectFileChange({ before, changed }: Comparison): Promise<readonly string[]> {
+  const text = changed.has(PROJECT_FILE_NAME) ? await before.read(PROJECT_FILE_NAME) : undefined;
+  if (text === undefined || /^tasks:/m.test(text)) return [];
+  return [finding({ file: PROJECT_FILE_NAME, line: 1 }, 'the settings of later runs are changed or removed')];
 }
 
 /** Whether the files explain hidden output. Only then does `compareChecks` leave no test to the counts. */

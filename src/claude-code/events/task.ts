@@ -13,7 +13,11 @@ import { releaseLost } from './subagent.ts';
 export async function onTaskCreated(input: HookInput, session: Session): Promise<Answer> {
   const entry = entryOf(input, session.environment);
   if (entry === undefined) return NOTHING;
-  await session.withNode(WRITE_TIMEOUT, (node) => submitEntry(node, entry));
+  await session.withNode(WRITE_TIMEOUT, async (node) => {
+    const { sessionTaskDefaults } = await import('../../runs/config/project-file.ts');
+    const defaults = await sessionTaskDefaults({ cwd: session.project.project, environment: session.environment });
+    await submitEntry(node, { ...entry, defaults });
+  });
   return NOTHING;
 }
 

@@ -7,6 +7,7 @@ import { bootstrapOptions } from '../bootstrap-options.ts';
 import { warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';
 import { withPlace } from '../options.ts';
+import { askToTrustProject } from '../project-trust.ts';
 import { printResult, tableOptions } from '../reach.ts';
 import { readContext, runContext } from '../run-context.ts';
 import { checkReportFile, withRunFlags } from '../run-flags.ts';
@@ -39,7 +40,8 @@ Examples:
   raft-manager run tasks.yaml --agents 5 --agent-file .claude/agents/builder.md --json`,
     )
     .action(run);
-  withWorktrees(command);
+  const noInto = new Option('--no-into', 'leave the result on its branch, even if a file has `into`').conflicts('into');
+  withWorktrees(command).addOption(Object.assign(noInto, { negate: false }));
   for (const option of bootstrapOptions()) command.addOption(option);
 }
 
@@ -68,6 +70,7 @@ const WITH_RESUME: readonly string[] = [
 
 async function run(file: string | undefined, flags: Flags, command: Command): Promise<void> {
   checkReportFile(flags.report);
+  if (!flags.resume) await askToTrustProject();
   if (flags.dryRun) return preview(required(file), flags);
   const context = await runContext(flags);
   if (!flags.resume) return startRun(await planRun({ path: required(file) }, flags, context), { context, flags });

@@ -85,6 +85,7 @@ async function addTask(name: string | undefined, options: AddOptions): Promise<v
     ...present({ run: options.in, withRecords: options.json, key, remote }),
     ...keyOptionsOf(options),
   };
+  if (options.in === undefined) await (await import('../project-trust.ts')).askToTrustProject();
   const { submitTasks } = await import('../../runs/submit/submit.ts');
   const submission = await submitTasks(new Project(await submitContext(options)), request);
   const { repeated, runId, warnings } = submission;

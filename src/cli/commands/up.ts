@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { WORK_VARIABLE } from '../../executors/port.ts';
 import { ifCode, reworded, SwarmError } from '../../protocol/errors.ts';
+import { loadProjectFile } from '../../runs/config/project-file.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import type { ClusterStatus } from '../../swarm/client/status.ts';
 import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
@@ -19,10 +20,12 @@ import { detachSupervisor } from '../../swarm/hosting/detach.ts';
 import { RAFT_MANAGER } from '../../swarm/hosting/own-program.ts';
 import { prepareAndStart } from '../../swarm/hosting/prepare-start.ts';
 import { takeOverProject } from '../../swarm/hosting/take-over.ts';
+import { pickFields } from '../../task-file/fields.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { printable, warn } from '../exit.ts';
 import { parseTime, withPlace } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
+import { askToTrustProject } from '../project-trust.ts';
 import { confirm } from '../prompt.ts';
 import { clusterStatusOf, OPERATOR, printLine } from '../reach.ts';
 import {
@@ -94,11 +97,20 @@ async function executeUp(options: UpOptions, given: GivenOptions): Promise<void>
     const clusterStatus = await detach(folder, options.dir);
     if (clusterStatus !== undefined) announce(clusterStatus, folder, options);
   };
-  if (await prepareAndStart({ ...callerOf(project), given, options, start })) return ended;
+  const request = { ...callerOf(project), given, options: await withProjectWorkers(options), start };
+  if (await prepareAndStart(request)) return ended;
   // It is temporary, or another process has started it at the same time.
   if (options.temporary === undefined) unmarkTemporary(folder);
   if (isPermanent || options.foreground) throw alreadyRunning(folder);
   announce(await clusterStatusOf(folder), folder, options);
+}
+
+/** They apply to a new swarm; an existing one keeps its workers. */
+async function withProjectWorkers(options: UpOptions): Promise<UpOptions> {
+  if ((options.temporary ?? options.worker ?? options.agentFile) !== undefined) return options;
+  await askToTrustProject();
+  const file = await loadProjectFile({ cwd: process.cwd(), environment: process.env });
+  return { ...pickFields(['agents', 'executor'], file?.keys ?? {}), ...options };
 }
 
 async function executeStandby(project: ProjectFolder, options: UpOptions, given: GivenOptions): Promise<void> {

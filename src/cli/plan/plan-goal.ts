@@ -8,6 +8,7 @@ import type { ExecutorName } from '../../agents/executor-name.ts';
 import { hasCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
+import { loadProjectFile } from '../../runs/config/project-file.ts';
 import type { RunContext } from '../../runs/context.ts';
 import type { PlannedRun, PlanOptions } from '../../runs/host/plan.ts';
 import { planRun } from '../../runs/host/plan.ts';
@@ -23,6 +24,7 @@ import { fieldOf, keysOf, pickFields, writeKeys } from '../../task-file/fields.t
 import { readTaskText } from '../../task-file/task-file.ts';
 import { EXIT, Interrupts, printable, reportError, warn } from '../exit.ts';
 import { ownCommand } from '../own-package.ts';
+import { askToTrustProject } from '../project-trust.ts';
 import { askText, confirm } from '../prompt.ts';
 import { printResult, tableOptions } from '../reach.ts';
 import { readContext, runContext } from '../run-context.ts';
@@ -65,7 +67,8 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
   const context = flags.run ? await runContext(flags) : readContext(flags);
   const invocation = { context, flags };
   checkUsage(goal, flags);
-  checkHardBudget(flags);
+  await askToTrustProject();
+  checkHardBudget({ ...(await loadProjectFile(context))?.keys, ...flags, hardBudget: flags.hardBudget === true });
   const overwrite = await mayOverwrite(invocation);
   const into = await targetOf(invocation);
   const keys = pickFields(keysOf('plan'), present({ ...flags, into }));
@@ -80,7 +83,7 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
     ...taskLines(plan, tableOptions()),
     '',
     ...choiceLines(plan.choices),
-    ...settingLines([targetSetting(plan.into), ...usageSettings(plan)]),
+    ...settingLines([targetSetting(flags.into === false ? undefined : plan.into), ...usageSettings(plan)]),
     '',
     savedLine(flags),
   ]);
@@ -126,8 +129,9 @@ async function mayOverwrite({ context, flags }: Invocation): Promise<boolean> {
 
 /** For a pull request, the current branch is no better a base than the default branch. */
 async function targetOf({ context, flags: { into, pr } }: Invocation): Promise<string | undefined> {
-  if (into !== undefined || pr) return into === false ? undefined : into;
-  return defaultTarget(context.cwd);
+  if (into !== undefined) return into === false ? undefined : into;
+  const project = (await loadProjectFile(context))?.keys ?? {};
+  return project.into !== undefined || (pr ?? project.pr) ? undefined : defaultTarget(context.cwd);
 }
 
 /** Validates the options of the run with a placeholder task, so that they cannot fail after the planner has been paid. */
@@ -148,7 +152,8 @@ async function rehearse(given: PlanningKeys, { context, flags }: Invocation): Pr
 
 /** Without the flags that became keys of the file, which would otherwise override an edit of it. */
 function runOptionsOf(flags: PlanFlags): PlanOptions {
-  const { executor, into: _into, ...options } = flags;
+  const { executor, into, ...others } = flags;
+  const options = { ...others, noInto: into === false };
   for (const key of keysOf('plan')) Reflect.deleteProperty(options, fieldOf(key));
   // The executor of an agent file takes precedence over that of the task file, but not over the flag.
   return flags.agentFile === undefined && flags.worker === undefined
@@ -195,8 +200,10 @@ function save(plan: GoalPlan, overwrite: boolean, { context, flags }: Invocation
   }
 }
 
-function savedLine({ out, runArguments }: PlanFlags): string {
-  const words = [out.startsWith('-') ? `./${out}` : out, ...runArguments].map(shellWord);
+function savedLine({ into, out, runArguments }: PlanFlags): string {
+  const words = [out.startsWith('-') ? `./${out}` : out, ...runArguments, ...(into === false ? ['--no-into'] : [])].map(
+    shellWord,
+  );
   return plain(`the plan is in ${out}; to run it: ${ownCommand()} run ${words.join(' ')}`);
 }
 

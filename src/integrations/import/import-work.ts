@@ -6,6 +6,7 @@ import { MAX_TASK_FILE_BYTES } from '../../protocol/limits.ts';
 import { git } from '../../shell/git.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import { hasSchemaComment, type SchemaTarget, withSchemaComment } from '../../swarm/data-dir/schema-comment.ts';
+import type { ProjectKeys } from '../../task-file/project-keys.ts';
 import { secretWarning } from '../../views/secrets.ts';
 import type { PruneResult } from './apply.ts';
 import type { ImportPlan } from './plan.ts';
@@ -35,6 +36,7 @@ export interface FileImport {
   /** `dry-run` writes nothing. `preview` also ignores an existing file. */
   readonly mode: 'dry-run' | 'preview' | 'write';
   readonly defaults: WorkspaceChoice;
+  readonly projectKeys?: ProjectKeys | undefined;
 }
 
 /**
@@ -45,7 +47,7 @@ export interface FileImport {
  */
 export async function importToFile(
   source: Source,
-  { cwd, defaults, mode, path }: FileImport,
+  { cwd, defaults, mode, path, projectKeys }: FileImport,
   project?: SchemaTarget['project'],
 ): Promise<ImportResult & { readonly text: string; readonly hasTasks: boolean }> {
   const parsed = await source.read(() => []);
@@ -56,6 +58,7 @@ export async function importToFile(
   const imported = intoTaskFile(parsed, {
     before,
     defaults,
+    projectKeys,
     name: path,
     inWorktrees: hasCommits(cwd),
   });

@@ -6,6 +6,7 @@ import type { TaskFile } from '../../task-file/admit.ts';
 import { withCommentGaps } from '../../task-file/cut-text.ts';
 import { FILE_KEYS, flagNeedsWorktrees, type KeyOptions, WORKTREE_KEYS, writeKeys } from '../../task-file/fields.ts';
 import { quoted } from '../../task-file/problems.ts';
+import type { ProjectKeys } from '../../task-file/project-keys.ts';
 import { parseTaskFile } from '../../task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
@@ -19,6 +20,8 @@ interface TaskFileOptions {
   readonly inWorktrees?: boolean;
   /** Become the defaults of the file, in place of those that it has. */
   readonly defaults?: WorkspaceChoice;
+  /** Apply when the file runs, so they are not copied. */
+  readonly projectKeys?: ProjectKeys | undefined;
 }
 
 /** The workspace that the user has asked for. */
@@ -33,9 +36,9 @@ export type WorkspaceChoice = Omit<KeyOptions, 'goal' | 'into' | 'retries'>;
  */
 export function intoTaskFile(
   parsed: ParsedSource,
-  { before, defaults = {}, inWorktrees = false, name }: TaskFileOptions,
+  { before, defaults = {}, inWorktrees = false, name, projectKeys: project = {} }: TaskFileOptions,
 ): { readonly text: string; readonly hasTasks: boolean; readonly plan: ImportPlan; readonly workspace: unknown } {
-  const existing = before === undefined ? undefined : parseExisting(name, before);
+  const existing = before === undefined ? undefined : parseExisting(name, before, project);
   const tasks = existing?.tasks ?? [];
   const known = tasks.map(({ id, source = null, title }) => ({ id, source, title, state: 'queued' as const }));
   const plan = planImport(parsed, known, new Map(tasks.map((task) => [task.id, workOf(task)])));
@@ -45,9 +48,9 @@ export function intoTaskFile(
     parsed,
     [...plan.added, ...plan.current].reduce((sum, { prompt = '' }) => sum + prompt.length, 0),
   );
-  const document = before === undefined ? newDocument(inWorktrees) : parseDocument(before);
-  setDefaults(document, defaults);
-  const workspace = document.get('workspace');
+  const document = before === undefined ? newDocument(inWorktrees, project) : parseDocument(before);
+  setDefaults(document, defaults, project);
+  const workspace = workspaceOf(document, project);
   const list = document.get('tasks');
   invariant(isSeq(list), 'a valid task file has a task list');
   const gone = new Set(plan.gone.map(({ id }) => id));
@@ -61,12 +64,12 @@ export function intoTaskFile(
   for (const task of plan.added) list.add(document.createNode(entryOf(task)));
   const hasTasks = list.items.length > 0;
   if (existing === undefined || !hasTasks) list.flow = !hasTasks;
-  if (before === undefined) document.commentBefore = headerOf(document, parsed.origin, name);
+  if (before === undefined) document.commentBefore = headerOf(document, parsed.origin, { name, projectKeys: project });
   const after = document.toString({ lineWidth: 0, blockQuote: 'literal' });
   const text = withCommentGaps({ after, before });
   checkSize(parsed, Buffer.byteLength(text));
   // The items are valid, but they may conflict with the keys and tasks that the user has added.
-  if (hasTasks) parseTaskFile(before === undefined ? name : `${name} (after the import)`, text);
+  if (hasTasks) parseTaskFile(before === undefined ? name : `${name} (after the import)`, text, { project });
   return { text, hasTasks, plan, workspace };
 }
 
@@ -74,16 +77,22 @@ export function intoTaskFile(
 const EMPTY_LIST = /^tasks:\s+\[\]/m;
 
 /** Returns undefined for a file with an empty task list, which `parseTaskFile` rejects. Its other keys are still checked. */
-function parseExisting(name: string, text: string): TaskFile | undefined {
-  const file = parseTaskFile(name, text.replace(EMPTY_LIST, 'tasks: [{ id: none, prompt: none }]'));
+function parseExisting(name: string, text: string, project: ProjectKeys): TaskFile | undefined {
+  const file = parseTaskFile(name, text.replace(EMPTY_LIST, 'tasks: [{ id: none, prompt: none }]'), { project });
   return EMPTY_LIST.test(text) ? undefined : file;
 }
 
-function headerOf(document: Document, origin: string, name: string): string {
+function headerOf(
+  document: Document,
+  origin: string,
+  { name, projectKeys = {} }: Omit<TaskFileOptions, 'before'>,
+): string {
   const verifyHint = ' To merge only work that passes a check, add a verify: command, such as npm test.';
   return [
-    ` Imported from ${origin}. To execute it, run: raft-manager run ${name} --executor claude-code`,
-    ...(document.get('workspace') === 'worktree' && !document.has('verify') ? [verifyHint] : []),
+    ` Imported from ${origin}. To execute it, run: raft-manager run ${name}${projectKeys.executor ? '' : ' --executor claude-code'}`,
+    ...(workspaceOf(document, projectKeys) === 'worktree' && !document.has('verify') && !projectKeys.verify
+      ? [verifyHint]
+      : []),
   ].join('\n');
 }
 
@@ -111,16 +120,16 @@ function checkRemovals({ origin }: TaskFile, { current, gone }: ImportPlan): voi
 }
 
 /** New keys go before the task list, where a reader sees them. */
-function setDefaults(document: Document, choice: WorkspaceChoice): void {
+function setDefaults(document: Document, choice: WorkspaceChoice, project: ProjectKeys): void {
   const { review, sandbox, sandboxHosts, ...written } = writeKeys(FILE_KEYS, choice);
   const { contents: root } = document;
   invariant(isMap(root), 'a valid task file is a map');
-  // `--review` keeps the reviewer that the file names, and `--no-review` needs no key.
+  // `--review` keeps the reviewer that the file names, and `--no-review` needs a key only to replace the project's.
   if (review === false) root.delete('review');
   const named = root.get('review');
   if (review === true && isMap(named)) named.delete('when');
   if (typeof review === 'object' && review.when !== undefined && isMap(named)) named.set('when', review.when);
-  const reviewer = review && !isMap(named) ? review : undefined;
+  const reviewer = (review || project.review) && !isMap(named) ? review : undefined;
   const keys = present({ ...written, review: reviewer, sandbox, sandboxHosts });
   for (const [key, value] of Object.entries(keys)) {
     const list = root.items.findIndex((pair) => String(pair.key) === 'tasks');
@@ -128,12 +137,16 @@ function setDefaults(document: Document, choice: WorkspaceChoice): void {
     else root.items.splice(list, 0, document.createPair(key, value));
   }
   const flag = WORKTREE_KEYS.find((key) => key in keys);
-  if (root.get('workspace') === 'worktree' || flag === undefined) return;
+  if (workspaceOf(document, project) === 'worktree' || flag === undefined) return;
   throw flagNeedsWorktrees(flag);
 }
 
-function newDocument(inWorktrees: boolean): Document {
-  return new Document({ ...(inWorktrees ? { workspace: 'worktree' } : {}), tasks: [] });
+function workspaceOf(document: Document, project: ProjectKeys): unknown {
+  return document.get('workspace') ?? project.workspace;
+}
+
+function newDocument(inWorktrees: boolean, { workspace }: ProjectKeys): Document {
+  return new Document({ ...(inWorktrees && workspace === undefined ? { workspace: 'worktree' } : {}), tasks: [] });
 }
 
 /** The keys of a task entry that come from its item. */

@@ -1,4 +1,5 @@
 /** Turns a model's request for a run into a plan. The model chooses the work; the user chooses who does it. */
+
 import { existsSync, statSync } from 'node:fs';
 import { extname, resolve, sep } from 'node:path';
 import type { ExecutorName } from '../../agents/executor-name.ts';
@@ -14,6 +15,7 @@ import type { Swarm } from '../../swarm/port.ts';
 import { admitTasks } from '../../task-file/admit.ts';
 import { type Fields, type KeyOf, keysOf, pickFields, taskDefaults } from '../../task-file/fields.ts';
 import { type InlineTask, inlineInput } from '../../task-file/inline-tasks.ts';
+import type { ProjectKeys } from '../../task-file/project-keys.ts';
 import type { PlanSource } from '../../task-file/source.ts';
 import { openTasks } from '../../task-file/source.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
@@ -40,7 +42,11 @@ export type WorkerChoice = Pick<PlanOptions, 'agentFile' | 'executor'>;
 const DEFAULT_EXECUTOR: ExecutorName = 'claude-code';
 
 /** @throws SwarmError BAD_INPUT */
-export function sourceOf({ file, name = 'run', tasks, ...plan }: DelegatedPlan, cwd: string): PlanSource {
+export function sourceOf(
+  { file, name = 'run', tasks, ...plan }: DelegatedPlan,
+  cwd: string,
+  project?: ProjectKeys,
+): PlanSource {
   if (file !== undefined && tasks === undefined) return { path: planFile(file, cwd) };
   if (tasks === undefined || file !== undefined) throw new SwarmError('BAD_INPUT', 'specify either tasks or file');
   // A command that follows a coding task must see its changes, so all tasks get worktrees.
@@ -48,10 +54,10 @@ export function sourceOf({ file, name = 'run', tasks, ...plan }: DelegatedPlan, 
     tasks.some(({ run }) => run === undefined) ||
     (plan.verify ?? plan.setup ?? plan.into ?? plan.history ?? plan.batch) !== undefined ||
     Boolean(plan.review);
-  const defaults = isCoding ? ({ workspace: 'worktree' } as const) : {};
+  const defaults = isCoding && project?.workspace !== 'worktree' ? ({ workspace: 'worktree' } as const) : {};
   const named = tasks.map((task, at) => ({ id: `task-${at + 1}`, ...task }));
   // Its errors name the task, where those of a plan would name a position in text that the model has not seen.
-  admitTasks(inlineInput(named), { otherwise: defaults, given: taskDefaults(plan) });
+  admitTasks(inlineInput(named), { project: { ...project, ...defaults }, given: taskDefaults(plan) });
   return { name, plan: { ...defaults, tasks: named } };
 }
 
@@ -107,17 +113,24 @@ export async function withDefaultReview(
   options: PlanOptions,
   source: PlanSource,
   { reviewWhen: when }: DelegatedPlan,
+  project?: ProjectKeys,
 ): Promise<PlanOptions> {
   if (when === undefined) return options;
-  const { origin } = admitTasks(await openTasks(source), { given: taskDefaults(options) });
+  const { origin } = admitTasks(await openTasks(source), { given: taskDefaults(options), project });
   if (origin.tasks.every(({ steps }) => steps === undefined)) return options;
   return options.review === true ? { ...options, review: { when } } : { ...options, defaultReview: { when } };
 }
 
-/** Adds the default executor for prompts and reviewers, if neither the options nor their agent files name one. */
-export async function withPromptExecutor(options: PlanOptions, source: PlanSource): Promise<PlanOptions> {
+/** Adds the default executor for prompts and reviewers, if the options, their agent files and the project file name none. */
+export async function withPromptExecutor(
+  options: PlanOptions,
+  source: PlanSource,
+  project?: ProjectKeys,
+): Promise<PlanOptions> {
   if (options.executor !== undefined || (await workforceFrom(options)).name !== 'command') return options;
-  const besides = { given: taskDefaults(options), otherwise: present({ review: options.defaultReview }) };
+  // As an option, because the model's file must not choose another.
+  if (project?.executor !== undefined) return { ...options, executor: project.executor };
+  const besides = { given: taskDefaults(options), project, otherwise: present({ review: options.defaultReview }) };
   const { origin, tasks } = admitTasks(await openTasks(source), besides);
   const lendsExecutor = origin.tasks.some(({ steps }) => steps?.review && steps.review.executor === undefined);
   return lendsExecutor || tasks.some(isPrompt) ? { ...options, executor: DEFAULT_EXECUTOR } : options;
@@ -125,12 +138,17 @@ export async function withPromptExecutor(options: PlanOptions, source: PlanSourc
 
 /**
  * Checks that no prompt sets a variable that lifts its agent's restrictions, or redirects the user's credentials. A shell
- * command has neither, so it may set any.
+ * command has neither, so it may set any. The user has allowed the values of `project`.
  *
  * @throws SwarmError BAD_INPUT
  */
-export function checkAgentVariables(tasks: readonly Partial<Pick<TaskSpec, 'env' | 'run'>>[]): void {
-  const names = tasks.flatMap(({ env = {}, run }) => (run === undefined ? Object.keys(env) : []));
+export function checkAgentVariables(
+  tasks: readonly Partial<Pick<TaskSpec, 'env' | 'run'>>[],
+  project?: ProjectKeys,
+): void {
+  const names = tasks.flatMap(({ env = {}, run }) =>
+    run === undefined ? Object.keys(env).filter((name) => env[name] !== project?.env?.[name]) : [],
+  );
   const rejected = [...new Set(names.filter(configuresAgent))];
   if (rejected.length === 0) return;
   throw new SwarmError(

@@ -1,10 +1,14 @@
 /** Starts and continues runs on behalf of a model, within the limits that the user has set. */
+
 import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
 import type { Overview, Swarm } from '../../swarm/port.ts';
 import { RUN_LEVEL, type RunJson } from '../../tasks/run/run.ts';
 import type { Decision } from '../../tasks/task/decision.ts';
 import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
 import type { UsageLimits } from '../../tasks/task/usage.ts';
+import { loadProjectFile } from '../config/project-file.ts';
+import { checkRunWithin, checkTasksWithin } from '../config/restrictions.ts';
 import type { RunContext } from '../context.ts';
 import { detachRun, UNATTENDED } from '../host/detach.ts';
 import { type PlannedRun, planRun } from '../host/plan.ts';
@@ -12,6 +16,7 @@ import { planResume } from '../host/resume.ts';
 import { type LandOptions, landEndedRun } from '../land/land-ended.ts';
 import type { Landing } from '../land/landing.ts';
 import { Project } from '../project.ts';
+import { projectKeysOf } from '../submit/submit-checks.ts';
 import { cancelRun } from './cancel.ts';
 import { type Decided, decideTask } from './decide.ts';
 import {
@@ -57,7 +62,9 @@ export class DelegatedRuns {
 
   /** Starts a detached run that shares the swarm's budget. `budget` limits it further. */
   async start(plan: DelegatedPlan, budget: UsageLimits): Promise<RunJson> {
-    return detachRun(await this.#withinLimits(await this.#plan(plan)), { ...UNATTENDED, budget }, this.#context);
+    const planned = await this.#plan(plan);
+    checkWithinProject(planned, budget);
+    return detachRun(await this.#withinLimits(planned), { ...UNATTENDED, budget }, this.#context);
   }
 
   async #withinLimits(planned: PlannedRun): Promise<PlannedRun> {
@@ -132,11 +139,12 @@ export class DelegatedRuns {
 
   async #plan(plan: DelegatedPlan): Promise<PlannedRun> {
     const { cwd, project, warn } = this.#context;
-    const source = sourceOf(plan, cwd);
+    const keys = (await loadProjectFile(this.#context))?.keys;
+    const source = sourceOf(plan, cwd, keys);
     const supported = await withSupportedReview(plan, this.#delegate.swarm, warn);
-    const options = await withDefaultReview(optionsOf(plan, project, this.#delegate.workers), source, supported);
-    const planned = await planRun(source, await withPromptExecutor(options, source), this.#context);
-    checkAgentVariables(planned.tasks);
+    const options = await withDefaultReview(optionsOf(plan, project, this.#delegate.workers), source, supported, keys);
+    const planned = await planRun(source, await withPromptExecutor(options, source, keys), this.#context);
+    checkAgentVariables(planned.tasks, keys);
     if (planned.tasks.some((task) => isPrompt(task) && task.worktree === undefined)) {
       warn('prompts without `workspace: worktree` share the checkout, and their changes are not verified or merged');
     }
@@ -148,7 +156,11 @@ export class DelegatedRuns {
     await this.#checkSwarm();
     checkNotPaused(`run ${run.id}`, run);
     checkBudgetLeft(`run ${run.id}`, run);
-    checkAgentVariables(planned.changed);
+    // The model may have edited the task file.
+    const keys = await projectKeysOf(run, this.#context);
+    checkAgentVariables(planned.changed, planned.settings.besides.project);
+    checkRunWithin(keys, planned.settings.defaults ?? {});
+    checkTasksWithin(keys, planned.changed);
     return planned;
   }
 
@@ -157,6 +169,14 @@ export class DelegatedRuns {
     checkNotPaused('the swarm', overview);
     return overview;
   }
+}
+
+function checkWithinProject({ hardBudget, settings, tasks }: PlannedRun, budget: UsageLimits): void {
+  const { besides, defaults, roster, startKeys } = settings;
+  const { project = {} } = besides;
+  const options = present({ agents: roster.nodes.length, budgetUsd: budget.maxCostMicros ?? undefined, hardBudget });
+  checkRunWithin(project, { ...defaults, ...startKeys, ...options });
+  checkTasksWithin(project, tasks);
 }
 
 function checkSharedBudget({ budget, level }: Overview): void {

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { hasCode } from '../../protocol/errors.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
-import type { SubmitCommand } from '../../tasks/commands/command.ts';
+import type { SubmitCommand, TaskSpec } from '../../tasks/commands/command.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
 
 export interface TaskListEntry {
@@ -13,6 +13,8 @@ export interface TaskListEntry {
   readonly prompt: string;
   /** Ids that the task may have, one for each name of the list. A new task gets the first. */
   readonly ids: readonly [string, ...string[]];
+  /** For a worker of the swarm that takes the task. */
+  readonly defaults?: Partial<TaskSpec>;
 }
 
 /** Repeated calls submit the task once. */
@@ -66,7 +68,7 @@ async function taskOf(run: TaskClient, { ids }: TaskListEntry): Promise<TaskDeta
 }
 
 /** The task's id is the idempotency key. */
-function submissionOf({ ids, prompt, title }: TaskListEntry, id = ids[0]): SubmitCommand {
-  const task = { id, title, prompt, requires: [], priority: 'normal', dependsOn: [], env: {} } as const;
+function submissionOf({ defaults, ids, prompt, title }: TaskListEntry, id = ids[0]): SubmitCommand {
+  const task = { id, title, prompt, requires: [], priority: 'normal', dependsOn: [], env: {}, ...defaults } as const;
   return { kind: 'submit', key: `claude-code:${id}`, tasks: [task] };
 }

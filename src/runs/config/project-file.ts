@@ -1,4 +1,5 @@
 /** Finds, reads and allows `raft-manager.yaml`. The parser and the trust store are loaded only if there is one. */
+
 import { existsSync, lstatSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Environment } from '../../hooks/environment.ts';
@@ -9,8 +10,10 @@ import { isWithin } from '../../shell/files.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { workingTreesAround } from '../../shell/state-layout.ts';
 import { realPathOf } from '../../swarm/data-dir/discovery.ts';
+import { EXECUTION_KEYS, pickFields } from '../../task-file/fields.ts';
 import type { ProjectContent } from '../../task-file/project-file.ts';
 import { PROJECT_FILE_NAME } from '../../task-file/project-keys.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { isInsideTask } from '../act/own-work.ts';
 
 export interface ProjectFile extends ProjectContent, HookSource {
@@ -55,6 +58,12 @@ export async function loadProjectFile(caller: Caller): Promise<ProjectFile | und
   const problem = file && whyNotAllowed(file);
   if (problem !== undefined) throw new SwarmError('HOOK_DENIED', problem, { file: file?.path });
   return file;
+}
+
+/** For a task that a session does in the user's checkout, and so has no worktree. @throws SwarmError as `loadProjectFile` */
+export async function sessionTaskDefaults(caller: Caller): Promise<Partial<TaskSpec>> {
+  const keys = (await loadProjectFile(caller))?.keys ?? {};
+  return pickFields([...EXECUTION_KEYS, 'retries', 'sandbox', 'sandboxHosts'], keys);
 }
 
 /** With the command that allows it; undefined if it is allowed. */

@@ -34,13 +34,19 @@ function repositoryOf(directory: string): string | undefined {
 }
 
 /** Names the keys of a run by their source: `settings from plan.yaml: verify; from raft-manager.yaml: into, agents`. */
-export function sourcesText(file: TaskFile, { options, project }: Record<'options' | 'project', ProjectKeys>): string {
+export function sourcesText(
+  file: TaskFile,
+  {
+    options,
+    project,
+  }: { readonly options: ProjectKeys & { readonly noInto?: boolean }; readonly project: ProjectKeys },
+): string {
   const layers = [
     ['options', options],
     [file.origin.name, file.topLevel],
     [PROJECT_FILE_NAME, project],
   ] as const;
-  const replaced = new Set<string>();
+  const replaced = new Set(options.noInto ? ['into'] : []);
   const parts = layers.flatMap(([source, keys]) => {
     const names = Object.keys(writeKeys(PROJECT_KEYS, keys)).filter((name) => !replaced.has(name));
     for (const name of names) if (name !== 'env' && name !== 'envFrom') replaced.add(name);

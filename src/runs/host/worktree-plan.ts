@@ -26,6 +26,8 @@ import type { RunSettings } from './settings.ts';
 export interface WorktreeOptions extends KeyOptions {
   /** The git remote through which instances on several machines share branches. */
   readonly remote?: string;
+  /** Leave the result on its branch, even if a file has `into`. */
+  readonly noInto?: boolean;
   /** False skips the user's pre-push hook for the pull request. */
   readonly prePush?: boolean;
   /** Also land the commits of the run's base that `into` lacks when the run starts. */
@@ -86,7 +88,7 @@ export async function planWorktrees(
   });
   for (const note of notes) warn(note);
   const { prePush, remote } = options;
-  const into = options.into ?? file.into;
+  const into = options.noInto ? undefined : (options.into ?? file.into);
   if (into !== undefined) await checkBranchName({ repository }, into);
   const pullRequest = (options.pr ?? file.pr) ? await findPullRequestTarget(repository, into) : undefined;
   const given = mergeOptionsOf(options);

@@ -26,6 +26,7 @@ import {
   type TaskDefaults,
   taskDefaults,
 } from '../../task-file/fields.ts';
+import type { ProjectKeys } from '../../task-file/project-keys.ts';
 import { hasEnded } from '../../tasks/run/run.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '../../tasks/task/directory.ts';
 import { isFinished, type TaskJson } from '../../tasks/task/task.ts';
@@ -35,7 +36,14 @@ import type { RunContext } from '../context.ts';
 import { checkNoWorktrees } from '../host/worktree-plan.ts';
 import { Project } from '../project.ts';
 import { receivingRun } from '../submit/submit.ts';
-import { checkLevelForChecks, checkNotLoosened, defaultsFor, isFromTask } from '../submit/submit-checks.ts';
+import {
+  checkLevelForChecks,
+  checkNotLoosened,
+  defaultsFor,
+  isFromTask,
+  projectKeysOf,
+  unusedKeyWarnings,
+} from '../submit/submit-checks.ts';
 import { type SubmitContext, type Target, targetOf } from '../submit/submit-target.ts';
 import { warningsAbout } from '../submit/submit-warnings.ts';
 import { checkPlacement, planBranches } from '../submit/submit-worktrees.ts';
@@ -73,7 +81,8 @@ export async function importTasks(
     const { imported, outcome } = await receiver.connect(async (client) => {
       const target = targetOf(receiver, client);
       isConnected = true;
-      const result = await importInto(target, { context, request, source });
+      const projectKeys = await projectKeysOf(target.run, context);
+      const result = await importInto(target, { context, projectKeys, request, source });
       request.onImported?.(result);
       if (follow === undefined || dryRun) return { imported: result };
       const job = { ...follow, context, source, parsed: result.parsed, outdated: result.plan.outdated };
@@ -92,10 +101,11 @@ export async function importTasks(
         ? 'To import without a swarm, add --to plan.yaml, then run "raft-manager run plan.yaml --executor claude-code"'
         : 'To mark the items of a run that has ended, add --run RUN; "raft-manager runs" lists the runs';
     if (!dryRun) throw new SwarmError('NOT_RUNNING', `${error.message}. ${remedy}`);
-    if (request.workspace !== 'worktree') checkNoWorktrees(request);
+    const { workspace } = { ...(await projectKeysOf(undefined, context)), ...request };
+    if (workspace !== 'worktree') checkNoWorktrees(request);
     const parsed = await source.read(() => []);
     const plan = planImport(parsed, [], new Map());
-    const isShared = request.workspace === undefined && plan.added.length > 0;
+    const isShared = workspace === undefined && plan.added.length > 0;
     const others = await otherRunWarnings(context, plan.added);
     const warnings = [
       isShared ? sharedCheckoutWarning(context.cwd) : [],
@@ -126,12 +136,13 @@ export async function importToTaskFile(
 
 interface Import {
   readonly context: SubmitContext;
+  readonly projectKeys: ProjectKeys;
   readonly source: Source;
   readonly request: ImportRequest;
 }
 
 async function importInto(target: Target, job: Import): Promise<ImportResult> {
-  const { context, request, source } = job;
+  const { context, projectKeys, request, source } = job;
   const { client, run } = target;
   const tasks = await client.query({ kind: 'tasks' });
   const parsed = await source.read((origin) =>
@@ -148,7 +159,7 @@ async function importInto(target: Target, job: Import): Promise<ImportResult> {
   const isChecked = placement.ofNew !== undefined || placement.fieldsOfNew?.sandbox === 'strict';
   const placed = await checkPlacement(target, context, isChecked ? planned.added : []);
   if (isFromTask(context)) {
-    checkNotLoosened([...planned.added, ...planned.changed], await defaultsFor(target, context), context);
+    checkNotLoosened([...planned.added, ...planned.changed], await defaultsFor(target, context, projectKeys), context);
   }
   const plan = request.dryRun ? planned : await applyImport(client, parsed, placement, planned);
   const touched = [...plan.added, ...plan.changed];
@@ -157,6 +168,7 @@ async function importInto(target: Target, job: Import): Promise<ImportResult> {
   const warnings = [
     ...(branch === undefined ? [] : [...notes, ...placed]),
     ...(isShared ? [sharedCheckoutWarning(context.cwd)] : []),
+    ...unusedKeyWarnings(projectKeys, plan.added),
     ...(await otherRunWarnings(context, plan.added, run?.id)),
     ...(request.dryRun ? [secretWarning(touched) ?? []].flat() : await warningsAbout(touched, target, context)),
   ];
@@ -185,13 +197,15 @@ function isOnlyFollowed({ folder, run }: Target, { context, request }: Import, e
 /** Without flags, new tasks work as those of the run do, or else as the `latest` task of the same source. */
 async function placementOf(
   target: Target,
-  { context, request }: Import,
+  { context, projectKeys, request }: Import,
   latest: TaskJson | undefined,
 ): Promise<{ readonly placement: Placement; readonly isChosen: boolean; readonly notes: readonly string[] }> {
   const previous = latest && (await target.client.query({ kind: 'task', id: latest.id }));
   const inherited = previous?.worktree;
-  const defaults = await defaultsFor(target, context);
-  const usual: TaskDefaults = inherited ? { directory: TOP_DIRECTORY, ...inherited, workspace: 'worktree' } : defaults;
+  const defaults = await defaultsFor(target, context, projectKeys);
+  const usual: TaskDefaults = inherited
+    ? { ...projectKeys, directory: TOP_DIRECTORY, ...inherited, workspace: 'worktree' }
+    : defaults;
   const { workspace, ...keys } = overlay(usual, taskDefaults(request));
   const isChosen = workspace !== undefined;
   const merging = mergeOptionsOf(request);
@@ -205,7 +219,7 @@ async function placementOf(
     workspace === 'worktree'
       ? await planBranches(target, {
           ...context,
-          merging,
+          merging: { ...mergeOptionsOf(projectKeys), ...merging },
           tasks: [],
           ...present({ dryRun: request.dryRun, sandbox: fieldsOfNew.sandbox }),
         })

@@ -1,5 +1,6 @@
 /** Turns a goal into the text of a task file, or revises one. Nothing stays on disk, and no swarm is started. */
 
+import { join } from 'node:path';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
 import { PLAN_AGENT } from '../../agents/places.ts';
 import { loadConsulted, readOnly } from '../../attempt/reviewer/agent.ts';
@@ -12,11 +13,13 @@ import { present } from '../../protocol/present.ts';
 import { realPathOf } from '../../swarm/data-dir/discovery.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import { withoutFirstUse } from '../../task-file/problems.ts';
+import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
 import { parseTaskFile } from '../../task-file/task-file.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
 import { checkRepository } from '../../worktree/open/check.ts';
 import { checkDirectory, enterDirectory } from '../../worktree/open/directory.ts';
 import { withPlanningCheckout } from '../../worktree/open/planning-checkout.ts';
+import { loadProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
 import { directoryOf } from '../submit/task-directories.ts';
 import type { AnsweredTask } from './answer.ts';
@@ -30,7 +33,7 @@ import { planningMessage } from './messages.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withTasks } from './plan-file.ts';
 import { askPlanner, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
-import { DEFAULT_PLAN_FILE, readPlan } from './read-plan.ts';
+import { DEFAULT_PLAN_FILE, projectChoice, readPlan } from './read-plan.ts';
 import { checkedText, readObjective } from './specification.ts';
 
 const DEFAULT_TIMEOUT_MS = 30 * 60_000;
@@ -40,6 +43,7 @@ type Context = Pick<RunContext, 'cwd' | 'environment' | 'project' | 'warn'>;
 /** A request with its defaults. */
 interface Planning extends GoalRequest, Context {
   readonly out: string;
+  readonly projectKeys: ProjectKeys;
   readonly signal: AbortSignal;
   onEvent(event: PlanningEvent): void;
 }
@@ -59,15 +63,28 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
   };
   const warn = (text: string): void => onEvent({ type: 'warning', text });
   try {
-    return await plan({ ...request, cwd, environment, project, out, signal, onEvent, warn });
+    const projectKeys = keysForExecutor((await loadProjectFile(context))?.keys ?? {}, request.executor);
+    checkCommandsKept(request, projectKeys);
+    return await plan({ ...request, cwd, environment, project, projectKeys, out, signal, onEvent, warn });
   } catch (error) {
     if (signal.aborted) throw new SwarmError('STOPPED', 'planning was interrupted');
     throw error;
   }
 }
 
+/** A plan without a command inherits that of the project. */
+function checkCommandsKept(request: GoalRequest, projectKeys: ProjectKeys): void {
+  for (const key of ['setup', 'verify'] as const) {
+    if (request[key]?.trim() !== '' || projectKeys[key] === undefined) continue;
+    throw new SwarmError(
+      'BAD_INPUT',
+      `an empty \`${key}\` cannot remove that of ${PROJECT_FILE_NAME}; to skip it, use the command "true"`,
+    );
+  }
+}
+
 async function plan(planning: Planning): Promise<GoalPlan> {
-  const { cwd, into, out, revise, signal, warn, worktrees } = planning;
+  const { cwd, into, out, projectKeys, revise, signal, warn, worktrees } = planning;
   if (revise !== undefined) checkedText(revise.text, 'revision');
   // Warnings have positions in the revised text.
   const current = revise && (await readPlan(revise.plan, out, { ...planning, warn: () => undefined }));
@@ -75,7 +92,9 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   const subject = 'The planner and the worktrees';
   const { base, notes, repository, root } = await checkRepository(cwd, { subject, taskFile: out, worktrees });
   if (into !== undefined) await checkBranchName({ repository }, into);
-  const named = current && parseTaskFile(out, current.text).defaults.directory;
+  const { directory: named } = current
+    ? parseTaskFile(out, current.text, { project: projectKeys }).defaults
+    : projectKeys;
   const started = named ?? (repository === realPathOf(cwd) ? undefined : directoryOf(cwd));
   const directory = started === TOP_DIRECTORY ? undefined : started;
   const error = directory && (await checkDirectory({ repository }, { commit: base, directory }));
@@ -83,7 +102,7 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   const client = await chooseClient(planning, current);
   const agent = await choosePlanner(planning, { client, current, directory, repository });
   if (current === undefined) for (const note of notes) warn(note);
-  const start = current ?? (await newDraft(planning, { ...objective, client, directory }));
+  const start = current ?? (await newDraft(planning, { ...objective, client, directory, repository }));
   const draft = await withPlanningCheckout({ commit: base, repository, root, signal, warn }, (checkout) =>
     consult(planning, { agent, checkout, directory, start }),
   );
@@ -92,9 +111,16 @@ async function plan(planning: Planning): Promise<GoalPlan> {
 }
 
 /** The executor of the tasks. One that the user names must work before the planner is paid for. */
-async function chooseClient({ environment, executor }: Planning, current: GoalPlan | undefined): Promise<Choice> {
+async function chooseClient(
+  { environment, executor, projectKeys }: Planning,
+  current: GoalPlan | undefined,
+): Promise<Choice> {
   if (executor === undefined)
-    return current?.choices.find(({ what }) => what === 'client') ?? detectClient(environment);
+    return (
+      current?.choices.find(({ what }) => what === 'client') ??
+      projectChoice('client', projectKeys) ??
+      detectClient(environment)
+    );
   await openExecutor(executor, environment);
   return { what: 'client', value: executor, reason: 'as requested' };
 }
@@ -120,7 +146,7 @@ interface PlannerSource {
 }
 
 async function choosePlanner(
-  { environment, model, planner }: Planning,
+  { environment, model, planner, projectKeys }: Planning,
   { client, current, directory = '', repository }: PlannerSource,
 ): Promise<ConsultedAgent> {
   const name = planner ?? current?.planner ?? executorOf(client);
@@ -128,20 +154,31 @@ async function choosePlanner(
   const executor = await openExecutor(name, environment);
   const role = { name: 'planner', packaged: PLAN_AGENT };
   const definition = readOnly(await loadConsulted(role, { directory, environment, repository }), name);
-  return { definition, executor, model: name === client.value ? model : undefined };
+  return {
+    definition,
+    executor,
+    model: name === client.value ? (model ?? keysForExecutor(projectKeys, name).model) : undefined,
+  };
 }
 
 interface NewPlan extends Pick<GoalPlan, 'goal' | 'specification'> {
   readonly client: Choice;
   readonly directory: string | undefined;
+  readonly repository: string;
 }
 
 /** The plan without tasks. */
-async function newDraft(planning: Planning, { client, directory, goal, specification }: NewPlan): Promise<PlanDraft> {
-  const commands = (await detectCommands(planning.cwd, planning.environment)).map((found): Choice => {
-    const given = found.what === 'client' ? undefined : planning[found.what];
-    return given === undefined ? found : { what: found.what, value: given.trim() || null, reason: 'as requested' };
-  });
+async function newDraft(
+  planning: Planning,
+  { client, directory, goal, repository, specification }: NewPlan,
+): Promise<PlanDraft> {
+  const commands = (await detectCommands(join(repository, directory ?? ''), planning.environment)).map(
+    (found): Choice => {
+      const given = found.what === 'client' ? undefined : planning[found.what];
+      if (given === undefined) return projectChoice(found.what, planning.projectKeys) ?? found;
+      return { what: found.what, value: given.trim() || null, reason: 'as requested' };
+    },
+  );
   for (const { leftOut, value } of commands) {
     if (leftOut === undefined || value === null) continue;
     planning.warn(`verify leaves out ${leftOut.join(', ')}. Set verify, or run: raft-manager config --init`);
@@ -167,7 +204,9 @@ async function consult(planning: Planning, { agent, checkout, directory, start }
   const { environment, onEvent, out, revise, signal, timeoutMs = DEFAULT_TIMEOUT_MS, warn } = planning;
   const model = revise === undefined ? planning.model : undefined;
   const settings =
-    revise === undefined ? validate(out, withTasks(start.text, [SAMPLE], model).text) : parseTaskFile(out, start.text);
+    revise === undefined
+      ? validate(planning, withTasks(start.text, [SAMPLE], model).text)
+      : parseTaskFile(out, start.text, { project: planning.projectKeys });
   if ('errors' in settings) throw new SwarmError('BAD_INPUT', settings.errors.join('\n'));
   const { goal = '', setup, verify } = settings.defaults;
   const planner = agent.executor.name as ExecutorName;
@@ -186,7 +225,7 @@ async function consult(planning: Planning, { agent, checkout, directory, start }
   });
   const accept = (tasks: readonly AnsweredTask[]): { plan: ChangedPlan } | { errors: readonly string[] } => {
     const changed = withTasks(start.text, tasks, model);
-    const checked = validate(out, changed.text);
+    const checked = validate(planning, changed.text);
     return 'errors' in checked ? checked : { plan: changed };
   };
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
@@ -199,9 +238,9 @@ async function consult(planning: Planning, { agent, checkout, directory, start }
 }
 
 /** The errors have no positions, because no one has seen the text. */
-function validate(name: string, text: string): TaskFile | { readonly errors: readonly string[] } {
+function validate({ out, projectKeys }: Planning, text: string): TaskFile | { readonly errors: readonly string[] } {
   try {
-    return parseTaskFile(name, text);
+    return parseTaskFile(out, text, { project: projectKeys });
   } catch (error) {
     if (!hasCode(error, 'BAD_INPUT')) throw error;
     const problems = error.details.problems as readonly { readonly message: string }[];

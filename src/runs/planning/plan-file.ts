@@ -8,6 +8,7 @@ import { plain } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { withCommentGaps } from '../../task-file/cut-text.ts';
 import { keysOf, writeKeys } from '../../task-file/fields.ts';
+import { PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
 import type { AnsweredTask } from './answer.ts';
 import type { Choice } from './detect/choice.ts';
 import type { GoalRequest, PlanningKeys } from './goal-plan.ts';
@@ -20,6 +21,8 @@ export interface PlanSettings extends PlanningKeys, Pick<GoalRequest, 'executor'
   readonly goal: string;
   readonly directory: string | undefined;
   readonly choices: readonly Choice[];
+  /** What the project file supplies is not copied, so that an edit of that file applies to the plan. */
+  readonly projectKeys?: ProjectKeys;
 }
 
 function settingNode(document: Document, value: unknown): Node {
@@ -28,7 +31,7 @@ function settingNode(document: Document, value: unknown): Node {
 
 /** A task file with these settings and an empty list of tasks. */
 export function emptyPlan(settings: PlanSettings): string {
-  const { choices, directory, executor, goal, name } = settings;
+  const { choices, executor, goal, projectKeys = {} } = settings;
   // `choices` has the commands, with their reasons.
   const { setup: _setup, verify: _verify, ...keys } = writeKeys(keysOf('plan', ['into']), settings);
   const document = editableYaml('');
@@ -45,28 +48,42 @@ export function emptyPlan(settings: PlanSettings): string {
   for (const [key, value] of Object.entries({
     goal,
     executor,
-    workspace: 'worktree',
-    directory,
-    review: true,
+    ...planDefaults(settings),
     ...keys,
   })) {
     if (typeof value === 'string' || value === undefined) add(key, value);
     else if (!Array.isArray(value)) add(key, settingNode(document, value));
     else if (value.length > 0) add(key, listNode(value, 'flow'));
   }
-  for (const { reason, value, what } of choices.filter((choice) => choice.what !== 'client')) {
+  for (const { reason, value, what } of choices.filter(
+    (choice) => choice.what !== 'client' && choice.value !== projectKeys[choice.what],
+  )) {
     comments.push(value === null ? `No ${what} command (${reason}). ${PURPOSES[what]}` : `${what}: ${reason}`);
     add(what, value ?? undefined);
   }
   add('tasks', new YAMLSeq());
   document.contents = root;
-  document.commentBefore = commentOf([
+  document.commentBefore = commentOf(headerLines(settings));
+  return yamlText(document);
+}
+
+function headerLines({ executor, name, projectKeys = {} }: PlanSettings): readonly string[] {
+  return [
     `Edit this plan as you like. To run it from a file: raft-manager run ${shellWord(name.startsWith('-') ? `./${name}` : name)}`,
-    ...(executor === undefined
+    ...(Object.keys(projectKeys).length > 0 ? [`${PROJECT_FILE_NAME} supplies the other settings.`] : []),
+    ...((executor ?? projectKeys.executor) === undefined
       ? ['The run uses the installed client; "executor:" or --executor chooses another.']
       : []),
-  ]);
-  return yamlText(document);
+  ];
+}
+
+/** Planned tasks always work in worktrees. */
+function planDefaults({ directory, projectKeys = {} }: PlanSettings): ProjectKeys {
+  return {
+    ...(projectKeys.workspace !== 'worktree' && { workspace: 'worktree' }),
+    ...(projectKeys.directory === undefined && present({ directory })),
+    ...(projectKeys.review === undefined && { review: true }),
+  };
 }
 
 const PURPOSES: Readonly<Record<string, string>> = {

@@ -1,6 +1,9 @@
 /** Validates the text of a plan, and describes it. */
+
 import { present } from '../../protocol/present.ts';
+import { PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
 import { parseTaskFile } from '../../task-file/task-file.ts';
+import { loadProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
 import { stagesOf } from '../host/plan.ts';
 import type { Choice } from './detect/choice.ts';
@@ -14,17 +17,18 @@ export const DEFAULT_PLAN_FILE = 'plan.yaml';
 /**
  * The content of a draft. Its `choices` stay where the text still agrees with them. `name` is used in messages.
  *
- * @throws SwarmError BAD_INPUT as `parseTaskFile`.
+ * @throws SwarmError BAD_INPUT as `parseTaskFile`; HOOK_DENIED if the project file is not allowed.
  */
 export async function readPlan(
   { choices: earlier = [], planner, specification, text, usage }: PlanDraft,
   name: string,
-  { environment, warn }: Pick<RunContext, 'environment' | 'warn'>,
+  { cwd, environment, warn }: Pick<RunContext, 'cwd' | 'environment' | 'warn'>,
 ): Promise<GoalPlan> {
-  const { defaults, executor, into, tasks, warnings } = parseTaskFile(name, text);
+  const project = (await loadProjectFile({ cwd, environment }))?.keys ?? {};
+  const { defaults, executor, into, tasks, warnings } = parseTaskFile(name, text, { project });
   for (const warning of warnings) warn(warning);
   const choiceOf = (what: Choice['what'], value: string | null): Choice =>
-    earlier.find((one) => one.what === what && one.value === value) ?? {
+    [...earlier, projectChoice(what, project)].find((one) => one?.what === what && one.value === value) ?? {
       what,
       value,
       reason: `${value === null ? 'not set' : 'set'} in ${name}`,
@@ -39,4 +43,10 @@ export async function readPlan(
     choices: [client, choiceOf('setup', defaults.setup ?? null), choiceOf('verify', defaults.verify ?? null)],
     ...present({ into, planner, specification, usage }),
   };
+}
+
+/** Undefined unless the project file makes this choice. */
+export function projectChoice(what: Choice['what'], keys: ProjectKeys): Choice | undefined {
+  const value = keys[what === 'client' ? 'executor' : what];
+  return value === undefined ? undefined : { what, value, reason: `set in ${PROJECT_FILE_NAME}` };
 }

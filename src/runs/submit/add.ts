@@ -8,6 +8,7 @@ import { admitTasks, type Besides, type TaskFile, type TaskInput } from '../../t
 import { withRunChecks, worktreeStepsOf } from '../../task-file/checks.ts';
 import { type KeyOptions, mergeOptionsOf, START_KEYS, taskDefaults } from '../../task-file/fields.ts';
 import type { InlineTask } from '../../task-file/inline-tasks.ts';
+import type { ProjectKeys } from '../../task-file/project-keys.ts';
 import { openTasks, type PlanSource } from '../../task-file/source.ts';
 import type { SubmitCommand, TaskSpec } from '../../tasks/commands/command.ts';
 import { parseCommand } from '../../tasks/commands/schema.ts';
@@ -16,8 +17,15 @@ import type { TaskDetail } from '../../tasks/task/task.ts';
 import { qualifiedId } from '../../tasks/task/task-id.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { secretWarning } from '../../views/secrets.ts';
+import { checkTasksWithin } from '../config/restrictions.ts';
 import { checkNoWorktrees, type WorktreeOptions } from '../host/worktree-plan.ts';
-import { checkLevelForChecks, checkNotLoosened, defaultsFor, withKnownHints } from './submit-checks.ts';
+import {
+  checkLevelForChecks,
+  checkNotLoosened,
+  defaultsFor,
+  unusedKeyWarnings,
+  withKnownHints,
+} from './submit-checks.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
 import { checkPlacement, planBranches } from './submit-worktrees.ts';
@@ -27,6 +35,10 @@ export interface AddRequest extends Omit<KeyOptions, 'into'>, Pick<WorktreeOptio
   readonly tasks: readonly InlineTask[] | PlanSource;
   /** `tasks`, if the caller has opened them: standard input can be read only once. */
   readonly input?: TaskInput;
+  /** See `projectKeysOf`. Absent for a task that copies the settings of an earlier one. */
+  readonly projectKeys?: ProjectKeys;
+  /** A model chose the tasks, so they may not loosen `projectKeys`. */
+  readonly isDelegated?: boolean;
   /** Idempotency key: repeating a submission with it adds nothing, and returns the original ids. */
   readonly key?: string;
   /** An inline task with a `worktree` joins that result as a new task would, so its base and `history` are chosen again. */
@@ -62,14 +74,15 @@ function admitFor(request: AddRequest, input: TaskInput, besides: Besides): Task
 
 /** Validates tasks as far as is possible without a log. @throws SwarmError BAD_INPUT */
 export function checkWithoutLog(request: AddRequest, input: TaskInput): void {
-  commandOf(admitFor(request, input, { known: 'any' }).tasks);
+  commandOf(admitFor(request, input, { known: 'any', project: request.projectKeys }).tasks);
 }
 
 export async function addTasks(target: Target, request: AddRequest, context: SubmitContext): Promise<Submission> {
   const input = request.input ?? (await openTasks(request.tasks));
   const existing = isInline(request.tasks) ? [] : await target.client.query({ kind: 'tasks' });
   const known = existing.map(({ id }) => id);
-  const defaults = await defaultsFor(target, context);
+  const { projectKeys = {} } = request;
+  const defaults = await defaultsFor(target, context, projectKeys);
   const admitted = admitFor(request, input, { otherwise: defaults, known });
   const { executor, into } = admitted;
   const { tasks } = admitted.origin;
@@ -78,7 +91,7 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
     target,
     tasks.map(({ spec, steps }) => ({ ...spec, ...(steps ?? spec.worktree) })),
   );
-  const merging = { ...mergeOptionsOf(admitted), ...mergeOptionsOf(request) };
+  const merging = { ...mergeOptionsOf(projectKeys), ...mergeOptionsOf(admitted), ...mergeOptionsOf(request) };
   const joined = request.renewsBase ? tasks.find(({ spec }) => spec.worktree !== undefined)?.spec.worktree : undefined;
   const branches =
     joined !== undefined || tasks.some(({ steps }) => steps !== undefined)
@@ -92,11 +105,13 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
     return { ...spec, worktree: request.renewsChecks ? withRunChecks(renewed, defaults) : renewed };
   });
   checkNotLoosened(specs, defaults, context);
+  if (request.isDelegated) checkTasksWithin(projectKeys, specs);
   const command = commandOf(await withKnownHints(target, specs), request.key);
   const notes = await checkPlacement(target, context, command.tasks);
   const { repeated, taskIds } = await target.client.execute(command);
   const warnings = [
     ...admitted.warnings,
+    ...unusedKeyWarnings(projectKeys, specs),
     ...(branches?.notes ?? []),
     ...notes,
     ...(into === undefined || into === target.run?.into

@@ -1,25 +1,62 @@
 /** Rejects submitted tasks whose checks the swarm cannot apply, or the caller may not choose. */
+
 import { sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { WORK_VARIABLE } from '../../executors/port.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { type CheckSpec, checkSpecOf, WAIVER_KEYS } from '../../task-file/checks.ts';
 import type { TaskDefaults } from '../../task-file/fields.ts';
-import { CHECK_KEYS } from '../../task-file/fields.ts';
+import { CHECK_KEYS, pickFields, SHARED_KEYS } from '../../task-file/fields.ts';
+import {
+  enabledKeysText,
+  PROJECT_FILE_NAME,
+  type ProjectKeys,
+  skippedCheckWarnings,
+} from '../../task-file/project-keys.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { RUN_LEVEL } from '../../tasks/run/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '../../tasks/task/sandbox.ts';
 import { isInsideTask } from '../act/own-work.ts';
+import { loadProjectFile } from '../config/project-file.ts';
+import { settingsOf } from '../host/settings.ts';
 import { checkUnattendedKeys, type UnattendedKeys } from '../unattended-keys.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
 import { defaultsOf } from './submit-worktrees.ts';
 
 /**
+ * The keys of the project file for tasks that are added to `run`. A run has those of its start, with the values that the
+ * user chose for it. The default run has no start, so it gets the current ones.
+ *
+ * @throws SwarmError as `loadProjectFile`
+ */
+export async function projectKeysOf(run: Target['run'], context: SubmitContext): Promise<ProjectKeys> {
+  if (run === undefined) return (await loadProjectFile(context))?.keys ?? {};
+  const { besides, defaults = {} } = settingsOf(context.project, run);
+  const { project = {} } = besides;
+  const isRestricted = (field: string): boolean =>
+    field in project || (field === 'sandboxHosts' && 'sandbox' in project);
+  return Object.fromEntries(Object.entries(defaults).filter(([field]) => isRestricted(field)));
+}
+
+/** Names the result of `projectKeysOf` where it does not apply to `tasks`. */
+export function unusedKeyWarnings(keys: ProjectKeys, tasks: readonly TaskSpec[]): readonly string[] {
+  const sharedIds = tasks.flatMap(({ id, worktree }) => (worktree === undefined ? id : []));
+  const runKeys =
+    tasks.length === 0 ? '' : enabledKeysText(['into', 'pr', 'budgetUsd', 'budgetTokens', 'notify'], keys);
+  const aboutRunKeys = runKeys === '' ? [] : [`tasks outside a run do not get ${runKeys} of ${PROJECT_FILE_NAME}`];
+  return [...skippedCheckWarnings(keys, sharedIds), ...aboutRunKeys];
+}
+
+/**
  * The defaults of the target. A task passes its sandbox on to the tasks that it submits, and its reviewer unless the
  * defaults name one.
  */
-export async function defaultsFor(target: Target, context: SubmitContext): Promise<TaskDefaults> {
-  const defaults = defaultsOf(target, context);
+export async function defaultsFor(
+  target: Target,
+  context: SubmitContext,
+  projectKeys: ProjectKeys = {},
+): Promise<TaskDefaults> {
+  const defaults = { ...pickFields(SHARED_KEYS, projectKeys), ...defaultsOf(target, context) };
   const { RAFT_MANAGER_RUN: ownRun, TASK_ID: id } = context.environment;
   if (!isFromTask(context) || id === undefined || ownRun !== target.run?.id) return defaults;
   const own = await target.client.query({ kind: 'task', id });

@@ -5,8 +5,9 @@ import { splitTaskId } from '../../tasks/task/task-id.ts';
 import type { Project } from '../project.ts';
 import type { Run } from '../run.ts';
 import { type AddRequest, checkWithoutLog, isInline, type Submission } from './add.ts';
+import { projectKeysOf } from './submit-checks.ts';
 
-export interface SubmitRequest extends Omit<AddRequest, 'input'> {
+export interface SubmitRequest extends Omit<AddRequest, 'input' | 'projectKeys'> {
   /** The id, key or unique prefix of a run. Default: see `Project.current`. */
   readonly run?: string;
 }
@@ -16,17 +17,20 @@ export interface SubmitRequest extends Omit<AddRequest, 'input'> {
  *
  * @throws SwarmError BAD_INPUT for invalid tasks, or if several runs could be meant; NOT_RUNNING; UNKNOWN_RUN;
  *   WRONG_STATE if the run has ended; DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED;
- *   LEVEL_TOO_LOW; OWN_WORK if the caller is a task and loosens the checks.
+ *   LEVEL_TOO_LOW; OWN_WORK if the caller is a task and loosens the checks; HOOK_DENIED if the project file is not allowed.
  */
 export async function submitTasks(project: Project, given: SubmitRequest): Promise<Submission> {
   const request = withRunOfIds(given);
   const input = await openTasks(request.tasks);
   try {
     const run = await receivingRun(project, request.run);
-    return (await run.add({ ...request, input }, { resume: 'never' })).result;
+    const projectKeys = await projectKeysOf(run.record, project.context);
+    return (await run.add({ ...request, input, projectKeys }, { resume: 'never' })).result;
   } catch (error) {
     // Invalid tasks are reported first, because starting a swarm would not help.
-    if (hasCode(error, 'NOT_RUNNING')) checkWithoutLog(request, input);
+    if (hasCode(error, 'NOT_RUNNING')) {
+      checkWithoutLog({ ...request, projectKeys: await projectKeysOf(undefined, project.context) }, input);
+    }
     throw error;
   }
 }

@@ -1,0 +1,90 @@
+/** Keeps a model from loosening what `raft-manager.yaml` sets. The user's own options may replace any key. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { checkSpecOf } from '../../task-file/checks.ts';
+import { writeKeys } from '../../task-file/fields.ts';
+import { PROJECT_FILE_NAME, PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '../../task-file/project-keys.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
+
+type Rules = { readonly [Key in ProjectKey]?: boolean };
+
+/** Whether `keys` loosen each key of a task. A key that `project` does not set restricts nothing. */
+function taskRules(keys: ProjectKeys, project: ProjectKeys): Rules {
+  const modes = [undefined, 'off', 'auto', 'strict'];
+  return {
+    workspace: project.workspace === 'worktree' && keys.workspace !== 'worktree',
+    sandbox: modes.indexOf(keys.sandbox) < modes.indexOf(project.sandbox),
+    sandboxHosts:
+      (project.sandbox ?? project.sandboxHosts) !== undefined &&
+      (keys.sandboxHosts ?? []).some((host) => !project.sandboxHosts?.includes(host)),
+    timeout: exceeds(keys.timeoutMs, project.timeoutMs),
+    maxTurns: exceeds(keys.maxTurns, project.maxTurns),
+    ...(keys.workspace === 'worktree' && worktreeRules(keys, project)),
+  };
+}
+
+function worktreeRules(keys: ProjectKeys, project: ProjectKeys): Rules {
+  const { review } = checkSpecOf(project);
+  const replaces = (key: 'directory' | 'setup' | 'testReport' | 'verify'): boolean =>
+    Boolean(project[key]) && keys[key] !== project[key];
+  return {
+    setup: replaces('setup'),
+    verify: replaces('verify'),
+    // The same command checks less in another directory.
+    directory: project.verify !== undefined && replaces('directory'),
+    testReport: replaces('testReport'),
+    testChanges: project.testChanges === 'hold' && keys.testChanges === 'allow',
+    checkChanges: project.checkChanges === 'hold' && keys.checkChanges === 'allow',
+    // Reviewing every task is stricter than `when: findings`.
+    review:
+      review !== undefined &&
+      !(keys.review && isDeepStrictEqual({ ...present({ when: review.when }), ...checkSpecOf(keys).review }, review)),
+    maxFileSize: exceeds(keys.maxFileBytes, project.maxFileBytes),
+  };
+}
+
+function exceeds(value = 0, limit = Number.POSITIVE_INFINITY): boolean {
+  return value > limit;
+}
+
+/** @throws SwarmError BAD_INPUT if a task loosens a key of `project`. */
+export function checkTasksWithin(project: ProjectKeys, tasks: readonly TaskSpec[]): void {
+  for (const { worktree, ...spec } of tasks) {
+    const keys = {
+      ...spec,
+      directory: TOP_DIRECTORY,
+      ...worktree,
+      workspace: worktree ? 'worktree' : 'shared',
+    } as const;
+    rejectLoosened(taskRules(keys, project), { project, subject: `task ${spec.id}` });
+  }
+}
+
+/** `keys` are the settings of a new run and the defaults of its tasks. @throws SwarmError BAD_INPUT as `checkTasksWithin` */
+export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
+  const rules: Rules = {
+    ...taskRules(keys, project),
+    agents: exceeds(keys.agents, project.agents),
+    budgetUsd: exceeds(keys.budgetUsd, project.budgetUsd),
+    budgetTokens: exceeds(keys.budgetTokens, project.budgetTokens),
+    hardBudget: project.hardBudget === true && keys.hardBudget !== true,
+    pr: project.pr === true && keys.pr === false,
+  };
+  rejectLoosened(rules, { project, subject: 'the run' });
+}
+
+function rejectLoosened(
+  rules: Rules,
+  { project, subject }: { readonly project: ProjectKeys; readonly subject: string },
+): void {
+  const values = writeKeys(PROJECT_KEYS, project);
+  const loosened = PROJECT_KEYS.filter((key) => rules[key]).map(
+    (key) => `\`${key}: ${JSON.stringify(values[key] ?? [])}\``,
+  );
+  if (loosened.length === 0) return;
+  const message = `${subject} overrides ${loosened.join(', ')} of ${PROJECT_FILE_NAME}, which only the user may do; omit these settings, or ask the user to use the command line`;
+  throw new SwarmError('BAD_INPUT', message);
+}
