@@ -125,44 +125,44 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
   'why-slow': {
     summary: 'show what tasks are waiting for, and find slow agents, nodes, disks and hooks',
     takes: '[options] [task]',
-    load: async () => (await import('./commands/why-slow.ts')).defineWhySlow,
+    load: async () => (await import('./commands/cluster/why-slow.ts')).defineWhySlow,
   },
   bench: {
     summary: 'benchmark a temporary or running swarm, and compare results',
     takes: '[options]',
-    load: async () => (await import('./commands/bench.ts')).defineBench,
+    load: async () => (await import('./commands/cluster/bench.ts')).defineBench,
   },
   log: {
     summary: 'print the replicated log, one entry per line',
     takes: '[options]',
-    load: async () => (await import('./commands/log.ts')).defineLog,
+    load: async () => (await import('./commands/cluster/log.ts')).defineLog,
   },
   members: {
     summary: 'list, add, remove, promote and demote members',
-    load: async () => (await import('./commands/members.ts')).defineMembers,
+    load: async () => (await import('./commands/cluster/members.ts')).defineMembers,
   },
   quorum: {
     summary: 'monitor voters, and plan and apply changes to the voter set',
-    load: async () => (await import('./commands/quorum.ts')).defineQuorum,
+    load: async () => (await import('./commands/cluster/quorum.ts')).defineQuorum,
   },
   transfer: {
     summary: 'transfer leadership to another voter (default: the most up-to-date one)',
     takes: '[options] [node]',
-    load: async () => (await import('./commands/members.ts')).defineTransfer,
+    load: async () => (await import('./commands/cluster/members.ts')).defineTransfer,
   },
   security: {
     summary: 'manage certificates, tokens and the audit log',
-    load: async () => (await import('./commands/security.ts')).defineSecurity,
+    load: async () => (await import('./commands/cluster/security.ts')).defineSecurity,
   },
   crdt: {
     summary: 'read and edit shared documents, which are available without a quorum',
-    load: async () => (await import('./commands/crdt.ts')).defineCrdt,
+    load: async () => (await import('./commands/cluster/crdt.ts')).defineCrdt,
   },
   verify: {
     group: 'Repair:',
     summary: 'compare the state of all nodes at the same log index',
     takes: '[options]',
-    load: async () => (await import('./commands/verify.ts')).defineVerify,
+    load: async () => (await import('./commands/cluster/verify.ts')).defineVerify,
   },
   doctor: {
     summary: 'check the state directory for problems and suggest fixes',
@@ -176,22 +176,22 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
   snapshot: {
     summary: 'take a snapshot now (default: on every reachable node)',
     takes: '[options] [node]',
-    load: async () => (await import('./commands/snapshot.ts')).defineSnapshot,
+    load: async () => (await import('./commands/cluster/snapshot.ts')).defineSnapshot,
   },
   backup: {
     summary: 'back up a running swarm to a file',
     takes: '[options] <file>',
-    load: async () => (await import('./commands/backup.ts')).defineBackup,
+    load: async () => (await import('./commands/cluster/backup.ts')).defineBackup,
   },
   restore: {
     summary: 'create a new swarm from a backup; start it with "up"',
     takes: '[options] <file>',
-    load: async () => (await import('./commands/restore.ts')).defineRestore,
+    load: async () => (await import('./commands/cluster/restore.ts')).defineRestore,
   },
   recover: {
     summary: 'rebuild the swarm from surviving data after permanent quorum loss',
     takes: '[options]',
-    load: async () => (await import('./commands/recover.ts')).defineRecover,
+    load: async () => (await import('./commands/cluster/recover.ts')).defineRecover,
   },
   schema: {
     group: 'Editor and shell:',

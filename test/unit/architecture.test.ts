@@ -55,7 +55,7 @@ describe('one way to a run', () => {
     ]);
   });
 
-  const operator = 'src/cli/commands/log.ts';
+  const operator = 'src/cli/commands/cluster/log.ts';
 
   test.each([
     ['src/board/a.ts', 'findRun(runs, name);', 'internal to Project and Run'],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { linesFrom } from '../../../src/cli/commands/log.ts';
+import { linesFrom } from '../../../src/cli/commands/cluster/log.ts';
 import type { LogLine } from '../../../src/swarm/port.ts';
 
 /** An instance whose log begins behind a snapshot. */

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { plain } from '../../shell/plain-text.ts';
-import type { LogLine } from '../../swarm/port.ts';
-import { parseInteger, type ReachOptions, withReach } from '../options.ts';
-import { printResult, withSwarm } from '../reach.ts';
+import { plain } from '../../../shell/plain-text.ts';
+import type { LogLine } from '../../../swarm/port.ts';
+import { parseInteger, type ReachOptions, withReach } from '../../options.ts';
+import { printResult, withSwarm } from '../../reach.ts';
 import { printRawLog } from './log-raw.ts';
 
 /** Prints the replicated log. */

@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import { SwarmError } from '../../protocol/errors.ts';
-import { majority } from '../../protocol/state.ts';
-import { compareNodes, type Verdict } from '../../swarm/server/auditor.ts';
-import { EXIT } from '../exit.ts';
-import { type ReachOptions, withReach } from '../options.ts';
-import { packageVersion } from '../own-package.ts';
-import { clusterStatusOf, printResult, reachableFolder, tableLines, withSwarm } from '../reach.ts';
-import type { Column } from '../view/table.ts';
+import { SwarmError } from '../../../protocol/errors.ts';
+import { majority } from '../../../protocol/state.ts';
+import { compareNodes, type Verdict } from '../../../swarm/server/auditor.ts';
+import { EXIT } from '../../exit.ts';
+import { type ReachOptions, withReach } from '../../options.ts';
+import { packageVersion } from '../../own-package.ts';
+import { clusterStatusOf, printResult, reachableFolder, tableLines, withSwarm } from '../../reach.ts';
+import type { Column } from '../../view/table.ts';
 
 /** Checks that all nodes have the same state. */
 export function defineVerify(command: Command): void {

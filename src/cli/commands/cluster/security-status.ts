@@ -1,12 +1,12 @@
 import { Command } from 'commander';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
-import { DAY_MS } from '../../siblings/security-manager/authority.ts';
-import type { LinksAnswer } from '../../siblings/security-manager/request-handler.ts';
-import { type SecurityState, securityState } from '../../siblings/security-manager/status.ts';
-import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
-import type { LinkReport } from '../../transport/port.ts';
-import { warn } from '../exit.ts';
-import { type ReachOptions, withReach } from '../options.ts';
+import type { SwarmFolder } from '../../../shell/state-layout.ts';
+import { DAY_MS } from '../../../siblings/security-manager/authority.ts';
+import type { LinksAnswer } from '../../../siblings/security-manager/request-handler.ts';
+import { type SecurityState, securityState } from '../../../siblings/security-manager/status.ts';
+import { pack, REQUEST, unpack } from '../../../swarm/client/wire.ts';
+import type { LinkReport } from '../../../transport/port.ts';
+import { warn } from '../../exit.ts';
+import { type ReachOptions, withReach } from '../../options.ts';
 import {
   clusterStatusOf,
   printJson,
@@ -16,8 +16,8 @@ import {
   tableLines,
   withClient,
   withSwarm,
-} from '../reach.ts';
-import type { Column } from '../view/table.ts';
+} from '../../reach.ts';
+import type { Column } from '../../view/table.ts';
 
 export function statusCommand(): Command {
   return withReach(

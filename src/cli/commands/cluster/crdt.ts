@@ -1,8 +1,8 @@
 import { Command, Option } from 'commander';
-import { ifCode, SwarmError } from '../../protocol/errors.ts';
-import { present } from '../../protocol/present.ts';
-import { parseJson } from '../../protocol/stored-format.ts';
-import { CrdtClient } from '../../siblings/crdt-synchronizer/client.ts';
+import { ifCode, SwarmError } from '../../../protocol/errors.ts';
+import { present } from '../../../protocol/present.ts';
+import { parseJson } from '../../../protocol/stored-format.ts';
+import { CrdtClient } from '../../../siblings/crdt-synchronizer/client.ts';
 import {
   type ChangedJson,
   DATA_TYPES,
@@ -10,12 +10,12 @@ import {
   type Json,
   type ListedJson,
   type ReadingJson,
-} from '../../siblings/crdt-synchronizer/operation.ts';
-import { parseInteger, type ReachOptions, withReach } from '../options.ts';
-import { printResult, reachableFolder, tableLines, withClient } from '../reach.ts';
-import { claimantName } from '../task-requests.ts';
-import { blackboardLines } from '../view/status.ts';
-import type { Column } from '../view/table.ts';
+} from '../../../siblings/crdt-synchronizer/operation.ts';
+import { parseInteger, type ReachOptions, withReach } from '../../options.ts';
+import { printResult, reachableFolder, tableLines, withClient } from '../../reach.ts';
+import { claimantName } from '../../task-requests.ts';
+import { blackboardLines } from '../../view/status.ts';
+import type { Column } from '../../view/table.ts';
 
 const TYPES = 'or-map, or-set, rga-list, rga-text, pn-counter, g-counter, lww-register';
 

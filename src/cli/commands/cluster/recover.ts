@@ -1,20 +1,20 @@
 import type { Command } from 'commander';
-import { SwarmError } from '../../protocol/errors.ts';
-import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { openProject } from '../../swarm/data-dir/state-folder.ts';
+import { SwarmError } from '../../../protocol/errors.ts';
+import { standingSwarm } from '../../../swarm/data-dir/discovery.ts';
+import { openProject } from '../../../swarm/data-dir/state-folder.ts';
 import {
   findSurvivingData,
   hasMajority,
   type InitialState,
   initialStateFrom,
   type SurvivingData,
-} from '../../swarm/data-dir/surviving-data.ts';
-import { isImplicit } from '../../swarm/hosting/reshape.ts';
-import { finishReplacement, foundersOf, replaceSwarm } from '../../swarm/hosting/take-over.ts';
-import { EXIT } from '../exit.ts';
-import { type PlaceOptions, withPlace } from '../options.ts';
-import { printResult } from '../reach.ts';
-import { taskCounts } from '../view/status.ts';
+} from '../../../swarm/data-dir/surviving-data.ts';
+import { isImplicit } from '../../../swarm/hosting/reshape.ts';
+import { finishReplacement, foundersOf, replaceSwarm } from '../../../swarm/hosting/take-over.ts';
+import { EXIT } from '../../exit.ts';
+import { type PlaceOptions, withPlace } from '../../options.ts';
+import { printResult } from '../../reach.ts';
+import { taskCounts } from '../../view/status.ts';
 
 /** Makes a new swarm of the surviving data after a majority of the voters is lost. */
 export function defineRecover(command: Command): void {

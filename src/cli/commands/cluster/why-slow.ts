@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import { durationText } from '../../protocol/duration.ts';
-import { counted } from '../../protocol/text.ts';
-import { plain } from '../../shell/plain-text.ts';
-import { performanceBenchmarker } from '../../siblings/performance-benchmarker/client.ts';
-import type { SlowPart } from '../../siblings/performance-benchmarker/slow-parts.ts';
-import type { Wait, WhySlow } from '../../siblings/performance-benchmarker/why-slow.ts';
-import { type ReachOptions, withReach } from '../options.ts';
-import { printResult, tableLines, withSwarm } from '../reach.ts';
-import type { Column } from '../view/table.ts';
+import { durationText } from '../../../protocol/duration.ts';
+import { counted } from '../../../protocol/text.ts';
+import { plain } from '../../../shell/plain-text.ts';
+import { performanceBenchmarker } from '../../../siblings/performance-benchmarker/client.ts';
+import type { SlowPart } from '../../../siblings/performance-benchmarker/slow-parts.ts';
+import type { Wait, WhySlow } from '../../../siblings/performance-benchmarker/why-slow.ts';
+import { type ReachOptions, withReach } from '../../options.ts';
+import { printResult, tableLines, withSwarm } from '../../reach.ts';
+import type { Column } from '../../view/table.ts';
 
 /** Says what tasks wait for, and which part is slow. */
 export function defineWhySlow(command: Command): void {

@@ -1,29 +1,29 @@
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_VOTERS, MAX_WORK_CHARS } from '../../protocol/limits.ts';
-import { present } from '../../protocol/present.ts';
-import { stateAround } from '../../shell/user-folder.ts';
+import { SwarmError } from '../../../protocol/errors.ts';
+import { MAX_VOTERS, MAX_WORK_CHARS } from '../../../protocol/limits.ts';
+import { present } from '../../../protocol/present.ts';
+import { stateAround } from '../../../shell/user-folder.ts';
 import {
   type BenchOptions,
   type BenchRun,
   comparableSchema,
   compareRuns,
-} from '../../siblings/performance-benchmarker/bench.ts';
-import { performanceBenchmarker } from '../../siblings/performance-benchmarker/client.ts';
+} from '../../../siblings/performance-benchmarker/bench.ts';
+import { performanceBenchmarker } from '../../../siblings/performance-benchmarker/client.ts';
 import {
   type Interruption,
   type TemporarySwarm,
   type TemporarySwarmOptions,
   withTemporarySwarm,
-} from '../../siblings/performance-benchmarker/temporary-swarm.ts';
-import { WORKLOADS, type Workload } from '../../siblings/performance-benchmarker/workloads.ts';
-import { installAuthority } from '../../siblings/security-manager/authority.ts';
-import { readJsonText } from '../../swarm/data-dir/checked-json.ts';
-import { writeWhole } from '../../swarm/data-dir/files.ts';
-import { hasSecurity } from '../../swarm/data-dir/security-folder.ts';
-import { NODE_COMMAND } from '../../swarm/hosting/own-program.ts';
-import { EXIT, Interrupts, warn } from '../exit.ts';
+} from '../../../siblings/performance-benchmarker/temporary-swarm.ts';
+import { WORKLOADS, type Workload } from '../../../siblings/performance-benchmarker/workloads.ts';
+import { installAuthority } from '../../../siblings/security-manager/authority.ts';
+import { readJsonText } from '../../../swarm/data-dir/checked-json.ts';
+import { writeWhole } from '../../../swarm/data-dir/files.ts';
+import { hasSecurity } from '../../../swarm/data-dir/security-folder.ts';
+import { NODE_COMMAND } from '../../../swarm/hosting/own-program.ts';
+import { EXIT, Interrupts, warn } from '../../exit.ts';
 import {
   jsonOption,
   type PlaceOptions,
@@ -32,11 +32,11 @@ import {
   readGiven,
   withExamples,
   withPlace,
-} from '../options.ts';
-import { packageVersion } from '../own-package.ts';
-import { clusterStatusOf, OPERATOR, printResult, reachableFolder, tableLines, withClient } from '../reach.ts';
-import { type BenchReport, benchLines, comparisonLines } from '../view/bench.ts';
-import { benchPage } from '../view/bench-page.ts';
+} from '../../options.ts';
+import { packageVersion } from '../../own-package.ts';
+import { clusterStatusOf, OPERATOR, printResult, reachableFolder, tableLines, withClient } from '../../reach.ts';
+import { type BenchReport, benchLines, comparisonLines } from '../../view/bench.ts';
+import { benchPage } from '../../view/bench-page.ts';
 
 const MAX_IN_FLIGHT = 10_000;
 const MAX_RATE = 100_000;

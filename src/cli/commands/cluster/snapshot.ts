@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
-import type { NodeJson } from '../../swarm/client/status.ts';
-import type { SnapshotTaken } from '../../swarm/client/wire.ts';
-import { EXIT } from '../exit.ts';
-import { type ReachOptions, withReach } from '../options.ts';
-import { clusterStatusOf, printResult, reachableFolder, withClient } from '../reach.ts';
+import { SwarmError } from '../../../protocol/errors.ts';
+import type { SwarmFolder } from '../../../shell/state-layout.ts';
+import type { NodeJson } from '../../../swarm/client/status.ts';
+import type { SnapshotTaken } from '../../../swarm/client/wire.ts';
+import { EXIT } from '../../exit.ts';
+import { type ReachOptions, withReach } from '../../options.ts';
+import { clusterStatusOf, printResult, reachableFolder, withClient } from '../../reach.ts';
 
 /** Takes snapshots now instead of when the log has grown long. */
 export function defineSnapshot(command: Command): void {

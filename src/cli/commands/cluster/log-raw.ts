@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
-import { SwarmError } from '../../protocol/errors.ts';
-import { isId, type NodeId } from '../../protocol/ids.ts';
-import { plain } from '../../shell/plain-text.ts';
+import { SwarmError } from '../../../protocol/errors.ts';
+import { isId, type NodeId } from '../../../protocol/ids.ts';
+import { plain } from '../../../shell/plain-text.ts';
 import {
   checkData,
   findOfflineLog,
@@ -13,13 +13,13 @@ import {
   readOfflineSegment,
   readStretches,
   type Stretch,
-} from '../../storage/offline-log.ts';
-import { findInstance } from '../../swarm/data-dir/discovery.ts';
-import { openProject } from '../../swarm/data-dir/state-folder.ts';
-import { decodeEnvelope } from '../../tasks/commands/codec.ts';
-import { EXIT } from '../exit.ts';
-import type { PlaceOptions } from '../options.ts';
-import { printResult } from '../reach.ts';
+} from '../../../storage/offline-log.ts';
+import { findInstance } from '../../../swarm/data-dir/discovery.ts';
+import { openProject } from '../../../swarm/data-dir/state-folder.ts';
+import { decodeEnvelope } from '../../../tasks/commands/codec.ts';
+import { EXIT } from '../../exit.ts';
+import type { PlaceOptions } from '../../options.ts';
+import { printResult } from '../../reach.ts';
 
 /** Prints a log as it is stored on disk. Sets exit code 1 if it is corrupt. */
 export async function printRawLog(raw: string, options: PlaceOptions): Promise<void> {

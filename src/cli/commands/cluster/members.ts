@@ -1,20 +1,20 @@
 import { Command } from 'commander';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { NodeId } from '../../protocol/ids.ts';
-import { type Configuration, members } from '../../protocol/state.ts';
-import type { ClusterStatus } from '../../swarm/client/status.ts';
+import { SwarmError } from '../../../protocol/errors.ts';
+import type { NodeId } from '../../../protocol/ids.ts';
+import { type Configuration, members } from '../../../protocol/state.ts';
+import type { ClusterStatus } from '../../../swarm/client/status.ts';
 import {
   applyChange,
   type Changed,
   type MembershipAccess,
   promoteOnceReady,
   withCoordinator,
-} from '../../swarm/members/change-members.ts';
-import type { MembershipRequest } from '../../swarm/members/membership.ts';
-import { type ReachOptions, withReach } from '../options.ts';
-import { packageVersion } from '../own-package.ts';
-import { OPERATOR, printResult, reachableFolder, tableLines } from '../reach.ts';
-import type { Column } from '../view/table.ts';
+} from '../../../swarm/members/change-members.ts';
+import type { MembershipRequest } from '../../../swarm/members/membership.ts';
+import { type ReachOptions, withReach } from '../../options.ts';
+import { packageVersion } from '../../own-package.ts';
+import { OPERATOR, printResult, reachableFolder, tableLines } from '../../reach.ts';
+import type { Column } from '../../view/table.ts';
 
 /** Lists voters and learners, and changes them through the coordinator's log. */
 export function defineMembers(command: Command): void {

@@ -1,11 +1,11 @@
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
-import { durationText } from '../../protocol/duration.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_VOTERS } from '../../protocol/limits.ts';
-import { present } from '../../protocol/present.ts';
-import { counted } from '../../protocol/text.ts';
-import { type QuorumManager, quorumManager } from '../../siblings/quorum-manager/client.ts';
-import type { Adjustment, Policy, Strategy } from '../../siblings/quorum-manager/policy.ts';
+import { durationText } from '../../../protocol/duration.ts';
+import { SwarmError } from '../../../protocol/errors.ts';
+import { MAX_VOTERS } from '../../../protocol/limits.ts';
+import { present } from '../../../protocol/present.ts';
+import { counted } from '../../../protocol/text.ts';
+import { type QuorumManager, quorumManager } from '../../../siblings/quorum-manager/client.ts';
+import type { Adjustment, Policy, Strategy } from '../../../siblings/quorum-manager/policy.ts';
 import {
   type MemberView,
   type Plan,
@@ -13,11 +13,11 @@ import {
   type PolicyChanges,
   planSchema,
   type QuorumStatus,
-} from '../../siblings/quorum-manager/requests.ts';
-import { readJsonText } from '../../swarm/data-dir/checked-json.ts';
-import { parseInteger, parseTime, type ReachOptions, readGiven, withReach } from '../options.ts';
-import { printResult, tableLines, withSwarm } from '../reach.ts';
-import type { Column } from '../view/table.ts';
+} from '../../../siblings/quorum-manager/requests.ts';
+import { readJsonText } from '../../../swarm/data-dir/checked-json.ts';
+import { parseInteger, parseTime, type ReachOptions, readGiven, withReach } from '../../options.ts';
+import { printResult, tableLines, withSwarm } from '../../reach.ts';
+import type { Column } from '../../view/table.ts';
 
 const STRATEGIES = ['network', 'performance', 'fault-tolerance', 'hybrid'];
 

@@ -1,12 +1,20 @@
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { NodeId } from '../../protocol/ids.ts';
-import { writeAccessFolder } from '../../siblings/security-manager/access-folder.ts';
-import { certifyClient, createClient, createJoinToken, revoke } from '../../siblings/security-manager/manager.ts';
-import { CLIENT_ROLES, type ClientRole } from '../../siblings/security-manager/records.ts';
-import { parseTime, parseTimeOrOff, type ReachOptions, withReach } from '../options.ts';
-import { clusterStatusOf, OPERATOR, printJson, printLine, printResult, reachableFolder, withSwarm } from '../reach.ts';
+import { SwarmError } from '../../../protocol/errors.ts';
+import type { NodeId } from '../../../protocol/ids.ts';
+import { writeAccessFolder } from '../../../siblings/security-manager/access-folder.ts';
+import { certifyClient, createClient, createJoinToken, revoke } from '../../../siblings/security-manager/manager.ts';
+import { CLIENT_ROLES, type ClientRole } from '../../../siblings/security-manager/records.ts';
+import { parseTime, parseTimeOrOff, type ReachOptions, withReach } from '../../options.ts';
+import {
+  clusterStatusOf,
+  OPERATOR,
+  printJson,
+  printLine,
+  printResult,
+  reachableFolder,
+  withSwarm,
+} from '../../reach.ts';
 import { changeMembers } from './members.ts';
 
 const HOUR_MS = 3_600_000;

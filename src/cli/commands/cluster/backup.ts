@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { SwarmError } from '../../protocol/errors.ts';
-import { checkpointDocuments } from '../../siblings/crdt-synchronizer/checkpoint-all.ts';
-import { encodeBackup } from '../../swarm/recovery/backup-file.ts';
-import { createBackup, writeDurably } from '../../swarm/recovery/create-backup.ts';
-import { type ReachOptions, withReach } from '../options.ts';
-import { packageVersion } from '../own-package.ts';
-import { OPERATOR, printResult, reachableFolder } from '../reach.ts';
-import { taskCounts } from '../view/status.ts';
+import { SwarmError } from '../../../protocol/errors.ts';
+import { checkpointDocuments } from '../../../siblings/crdt-synchronizer/checkpoint-all.ts';
+import { encodeBackup } from '../../../swarm/recovery/backup-file.ts';
+import { createBackup, writeDurably } from '../../../swarm/recovery/create-backup.ts';
+import { type ReachOptions, withReach } from '../../options.ts';
+import { packageVersion } from '../../own-package.ts';
+import { OPERATOR, printResult, reachableFolder } from '../../reach.ts';
+import { taskCounts } from '../../view/status.ts';
 
 /** Writes the state of a running swarm to one file. */
 export function defineBackup(command: Command): void {
