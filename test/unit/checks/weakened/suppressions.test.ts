@@ -47,3 +47,7 @@ test('the suppression of a moved file is not new, but that of a copy is', async 
   expect(await findings(project.files, { 'a.ts': undefined, 'b.ts': text })).toEqual([]);
   expect(await findings(project.files, { 'b.ts': text })).toHaveLength(1);
 });
+
+testEdits({ files: { 'raft-manager.yaml': 'verify: make\n' } }, 'raft-manager.yaml', [
+  ['verify: make\ntasks: []\n', 'the settings of later runs are changed or removed'],
+]);

@@ -1,0 +1,11 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { allowProjectFile } from '../../../src/runs/config/project-file.ts';
+import { sha256Of } from '../../../src/shell/digest.ts';
+
+/** Writes `raft-manager.yaml` and allows it, in the trust store that the test has set up for this process. */
+export async function writeAllowed(directory: string, text: string): Promise<void> {
+  const path = join(directory, 'raft-manager.yaml');
+  writeFileSync(path, text);
+  await allowProjectFile({ path, sha256: sha256Of(text) }, {});
+}
