@@ -9,10 +9,11 @@ const INTRODUCTION = `A task file is one YAML or JSON document of at most ${MAX_
 errors. A number or boolean in place of a string is read as it is written. Keys marked † are an error unless the task has
 \`workspace: worktree\`; at the top level, at least one task must have it.
 
-[Task files](../guides/task-files.md) shows how to write and run one.`;
+[Task files](../guides/task-files.md) shows how to write and run one. [\`raft-manager.yaml\`](../guides/project.md) has the same
+top level, without \`tasks\` and \`goal\`.`;
 
-const PRECEDENCE = `A task's own key overrides a flag of [\`run\`](cli.md#run), and the flag overrides the key at the top level. Lists and maps are
-replaced, not merged. The exceptions:
+const PRECEDENCE = `A task's own key overrides a flag of [\`run\`](cli.md#run), and the flag overrides the top level, which overrides the project
+file. Lists and maps other than \`env\` and \`envFrom\` are replaced. The exceptions:
 
 - \`--no-review\`, \`--sandbox\` and \`--sandbox-host\` also override the keys of every task. \`--sandbox strict\` without
   \`--sandbox-host\` rejects a file that has \`sandboxHosts\`.

@@ -1,5 +1,6 @@
 /** Turns the tasks of any surface into those of the log. */
 
+import { basename } from 'node:path';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
@@ -10,7 +11,13 @@ import { FILE_KEYS, type Fields, type FileKey, namesOf, pickFields, SHARED_KEYS,
 import { checkGraph } from './graph.ts';
 import { FILE_ONLY } from './keys.ts';
 import { describe, MAX_TOLD, type Positions, type Problem, quoted, refuse, whileFew } from './problems.ts';
-import { keysForExecutor, PROJECT_KEYS, type ProjectKeys, skippedCheckWarnings } from './project-keys.ts';
+import {
+  keysForExecutor,
+  PROJECT_FILE_NAME,
+  PROJECT_KEYS,
+  type ProjectKeys,
+  skippedCheckWarnings,
+} from './project-keys.ts';
 import { type PlacedTask, readMap, readTask, rejectWorktreeKeys } from './read-task.ts';
 import { reject } from './values.ts';
 
@@ -46,6 +53,7 @@ export interface TaskFile extends RunFields {
   readonly defaults: TaskDefaults;
   /** The settings that the file itself has. */
   readonly topLevel: ProjectKeys;
+  readonly hasProjectFile: boolean;
   /** About text that is valid, but probably not read as intended: `file:line:column: problem; remedy`. */
   readonly warnings: readonly string[];
   /** For errors that depend on the swarm; see `checkCapabilities` and `checkWork`. */
@@ -63,7 +71,7 @@ export function admitTasks(input: TaskInput, besides: Besides = {}): TaskFile {
   const { cuts = [], logFields, name, place, root } = input;
   const isInline = logFields !== undefined;
   const problems = [...(input.problems ?? [])];
-  const { entries, fields = {} } = (root && readTopLevel(root, problems)) ?? {};
+  const { entries, fields = {} } = (root && readTopLevel(root, name, problems)) ?? {};
   const project = keysForExecutor(besides.project ?? {}, fields.executor);
   const {
     $schema: _forEditors,
@@ -93,13 +101,17 @@ export function admitTasks(input: TaskInput, besides: Besides = {}): TaskFile {
     tasks: tasks.map(({ spec }) => spec),
     defaults,
     topLevel,
+    hasProjectFile: besides.project !== undefined,
     warnings,
     origin: { name, place, tasks },
   };
 }
 
-function readTopLevel(root: YamlValue, problems: Problem[]): ReturnType<typeof readMap<FileKey>> {
-  const remedy = 'start with `tasks:` followed by a list of tasks';
+function readTopLevel(root: YamlValue, name: string, problems: Problem[]): ReturnType<typeof readMap<FileKey>> {
+  const remedy =
+    basename(name) === PROJECT_FILE_NAME
+      ? 'the settings of a project apply by themselves, so specify a task file'
+      : 'start with `tasks:` followed by a list of tasks';
   if (root.kind === 'empty') return reject(root, `the file is empty; ${remedy}`, problems);
   const map = readMap(root, { what: 'a task file', keys: FILE_KEYS }, problems);
   if (map?.entries.has('tasks') === false) reject(root, `missing \`tasks\`; ${remedy}`, problems);

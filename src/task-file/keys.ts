@@ -87,7 +87,7 @@ export const FILE_ONLY = {
   },
   executor: {
     type: types.EXECUTOR,
-    default: 'the installed client if the file has a `goal` and a prompt, otherwise `command`',
+    default: 'the installed client for prompts if there is a `goal` or a project file, otherwise `command`',
     description: 'The agent that works on prompts. `--executor` and the executor of an agent file take precedence.',
     page: 'guides/executors.md',
   },

@@ -36,6 +36,7 @@ export const LINUX_ONLY = [
   'test/e2e/cli/init-terminal.test.ts',
   'test/e2e/cli/plan-terminal.test.ts',
   'test/e2e/runs/mcp-worker.test.ts',
+  'test/e2e/runs/project-file.test.ts',
   'test/e2e/runs/daemons.test.ts',
   'test/unit/shell/marked-processes.test.ts',
   'test/unit/worktree/steps/daemons.test.ts',

@@ -8,7 +8,7 @@ import { printResult } from '../reach.ts';
 
 const HELP = `
 A value comes from the first of: the task, a flag, the task file,
-${PROJECT_FILE_NAME}, detection.
+${PROJECT_FILE_NAME}, detection. Only "plan" detects setup and verify.
 
 Examples:
   raft-manager config
@@ -34,14 +34,14 @@ function configLines({ projectFile, settings }: EffectiveConfig, taskFile = ''):
   const labels: Readonly<Record<Setting['source'], string>> = {
     'task-file': taskFile,
     'project-file': PROJECT_FILE_NAME,
-    detected: 'detected, for "plan"',
+    detected: 'detected',
     default: 'default',
   };
   const keyWidth = Math.max(...settings.map(({ key }) => key.length));
   const sourceWidth = Math.max(...settings.map(({ source }) => labels[source].length));
   const settingLine = ({ detail, key, source, value }: Setting): string => {
     const text = valueText(value ?? (source === 'default' ? detail : null) ?? 'none');
-    const evidence = source === 'detected' ? `  (${detail})` : '';
+    const evidence = source === 'detected' ? `  (${key === 'executor' ? '' : 'for "plan": '}${detail})` : '';
     return `${key.padEnd(keyWidth)}  ${labels[source].padEnd(sourceWidth)}  ${text}${evidence}`;
   };
   const heading =

@@ -54,7 +54,7 @@ export function nextSteps(command: string, extent: Extent): readonly string[] {
     '',
     'Next: restart Claude Code in this directory, approve the MCP server "raft-manager", and ask for the swarm status.',
     `The swarm starts with the first session, or with "${command} up". The hooks of the installed agents are already`,
-    `trusted; to trust those of your own agents, run "${command} hooks allow FILE".`,
+    `trusted; to trust those of your own agents, run "${command} trust FILE".`,
     ...(extent === 'all' ? [] : [`To add the four specialist agents and all tools, run "${command} init --all".`]),
   ];
 }

@@ -31,7 +31,7 @@ export async function decideHooks(definition: AgentDefinition, required: boolean
   if (hooks.pre.length + hooks.post.length === 0) return { kind: 'allowed' };
   const verdict = openTrustStore().check(source);
   if (verdict === 'allowed' || verdict === 'packaged') return { kind: 'allowed' };
-  const reason = `the hooks of ${name} ${WHY_NOT[verdict]}; to allow them, run: raft-manager hooks allow ${shellWord(source.path)}`;
+  const reason = `the hooks of ${name} ${WHY_NOT[verdict]}; to allow them, run: raft-manager trust ${shellWord(source.path)}`;
   return { kind: 'denied', reason, required };
 }
 

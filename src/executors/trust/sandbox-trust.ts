@@ -97,5 +97,5 @@ function ignoredNotice({ hosts, path }: RegistryFile): string {
 }
 
 function allowCommand(path: string): string {
-  return `raft-manager hooks allow ${shellWord(path)}`;
+  return `raft-manager trust ${shellWord(path)}`;
 }

@@ -1,4 +1,5 @@
 /** The value of every setting that new work would get, and where it comes from. */
+
 import { ifBadInput } from '../../protocol/errors.ts';
 import { admitTasks } from '../../task-file/admit.ts';
 import { overlay } from '../../task-file/checks.ts';
@@ -9,6 +10,7 @@ import { withoutSecret } from '../../views/secrets.ts';
 import type { RunContext } from '../context.ts';
 import { detectClient } from '../planning/detect/client.ts';
 import { detectCommands } from '../planning/detect/commands.ts';
+import { detectsClient } from '../planning/executor-choice.ts';
 import { findProjectFile, type ProjectFile, whyNotAllowed } from './project-file.ts';
 
 export interface Setting {
@@ -16,7 +18,7 @@ export interface Setting {
   readonly key: string;
   /** As a file has it, without secrets. Null: not set. */
   readonly value: unknown;
-  /** `detected` values are those that `plan` would choose. */
+  /** Only `plan` uses `detected` commands. */
   readonly source: 'task-file' | 'project-file' | 'detected' | 'default';
   /** The evidence for a detected value, or a description of the default. */
   readonly detail: string | null;
@@ -35,14 +37,13 @@ type Context = Pick<RunContext, 'cwd' | 'environment'>;
 export async function effectiveConfig(context: Context, taskFile?: string): Promise<EffectiveConfig> {
   const file = await findProjectFile(context);
   const project = file?.keys ?? {};
-  const admitted = taskFile === undefined ? undefined : admitTasks(await openTasks({ path: taskFile }), { project });
+  const admitted =
+    taskFile === undefined ? undefined : admitTasks(await openTasks({ path: taskFile }), { project: file?.keys });
   const inTaskFile = admitted?.topLevel ?? {};
   const [values, overrides] = [valuesOf(overlay<ProjectKeys>(project, inTaskFile)), valuesOf(inTaskFile)];
-  // `run` detects no commands, and a client only for a goal.
+  // `run` detects no commands.
   const choices = [
-    ...(admitted === undefined || admitted.defaults.goal !== undefined
-      ? [await detectClient(context.environment)]
-      : []),
+    ...(admitted === undefined || detectsClient(admitted) ? [await detectClient(context.environment)] : []),
     ...(admitted === undefined
       ? ((await detectCommands(context.cwd, context.environment).catch(ifBadInput)) ?? [])
       : []),

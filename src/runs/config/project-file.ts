@@ -4,7 +4,7 @@ import { existsSync, lstatSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Environment } from '../../hooks/environment.ts';
 import type { HookSource, TrustVerdict } from '../../hooks/trust.ts';
-import { SwarmError } from '../../protocol/errors.ts';
+import { ifBadInput, SwarmError } from '../../protocol/errors.ts';
 import { sha256Of } from '../../shell/digest.ts';
 import { isWithin } from '../../shell/files.ts';
 import { shellWord } from '../../shell/processes.ts';
@@ -45,7 +45,10 @@ export function locateProjectFile({ cwd, environment }: Caller): string | undefi
 /** The project file, allowed or not; undefined if there is none. @throws SwarmError as `readProjectFile` */
 export async function findProjectFile(caller: Caller): Promise<ProjectFile | undefined> {
   const path = locateProjectFile(caller);
-  return path === undefined ? undefined : readProjectFile(path);
+  if (path !== undefined) return readProjectFile(path);
+  const misnamed = projectFilePath(caller.cwd).replace(/yaml$/, 'yml');
+  if (!existsSync(misnamed) || (await readProjectFile(misnamed).catch(ifBadInput)) === undefined) return undefined;
+  throw new SwarmError('BAD_INPUT', `the settings in ${misnamed} would be ignored; rename it to ${PROJECT_FILE_NAME}`);
 }
 
 /**

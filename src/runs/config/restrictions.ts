@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { checkSpecOf } from '../../task-file/checks.ts';
-import { writeKeys } from '../../task-file/fields.ts';
+import { quoted } from '../../task-file/problems.ts';
 import { PROJECT_FILE_NAME, PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '../../task-file/project-keys.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
@@ -20,6 +20,8 @@ function taskRules(keys: ProjectKeys, project: ProjectKeys): Rules {
     sandboxHosts:
       (project.sandbox ?? project.sandboxHosts) !== undefined &&
       (keys.sandboxHosts ?? []).some((host) => !project.sandboxHosts?.includes(host)),
+    env: Object.entries(project.env ?? {}).some(([name, value]) => keys.env?.[name] !== value),
+    envFrom: (project.envFrom ?? []).some((name) => !keys.envFrom?.includes(name)),
     timeout: exceeds(keys.timeoutMs, project.timeoutMs),
     maxTurns: exceeds(keys.maxTurns, project.maxTurns),
     ...(keys.workspace === 'worktree' && worktreeRules(keys, project)),
@@ -59,7 +61,7 @@ export function checkTasksWithin(project: ProjectKeys, tasks: readonly TaskSpec[
       ...worktree,
       workspace: worktree ? 'worktree' : 'shared',
     } as const;
-    rejectLoosened(taskRules(keys, project), { project, subject: `task ${spec.id}` });
+    rejectLoosened(taskRules(keys, project), `task ${spec.id}`);
   }
 }
 
@@ -73,17 +75,11 @@ export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
     hardBudget: project.hardBudget === true && keys.hardBudget !== true,
     pr: project.pr === true && keys.pr === false,
   };
-  rejectLoosened(rules, { project, subject: 'the run' });
+  rejectLoosened(rules, 'the run');
 }
 
-function rejectLoosened(
-  rules: Rules,
-  { project, subject }: { readonly project: ProjectKeys; readonly subject: string },
-): void {
-  const values = writeKeys(PROJECT_KEYS, project);
-  const loosened = PROJECT_KEYS.filter((key) => rules[key]).map(
-    (key) => `\`${key}: ${JSON.stringify(values[key] ?? [])}\``,
-  );
+function rejectLoosened(rules: Rules, subject: string): void {
+  const loosened = PROJECT_KEYS.filter((key) => rules[key]).map(quoted);
   if (loosened.length === 0) return;
   const message = `${subject} overrides ${loosened.join(', ')} of ${PROJECT_FILE_NAME}, which only the user may do; omit these settings, or ask the user to use the command line`;
   throw new SwarmError('BAD_INPUT', message);

@@ -9,16 +9,17 @@ import type { Choice } from './detect/choice.ts';
 
 /**
  * The executor for a task file, unless the options or their agent files name one: that of the file, else the installed
- * client if the file has a goal and prompts.
+ * client if `detectsClient`.
  *
  * @throws SwarmError BAD_INPUT if a client is needed and none is installed.
  */
 export async function executorFor(
-  { defaults, executor, tasks }: TaskFile,
+  file: TaskFile,
   options: BootstrapOptions,
   { environment, warn, inform = warn }: Pick<RunContext, 'environment' | 'inform' | 'warn'>,
 ): Promise<ExecutorName | undefined> {
-  if (executor === undefined && (defaults.goal === undefined || !tasks.some(isPrompt))) return undefined;
+  const { executor } = file;
+  if (executor === undefined && !detectsClient(file)) return undefined;
   if ((options.executor ?? options.worker) !== undefined) return undefined;
   if ((await workforceFrom(options)).name !== 'command') return undefined;
   if (executor !== undefined) return executor;
@@ -28,6 +29,12 @@ export async function executorFor(
   if (detected === undefined) throw noClient(client);
   inform(`using ${detected} (${client.reason}); --executor chooses another client`);
   return detected;
+}
+
+/** A client costs money, so a task file gets one unasked only with a goal, or in a project that the user has set up. */
+export function detectsClient({ defaults, hasProjectFile, origin, tasks }: TaskFile): boolean {
+  if (!hasProjectFile) return defaults.goal !== undefined && tasks.some(isPrompt);
+  return tasks.some(isPrompt) || origin.tasks.some(({ steps }) => steps?.review && !steps.review.executor);
 }
 
 /** Undefined if no client was found. */

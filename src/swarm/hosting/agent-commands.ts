@@ -54,5 +54,5 @@ export async function stepsIn(files: readonly string[]): Promise<Pick<TaskDefaul
 async function requirePermission(source: AgentDefinition['source'], what: string): Promise<void> {
   const { openTrustStore } = await import('../../executors/trust/hook-policy.ts');
   if (openTrustStore().check(source) === 'allowed') return;
-  throw new SwarmError('HOOK_DENIED', `${what}; to allow it, run: raft-manager hooks allow ${shellWord(source.path)}`);
+  throw new SwarmError('HOOK_DENIED', `${what}; to allow it, run: raft-manager trust ${shellWord(source.path)}`);
 }

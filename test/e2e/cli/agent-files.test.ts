@@ -50,12 +50,12 @@ describe('hooks of a file that comes from elsewhere', () => {
     expect(stderr).toContain(
       `running tasks without hooks: the hooks of head-gardener have not been allowed on this machine`,
     );
-    expect(stderr).toContain(`raft-manager hooks allow ${agent}`);
+    expect(stderr).toContain(`raft-manager trust ${agent}`);
     expect(task.hooks).toEqual([
       expect.objectContaining({
         outcome: 'denied',
         stdout: '',
-        stderr: expect.stringContaining('hooks allow'),
+        stderr: expect.stringContaining('trust'),
       }),
     ]);
   });
@@ -67,7 +67,7 @@ describe('hooks of a file that comes from elsewhere', () => {
     expect({ exitCode, stdout, stderr }).toEqual({
       exitCode: 2,
       stdout: '',
-      stderr: expect.stringMatching(/hooks allow .*\[HOOK_DENIED\]/),
+      stderr: expect.stringMatching(/trust .*\[HOOK_DENIED\]/),
     });
     expect(project.processes()).toEqual([]);
   });

@@ -76,7 +76,7 @@ describe('a run with the packaged coder', () => {
     project.repository.commit({ '.npmrc': 'registry=https://packages.test\n' });
     const { exitCode, stderr } = await project.run(['run', project.plan({ into: 'main', tasks }), ...flags]);
     expect(exitCode, stderr).toBe(0);
-    expect(stderr.match(/the sandbox blocks packages\.test.*hooks allow/g)).toHaveLength(1);
+    expect(stderr.match(/the sandbox blocks packages\.test.*trust/g)).toHaveLength(1);
     expect(project.files('main')).toEqual(['.npmrc', 'a.txt', 'base.txt']);
     expect(project.repository.git('show', 'main:a.txt')).toBe('kept');
     expect(project.repository.git('status', '--porcelain')).toBe('');

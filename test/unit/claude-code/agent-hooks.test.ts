@@ -164,7 +164,7 @@ describe('the hooks of an agent’s definition', () => {
     const play = await withAgent(NOTES, { allowed: false });
     const { exitCode, said } = await play.hook(ofAgent(CALL));
     expect(exitCode).toBe(0);
-    expect(said).toEqual({ systemMessage: expect.stringContaining('raft-manager hooks allow') });
+    expect(said).toEqual({ systemMessage: expect.stringContaining('raft-manager trust') });
     expect(() => readFileSync(`${play.folder}/notes`)).toThrow('ENOENT');
   });
 

@@ -54,7 +54,7 @@ describe('any command may run in the sandbox', () => {
   test("for a repository's agent only while the user has allowed its text", async () => {
     const { agentAt, checkout } = openMachine();
     const agent = await agentAt('checkout/a.md', textOf('sandbox: auto'));
-    const refused = { unasked: false, notice: expect.stringContaining(`hooks allow ${checkout}/a.md`) };
+    const refused = { unasked: false, notice: expect.stringContaining(`trust ${checkout}/a.md`) };
     expect(decideUnasked(agent, join(checkout, 'package'))).toEqual(refused);
     await openTrustStore().allow(agent.source);
     expect(decideUnasked(agent, checkout)).toEqual({ unasked: true });
@@ -89,7 +89,7 @@ describe('any command may run in the sandbox', () => {
 test("a repository's registry counts only while the user has allowed the file", async () => {
   const { checkout, environment, write } = openMachine();
   const hosts = () => taskHosts({ sandboxHosts: ['listed.test'] }, checkout, environment);
-  const ignored = { hosts: ['listed.test'], notices: [expect.stringContaining(`hooks allow ${checkout}/.npmrc`)] };
+  const ignored = { hosts: ['listed.test'], notices: [expect.stringContaining(`trust ${checkout}/.npmrc`)] };
   write('checkout/.npmrc', 'registry=https://registry.npmjs.org\n@a:registry=https://listed.test');
   expect(hosts().notices).toEqual([]);
   write('checkout/.npmrc', 'registry=https://a.test');

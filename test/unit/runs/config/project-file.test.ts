@@ -56,6 +56,20 @@ test('a directory without git has a project file, whose trust a link cannot borr
   await expect(agentsIn(top)).rejects.toThrow('links to a file outside the project');
 });
 
+test('settings under the extension .yml are not ignored', async () => {
+  const { top } = new TestRepository();
+  write(top, { 'raft-manager.yml': 'verify: make' });
+  await expect(agentsIn(top)).rejects.toThrow('rename it');
+});
+
+test('in a project that is set up, a prompt without a goal gets the installed client', async () => {
+  const bench = new PlanningBench(FILES);
+  await writeAllowed(bench.repository.top, 'agents: 1');
+  const context = bench.context({ environment: { ...process.env, RAFT_MANAGER_CLAUDE: 'true' } });
+  const run = await planRun({ name: 'p', text: 'tasks: [{id: a, prompt: x}]' }, BOOTSTRAP_DEFAULTS, context);
+  expect(run.settings.roster.executor).toBe('claude-code');
+});
+
 test('a plan copies nothing from the file, and its run names the sources', async () => {
   const bench = new PlanningBench(FILES);
   const { executor, ...request } = bench.request([{ tasks: [{ id: 'a', prompt: 'x' }] }]);

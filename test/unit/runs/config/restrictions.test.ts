@@ -11,12 +11,13 @@ test.each([
   ['verify: make', 'verify: "true"'],
   ['verify: make', 'workspace: shared'],
   ['verify: make', 'directory: docs'],
+  ['env: {STRICT: 1}', 'env: {STRICT: 0}'],
   ['setup: make', 'setup: rm Makefile'],
   ['testReport: a.xml', 'testReport: false'],
   ['sandbox: strict', 'sandboxHosts: [a.test]'],
   ['review: {model: opus}', 'review: {model: haiku}'],
 ])('with %s, a model cannot choose %s', (project, chosen) => {
-  expect(() => check(project, chosen)).toThrow(`overrides \`${chosen.split(':')[0]}:`);
+  expect(() => check(project, chosen)).toThrow(`overrides \`${chosen.split(':')[0]}\``);
 });
 
 test.each([
@@ -30,7 +31,7 @@ test.each([
   ['pr', 'true', 'false'],
   ...['agents', 'budgetUsd', 'budgetTokens', 'timeout', 'maxTurns', 'maxFileSize'].map((key) => [key, '1', '2']),
 ])('a model can tighten `%s` to %s, but not loosen it to %s', (key, tight, loose) => {
-  expect(() => check(`${key}: ${tight}`, `${key}: ${loose}`)).toThrow(`overrides \`${key}:`);
+  expect(() => check(`${key}: ${tight}`, `${key}: ${loose}`)).toThrow(`overrides \`${key}\``);
   expect(() => check(`${key}: ${loose}`, `${key}: ${tight}`)).not.toThrow();
   expect(() => check('', `${key}: ${loose}`)).not.toThrow();
 });

@@ -15,7 +15,7 @@ test('commands of an agent file prove tasks only after a person has allowed them
   vi.stubEnv('RAFT_MANAGER_TRUST_DIR', join(folder, 'trust'));
   const path = join(folder, 'builder.md');
   writeFileSync(path, '---\nname: builder\ndescription: builds\nsetup: npm ci\nverify: npm test\n---\nBuild.\n');
-  const denied = { code: 'HOOK_DENIED', message: expect.stringContaining(`raft-manager hooks allow ${path}`) };
+  const denied = { code: 'HOOK_DENIED', message: expect.stringContaining(`raft-manager trust ${path}`) };
   await expect(stepsIn([path])).rejects.toMatchObject(denied);
   await openTrustStore().allow((await loadAgentFile(path)).source);
   expect(await stepsIn([path])).toEqual({ setup: 'npm ci', verify: 'npm test' });
