@@ -43,6 +43,7 @@ export function runAnswer({ cursor, run, tasks }: RunSnapshot, warnings: readonl
   const rows = shown.map((task) => taskRow(run, task, needsReview(task) ? choicesOf(task) : []));
   const next = nextStep(run, { cursor, pending: rows.find(({ choices }) => choices !== undefined)?.taskId });
   const queue = [shownQueue(run)].find(isQueueNotable);
+  const more = tasks.length > rows.length ? `and ${tasks.length - rows.length} more tasks; see task_list` : undefined;
   const lines = [
     headOf(run),
     ...(queue === undefined ? [] : [queueText(queue)]),
@@ -50,10 +51,10 @@ export function runAnswer({ cursor, run, tasks }: RunSnapshot, warnings: readonl
       ({ taskId, state, phase = null, interrupted, ...rest }) =>
         `${taskId} ${stateAndPhase({ state, phase, ...present({ interrupted }) })}: ${asData(rest)}`,
     ),
-    ...(tasks.length > rows.length ? [`and ${tasks.length - rows.length} more tasks; see task_list`] : []),
+    ...(more === undefined ? [] : [more]),
     `Next: ${next}`,
   ];
-  const data = { ...rowOf(run), ...present({ queue: queue && queueRow(queue) }), tasks: rows, cursor, next };
+  const data = { ...rowOf(run), ...present({ queue: queue && queueRow(queue), more }), tasks: rows, cursor, next };
   return withWarnings({ data, text: lines.join('\n') }, warnings);
 }
 

@@ -102,10 +102,15 @@ export const taskIdSchema = z.string();
 export const fenceSchema = z.int().positive();
 export const pathsSchema = z.array(z.string()).min(1);
 
-/** The result of a tool: structured data for programs, and a text that is enough for a model to act on. */
+/** The result of a tool. Each part must be enough to act on: Claude Code shows its model only `data`, others only `text`. */
 export interface Answer<Data> {
   readonly data: Data;
   readonly text: string;
+}
+
+/** Repeats in the data a short text that says more than its fields. */
+export function withSummary<Data>({ data, text }: Answer<Data>): Answer<Data> {
+  return { data: { ...data, summary: text }, text };
 }
 
 const COMPLETE_AGAIN = 'Fix this in the worktree, then call task_update with action complete and the same fence.';

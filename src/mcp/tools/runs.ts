@@ -160,12 +160,12 @@ async function tell(
 async function revert(name: string, { session }: Call) {
   const { delegated, warnings } = await session.runs();
   const { dependents, runId, state, taskId, ...added } = await delegated.revert(name);
-  const next = 'Call task_list with the taskId to follow the task.';
   const ids = dependents.map(({ id }) => id);
-  const data = { taskId, state, next, dependents: ids, ...present({ run: runId ?? undefined }) };
   const kept =
-    ids.length === 0 ? '' : `\nThese tasks depend on ${added.reverts} and are not reverted: ${ids.join(', ')}`;
-  return withWarnings({ data, text: `${taskId} is ${state}${kept}\nNext: ${next}` }, [...warnings, ...added.warnings]);
+    ids.length === 0 ? '' : `These tasks depend on ${added.reverts} and are not reverted: ${ids.join(', ')}. `;
+  const next = `${kept}Call task_list with the taskId to follow the task.`;
+  const data = { taskId, state, next, dependents: ids, ...present({ run: runId ?? undefined }) };
+  return withWarnings({ data, text: `${taskId} is ${state}\nNext: ${next}` }, [...warnings, ...added.warnings]);
 }
 
 /** An upper bound for progress notifications. */

@@ -8,7 +8,7 @@ import { securityState } from '../../siblings/security-manager/status.ts';
 import { logLines } from '../log-lines.ts';
 import { withInterruptions } from '../run-view.ts';
 import { statusOf } from '../status.ts';
-import { defineTool, type Tool } from '../tool.ts';
+import { defineTool, type Tool, withSummary } from '../tool.ts';
 
 export const swarmTools: readonly Tool[] = [
   defineTool({
@@ -25,7 +25,7 @@ export const swarmTools: readonly Tool[] = [
     }),
     async run(_input, { session }) {
       const { text, ...data } = await statusOf(session);
-      return withInterruptions({ data, text }, data.quorum ? await session.interruptedRuns() : []);
+      return withInterruptions(withSummary({ data, text }), data.quorum ? await session.interruptedRuns() : []);
     },
   }),
   defineTool({
@@ -144,11 +144,14 @@ export const swarmTools: readonly Tool[] = [
       }
       if (who !== undefined) {
         await revoke(context, who, 'revoked by a model');
-        return { data: { warnings: [] }, text: `revoked ${who}` };
+        return withSummary({ data: { warnings: [] }, text: `revoked ${who}` });
       }
       if (action === 'token') {
         const { token } = await createJoinToken(context, JOIN_TOKEN_TTL_MS);
-        return { data: { token, warnings: [] }, text: `single-use join token, valid for one hour: ${token}` };
+        return withSummary({
+          data: { token, warnings: [] },
+          text: `single-use join token, valid for one hour: ${token}`,
+        });
       }
       const state = await securityState(context);
       const { certificates, clients, revoked, secured, warnings } = state;

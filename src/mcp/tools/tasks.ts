@@ -61,7 +61,7 @@ export const taskTools: readonly Tool[] = [
       if (claimed !== undefined) return claimResult(claimed, call);
       const hint = await worktreeHint(session, capabilities);
       const text = `no task became ready within ${wanted.waitSeconds} s; ${hint ?? 'call task_next again to keep waiting, or check task_list'}`;
-      return { data: { task: null }, text };
+      return { data: { task: null, next: text }, text };
     },
   }),
   defineTool({
@@ -191,7 +191,11 @@ async function claimResult({ taskId: id, fence }: TaskFence, call: Call) {
     throw new SwarmError('STALE_FENCE', `task ${id}, which this requestId claimed with fence ${fence}, ${state}`);
   }
   const opened = await openClaim(await contextOf(call), { taskId: id, fence }, task);
-  return { data: { task: { ...workOf(task, fence), ...opened } }, text: textOf(task, fence) + worktreeText(opened) };
+  const next = opened.worktree === undefined ? WHEN_FINISHED : `${worktreeRule(opened.worktree)}. ${WHEN_FINISHED}`;
+  return {
+    data: { task: { ...workOf(task, fence), ...opened }, next },
+    text: textOf(task, fence) + worktreeText(opened),
+  };
 }
 
 /** An upper bound for progress notifications: two runs each of `setup` and `verify`. */
@@ -203,12 +207,17 @@ async function contextOf({ reportProgress, session, signal }: Call): Promise<Cla
   return { ...(await session.claimContext()), signal, onOutput };
 }
 
-function worktreeText({ followUp, worktree }: OpenedClaim): string {
-  if (worktree === undefined) return '';
+const WHEN_FINISHED = 'When you finish, call task_update with action complete.';
+
+function worktreeRule({ cwd }: NonNullable<OpenedClaim['worktree']>): string {
   const rule =
     'Change files only in this git worktree. Completing the task commits, verifies and merges them, so do not switch branches, stash or push';
-  const where = worktree.cwd === undefined ? '' : '. Work in cwd, where verify runs';
-  return `\n${rule}${where}: ${asData(worktree)}${followUp === undefined ? '' : `\nFollow-up: ${asData(followUp)}`}`;
+  return cwd === undefined ? rule : `${rule}. Work in cwd, where verify runs`;
+}
+
+function worktreeText({ followUp, worktree }: OpenedClaim): string {
+  if (worktree === undefined) return '';
+  return `\n${worktreeRule(worktree)}: ${asData(worktree)}${followUp === undefined ? '' : `\nFollow-up: ${asData(followUp)}`}`;
 }
 
 function workOf(task: TaskDetail, fence: number) {
@@ -235,7 +244,7 @@ function textOf(task: TaskDetail, fence: number): string {
   const authored = notes.map(({ agent, text }) => ({ by: agent, text }));
   const shown = authored.length === 0 ? undefined : authored;
   const work = present({ title, prompt: prompt ?? undefined, run: run ?? undefined, goal, dependencies, notes: shown });
-  return `claimed ${id} with fence ${fence}, attempt ${attempts}. When you finish, call task_update with action complete. Task: ${asData(work)}`;
+  return `claimed ${id} with fence ${fence}, attempt ${attempts}. ${WHEN_FINISHED} Task: ${asData(work)}`;
 }
 
 type Update = z.output<typeof updateInput>;

@@ -55,7 +55,10 @@ describe('a task', () => {
     expect(await mcp.call('task_list', { taskId: 'one' })).toMatchObject({
       tasks: [{ state: 'completed', output: 'all of it', notes: [{ text: 'half of it' }] }],
     });
-    expect(await mcp.call('task_next', { waitSeconds: 0 })).toEqual({ task: null });
+    expect(await mcp.call('task_next', { waitSeconds: 0 })).toEqual({
+      task: null,
+      next: expect.stringContaining('no task became ready'),
+    });
     expect(mcp.troubles).toEqual([]);
   });
 
@@ -90,7 +93,10 @@ describe('a task', () => {
     const setup = await openSwarm();
     const able = await connectClient(setup.play, { capabilities: ['welding'] });
     await setup.mcp.call('task_submit', { tasks: [{ id: 'weld', prompt: 'weld', requires: ['welding'] }] });
-    expect(await setup.mcp.call('task_next', { waitSeconds: 0 })).toEqual({ task: null });
+    expect(await setup.mcp.call('task_next', { waitSeconds: 0 })).toEqual({
+      task: null,
+      next: expect.stringContaining('no task became ready'),
+    });
     expect(await able.call('task_next', { waitSeconds: 0 })).toMatchObject({ task: { taskId: 'weld' } });
   });
 

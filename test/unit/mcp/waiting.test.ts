@@ -69,7 +69,10 @@ describe('a client that waits for a task', () => {
     const play = openPlayground();
     const swarm = await startSwarm(play);
     const mcp = await connectClient(play);
-    expect(await mcp.call('task_next', { waitSeconds: 1 })).toEqual({ task: null });
+    expect(await mcp.call('task_next', { waitSeconds: 1 })).toEqual({
+      task: null,
+      next: expect.stringContaining('no task became ready'),
+    });
     expect(await logged(swarm, 'claim')).toBe(0);
   });
 

@@ -289,6 +289,7 @@ test('an MCP client is told where to work and what to fix', async () => {
   const claimed = await mcp.ask('task_next', { capabilities: ['worktree-work'] });
   const path = join(repository.place.root, 'r1', 't');
   expect(claimed.structuredContent).toMatchObject({ task: { worktree: { path, verify: worktree.verify } } });
+  expect(claimed.structuredContent).toMatchObject({ next: expect.stringContaining('only in this git worktree') });
   expect(textOf(claimed)).toContain(path);
   const complete = { taskId: 't', action: 'complete', fence: (await recordOf(client, 't')).fence };
   write(path, { 'c.txt': 'c\n' });
