@@ -170,10 +170,22 @@ export async function findMarked(mark: Partial<Mark>, spared?: RegExp): Promise<
     .map(Number);
 }
 
-/** The variables that the ancestors of this process were started with, the parent first. Linux only: none elsewhere. */
+/** The variables that the ancestors of this process were started with, the parent first. Linux and macOS only. */
 export async function* ancestorEnvironments(): AsyncGenerator<Readonly<Record<string, string>>> {
-  if (process.platform !== 'linux') return;
-  for (let pid = process.ppid; pid > 0; pid = infoOf(pid)?.parent ?? 0) yield await variablesOf(pid);
+  const read = process.platform === 'darwin' ? variablesFromPs : variablesOf;
+  for (let pid = process.ppid; pid > 0; pid = infoOf(pid)?.parent ?? 0) yield await read(pid);
+}
+
+/** The ps(1) of macOS appends the variables to the command, unquoted, so a value ends before any ` NAME=`. */
+export function variablesFromPs(pid: number): Readonly<Record<string, string>> {
+  // In other locales, it escapes the characters of a path that are not ASCII.
+  const options = { encoding: 'utf8', env: { PATH: process.env.PATH, LC_ALL: 'en_US.UTF-8' } } as const;
+  const show = (flags: string): string =>
+    (spawnSync('ps', [flags, '-o', 'command=', '-p', String(pid)], options).stdout ?? '').trimEnd();
+  const [, ...entries] = show('-wwE')
+    .slice(show('-ww').length)
+    .split(/ (?=[^\s=/]+=)/);
+  return Object.fromEntries(entries.map((entry) => entry.split(/=(.*)/s, 2)));
 }
 
 /** The variables that a process was started with. Empty if it has ended or belongs to another user, and without /proc. */

@@ -20,7 +20,7 @@ export function isInsideTask(environment: Environment): boolean {
 
 /**
  * The variables that mark the nearest ancestor of this process as an agent of the project in the directory `state`; empty
- * if there is none. Some clients start MCP servers without their own environment. Linux only.
+ * if there is none. Some clients start MCP servers without their own environment.
  */
 export async function ancestorTaskVariables(state: string): Promise<Environment> {
   for await (const environment of ancestorEnvironments()) {

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
-import { processStart } from '../../../src/shell/processes.ts';
+import { processStart, variablesFromPs } from '../../../src/shell/processes.ts';
 import { holderOf, lockFolder } from '../../../src/storage/folder-lock.ts';
 import { claimFolder } from '../../../src/storage/wal-file.ts';
 import { Folders } from '../../support/storage/wal-folder.ts';
@@ -10,15 +10,25 @@ const folders = new Folders();
 afterEach(() => vi.unstubAllEnvs());
 afterAll(() => folders.dispose());
 
-/** Simulates a system without /proc, such as macOS. `ps`: a script. */
-function startWithPs(ps: string): string | undefined {
+/** Puts the script `ps` first in `PATH`, and returns its directory. */
+function installPs(ps: string): string {
   const bin = folders.create();
   mkdirSync(bin);
   writeFileSync(join(bin, 'ps'), `#!/bin/sh\n${ps}\n`);
   chmodSync(join(bin, 'ps'), 0o755);
   vi.stubEnv('PATH', `${bin}:${process.env.PATH}`);
-  return processStart(process.pid, join(bin, 'no-proc'));
+  return bin;
 }
+
+/** Simulates a system without /proc, such as macOS. */
+function startWithPs(ps: string): string | undefined {
+  return processStart(process.pid, join(installPs(ps), 'no-proc'));
+}
+
+test('the variables of a process are read from the ps of macOS, without its arguments', () => {
+  installPs('printf "codex -c TASK_ID=x"; case $1 in *E*) echo " DIR=/My Projects/a=b EMPTY=" ;; *) echo ;; esac');
+  expect(variablesFromPs(process.pid)).toEqual({ DIR: '/My Projects/a=b', EMPTY: '' });
+});
 
 describe('the start time of a process', () => {
   test('is the same each time, and undefined for a process that has ended', () => {
