@@ -1,6 +1,7 @@
 import type { ClientOptions } from '@anthropic-ai/sdk';
 import Anthropic from '@anthropic-ai/sdk';
 import type { Message, MessageParam, Tool } from '@anthropic-ai/sdk/resources/messages';
+import { fetchWithProxy } from '../../shell/proxy.ts';
 import { retryAfterMs } from '../../shell/retry.ts';
 import { type TurnUsage, thinksAdaptively, turnUsageOf } from './models.ts';
 import { type Failure, failureOf, idleTimeoutFailure } from './outcome.ts';
@@ -51,7 +52,8 @@ export class ModelClient {
       // The SDK's own retries would wait for any time that the API names, and also repeat billing errors.
       maxRetries: 0,
       timeout: options.requestTimeoutMs,
-      fetch: async (url, init) => this.#withIdleDetection(await fetch(url, init)),
+      fetch: async (url, init = {}) =>
+        this.#withIdleDetection(await fetchWithProxy(String(url), init, options.environment)),
     });
   }
 

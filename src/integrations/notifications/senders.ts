@@ -6,6 +6,7 @@ import { externalError, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { isConnectionError, isTransientStatus, kindOfStatus } from '../../protocol/retry.ts';
 import { absolutePath, failureOf, runProgram } from '../../shell/program.ts';
+import { fetchWithProxy } from '../../shell/proxy.ts';
 import { type Attempted, type RetryOptions, requestFailureOf, retryAfterMs, retrying } from '../../shell/retry.ts';
 import { forWebhook, type Message } from './message.ts';
 
@@ -44,7 +45,7 @@ function post(url: string, message: Message, retry?: RetryOptions): Promise<void
   return retrying(async (): Promise<Attempted<void>> => {
     let response: Response;
     try {
-      response = await fetch(url, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) });
+      response = await fetchWithProxy(url, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) }, process.env);
       await response.body?.cancel();
     } catch (cause) {
       const error = new SwarmError('NOT_RUNNING', `${host}: ${requestFailureOf(cause)}`, {}, 'unavailable');

@@ -1,10 +1,10 @@
 /** Expresses a sandbox policy in the settings of Claude Code. Source: https://code.claude.com/docs/en/sandboxing */
 import { readdirSync } from 'node:fs';
-import { BlockList, isIPv4 } from 'node:net';
 import { join } from 'node:path';
 import { ifCode, orElse } from '../../../protocol/errors.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import { isWithin } from '../../../shell/files.ts';
+import { isInSubnet } from '../../../shell/proxy.ts';
 import { grantedCommands } from '../../denials.ts';
 import type { Execution } from '../../port.ts';
 import { editsOf, toolOf } from '../../restrictions.ts';
@@ -112,12 +112,4 @@ export function proxyScript(hosts: readonly string[]): string | undefined {
   // An empty list would make some tools fall back to their default.
   const list = kept.join(',') || 'none.invalid';
   return `if [ -n "\${SANDBOX_RUNTIME-}" ]; then export NO_PROXY=${list} no_proxy=${list}; fi\n`;
-}
-
-function isInSubnet(name: string, subnet: string): boolean {
-  const [address = '', bits] = subnet.split('/');
-  if (bits === undefined || !isIPv4(name)) return false;
-  const list = new BlockList();
-  list.addSubnet(address, Number(bits));
-  return list.check(name);
 }
