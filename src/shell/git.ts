@@ -251,7 +251,7 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
     timeoutMs,
     signal: signal === undefined ? tooMuch.signal : AbortSignal.any([signal, tooMuch.signal]),
     ...(run.input === undefined ? {} : { input: run.input }),
-    onStdout: (text) => {
+    onData: (text) => {
       length += text.length;
       if (length > MAX_OUTPUT_BYTES) tooMuch.abort();
       else printed.push(text);

@@ -9,6 +9,7 @@ import { OutputTail } from './output.ts';
 import { hideEnvironment } from './own-environment.ts';
 import { findParentShell, startUnderShell } from './parent-shell.ts';
 import { killAfter, reportSession, signalGroup } from './processes.ts';
+import { Redactor, redactionsFor } from './redaction.ts';
 import { loadSpawn } from './spawn.ts';
 import type { Exit, NotStarted, Start, Started } from './started.ts';
 
@@ -21,6 +22,8 @@ export interface ProgramRun extends Start {
   onOutput?(text: string): void;
   /** Receives standard output only. */
   onStdout?(text: string): void;
+  /** Receives standard output that is data, such as a file. Only here are passwords not redacted. */
+  onData?(text: string): void;
   /** Receives standard error only. */
   onStderr?(text: string): void;
   /** Receives standard input after `input` is written. It then stays open until the caller ends it or the program exits. */
@@ -123,6 +126,7 @@ interface OutputReader {
 
 function readOutput({ exited, stdout, stderr }: Started, run: ProgramRun): OutputReader {
   const both = new OutputTail();
+  const redactions = redactionsFor(run.environment);
   let chunks = 0;
   let isRunning = true;
   void exited.then(() => {
@@ -131,7 +135,12 @@ function readOutput({ exited, stdout, stderr }: Started, run: ProgramRun): Outpu
   const readStream = (stream: Started['stdout'], onText?: (text: string) => void): { all(): string } => {
     // One decoder per stream, because a character can be split between chunks.
     const decoder = new StringDecoder('utf8');
+    const redactor = new Redactor(redactions);
     const tail = new OutputTail();
+    const redact = (text: string): string => {
+      if (stream === stdout) run.onData?.(text);
+      return redactor.write(text);
+    };
     const take = (text: string): void => {
       if (text === '') return;
       tail.add(text);
@@ -141,7 +150,7 @@ function readOutput({ exited, stdout, stderr }: Started, run: ProgramRun): Outpu
     };
     stream.on('data', (chunk: Buffer) => {
       chunks += 1;
-      take(decoder.write(chunk));
+      take(redact(decoder.write(chunk)));
       // What remains after the exit is read without a pause, because `drain` waits only for a limited time.
       if (chunk.length < FULL_CHUNK_BYTES || !isRunning) return;
       stream.pause();
@@ -149,7 +158,7 @@ function readOutput({ exited, stdout, stderr }: Started, run: ProgramRun): Outpu
     });
     return {
       all: () => {
-        take(decoder.end());
+        take(redact(decoder.end()) + redactor.end());
         return tail.text;
       },
     };

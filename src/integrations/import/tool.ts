@@ -37,7 +37,7 @@ export function toolNamed(program: 'bd' | 'gh', cwd: string, retry: RetryOptions
       cwd,
       timeoutMs: TIMEOUT_MS,
       signal: new AbortController().signal,
-      onStdout(text) {
+      onData(text) {
         stdout += text;
       },
     });
