@@ -21,6 +21,7 @@ import { taskEnvironment } from '../worktree/steps/task-environment.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
 import { StoredTestHistory } from './test-history.ts';
+import { withVariableAdvice } from './withheld-variables.ts';
 
 export interface GitWorkspaceOptions {
   /** Called when the repository is first needed, and again after an error. */
@@ -104,6 +105,7 @@ export class GitWorkspace implements MergeWorkspace {
       setup,
       verify,
     });
+    if (stacked.length === 0) return withVariableAdvice(outcome, { user: own, check: environment });
     return compareWithWorktrees(checkout, stacked, outcome);
   }
 

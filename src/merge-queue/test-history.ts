@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { isTestFile } from '../checks/earlier-tests/test-files.ts';
 import { compareTrees } from '../checks/weakened/trees.ts';
 import { gitAt, type RunPlace, treeOf } from '../git/place.ts';
-import { type Environment, lackingVariable } from '../hooks/environment.ts';
+import type { Environment } from '../hooks/environment.ts';
 import { hasCode, ifMissing, ifSwarmError, isSystemError } from '../protocol/errors.ts';
 import { parseJson } from '../protocol/stored-format.ts';
 import { mkdir, rename, rm, writeFile } from '../shell/files.ts';
@@ -16,6 +16,7 @@ import type { CheckedTask } from '../tasks/queue/queue-view.ts';
 import { recordFolder } from '../worktree/record.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
 import type { Checked, TestHistory, VerifyRun } from './port.ts';
+import { withheldVariables } from './withheld-variables.ts';
 
 /** Files of one queue. Each has the runs of one tree with the same commands and variables. */
 const MAX_FILES = 32;
@@ -48,10 +49,6 @@ const fileSchema = z.object({
 /** A runner, or a tool with the argument `test`. The shell's `test` has no word before it. */
 const TEST_COMMAND =
   /\b(?:vitest|jest|mocha|pytest|unittest|rspec|phpunit|nextest|tox)\b|\bnode\b.* --test\b|\b(?:npm|pnpm|yarn|bun|deno|go|cargo|make|just|mvnw?|gradlew?|dotnet|mix|rake) (?:[^\s;&|]+ ){0,4}test/;
-
-/** Variables of shells, terminals and this program, which say nothing about a project. */
-const AMBIENT =
-  /^(?:_|PWD|OLDPWD|SHLVL|HOSTNAME|EDITOR|PAGER|DISPLAY|COLORTERM|LS_COLORS|DEBUG|NODE|INIT_CWD|(?:LC|XDG|TERM|SSH|GIT|RAFT|npm)_.*)$/;
 
 /** Files that configure tests without being named like them. */
 const TEST_SETTINGS = /(?:^|\/)(?:(?:vitest|vite|jest|playwright)\.config\.\w+|\.mocharc\.\w+|pytest\.ini|tox\.ini)$/;
@@ -111,10 +108,8 @@ export class StoredTestHistory implements TestHistory {
     { commit, task }: Checked,
     { output, signal }: Parameters<TestHistory['withheld']>[1],
   ): Promise<readonly string[] | undefined> {
-    const given = taskEnvironment(task, this.#environment, undefined);
-    const filtered = Object.keys(this.#environment).filter(
-      (name) => !(name in given) && !AMBIENT.test(name) && lackingVariable(this.#environment, [name]) === undefined,
-    );
+    const user = this.#environment;
+    const filtered = withheldVariables({ user, check: taskEnvironment(task, user, undefined) });
     if (filtered.length === 0) return undefined;
     const args = ['grep', '--no-color', '-I', '-z', '-o', '-w', '-F', ...filtered.flatMap((name) => ['-e', name])];
     const settings = ['grep.lineNumber=false', 'grep.column=false'];
@@ -125,7 +120,7 @@ export class StoredTestHistory implements TestHistory {
       const [path = '', name = ''] = line.slice(commit.length + 1).split('\0');
       if (isTestFile(path) || TEST_SETTINGS.test(path)) named.add(name);
     }
-    return filtered.filter((name) => named.has(name)).sort();
+    return filtered.filter((name) => named.has(name));
   }
 
   /** In the record of the queue's first checkout, so it is removed with that. */

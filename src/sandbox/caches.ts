@@ -60,8 +60,8 @@ function cachesOf(user: UserDirectories): readonly Caches[] {
 
 function pnpmStores(user: UserDirectories): readonly string[] {
   const inHome = user.named('PNPM_HOME').map((folder) => join(folder, 'store'));
-  // Tasks do not inherit the variables, so the default comes first.
-  return [...npmSetting(user, 'store-dir'), ...user.data('pnpm/store').reverse(), ...inHome];
+  const inData = user.named('XDG_DATA_HOME').map((folder) => join(folder, 'pnpm/store'));
+  return [...npmSetting(user, 'store-dir'), ...inHome, ...inData, ...user.data('pnpm/store').reverse()];
 }
 
 /** pnpm 12 ignores `TMPDIR` for its locks. Another user could have put a link at that path. */

@@ -4,6 +4,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import { isWithin, makeTemporaryFolder, mkdir, socketRoot } from '../shell/files.ts';
 import { endMarked, processStart } from '../shell/processes.ts';
 import { failureOf, type ProgramResult, type ProgramRun, runProgram } from '../shell/program.ts';
+import { withoutToolProxies } from '../shell/tool-variables.ts';
 import { pnpmVariables } from './caches.ts';
 import { LAUNCH_VARIABLE, type Launch, REFUSED_FILE } from './launch.ts';
 import { canonical, OWN_PACKAGE, pathEntries, readSettings, unique } from './paths.ts';
@@ -58,7 +59,7 @@ export async function confine(
   const temporary = policy.temporary ?? join(folder, 'tmp');
   await mkdir(temporary, { recursive: true, mode: 0o700 });
   const writable = [...policy.writable, temporary].map(canonical);
-  const own = Object.entries(environment).filter(([name]) => !WITHHELD.includes(name));
+  const own = Object.entries(withoutToolProxies(environment)).filter(([name]) => !WITHHELD.includes(name));
   // npm warns about these variables, so they are set only for a pnpm project.
   const usesPnpm = [cwd, policy.writable[0]].some((top) => top && existsSync(join(top, 'pnpm-lock.yaml')));
   const defaults = usesPnpm ? pnpmVariables({ ...hostEnvironment, ...environment }, writable) : {};

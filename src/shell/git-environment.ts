@@ -1,10 +1,7 @@
 /** Selects the variables of this process that git and the programs that it starts inherit. */
+import { anyOf, NETWORK_VARIABLES } from './tool-variables.ts';
 
 type Variables = Readonly<Record<string, string>>;
-
-function anyOf(...patterns: readonly string[]): RegExp {
-  return new RegExp(`^(?:${patterns.join('|')})$`);
-}
 
 /**
  * For every command, and so for hooks and filters. Not among them: credentials, and `GIT_DIR` and `GIT_INDEX_FILE`,
@@ -21,8 +18,8 @@ const RESTRICTIONS = anyOf('GIT_ALLOW_PROTOCOL|GIT_PROTOCOL_FROM_USER|GIT_NO_LAZ
 /** For commands that connect to a remote. Many of them can hold or unlock a credential. */
 const CONNECTION = anyOf(
   'GIT_SSH(_.*)?|SSH_ASKPASS(_.*)?|SSH_AGENT_PID|SSH_SK_.*|SSHPASS',
-  '(HTTPS?|ALL|NO)_PROXY|(https?|all|no)_proxy|GIT_PROXY_.*|GIT_HTTP_.*',
-  'GIT_SSL_.*|SSL_CERT_(FILE|DIR)|CURL_(CA_BUNDLE|SSL_BACKEND)|OPENSSL_CONF',
+  NETWORK_VARIABLES,
+  'GIT_(PROXY|HTTP|SSL)_.*|CURL_(CA_BUNDLE|SSL_BACKEND)|OPENSSL_CONF',
   // Askpass programs, with the variables of VS Code, JetBrains IDEs and Jenkins.
   'GIT_ASKPASS|VSCODE_GIT_.*|INTELLIJ_(GIT|SSH)_ASKPASS_.*|GIT_(USER|USERNAME|PASSWORD|TOKEN)',
   // Keyrings and dialogs.

@@ -31,7 +31,8 @@ import { discardIsolation } from './isolation/directory.ts';
 import { unshareFiles } from './isolation/shared-files.ts';
 import { grantWorktreeAccess } from './open/access.ts';
 import { directoryName } from './open/directory-names.ts';
-import { copyIncluded } from './open/include.ts';
+import { copyIncluded, copyLocalInstructions, LOCAL_INSTRUCTIONS } from './open/include.ts';
+import { recordMiseTrust } from './open/mise-trust.ts';
 import { includeAllFiles } from './open/sparse-checkout.ts';
 import { refreshUnchanged } from './open/unchanged-files.ts';
 import { checkOutsideCheckouts, usableRoot } from './open/worktree-root.ts';
@@ -118,6 +119,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
         ? known
         : await register(place, target, { ...found, known: isOwn ? known : undefined });
     const worktree = { place, path, slot, record, release };
+    if (target.branch !== undefined) await recordMiseTrust(worktree, target.signal);
     if (!isReady) return { ...worktree, isNew: true, missing: await populate(worktree, target.signal, target.branch) };
     await removeStaleLocks(place, path, target.branch);
     await linkFilterKeys(place.repository, path);
@@ -263,7 +265,7 @@ async function addWorktree(
 
 /**
  * Checks out all files, and copies those that `.worktreeinclude` names. With a `branch` to commit on, also copies the
- * user's git hooks. Repeatable.
+ * user's git hooks and local instructions. Repeatable.
  */
 export async function populate(
   worktree: Worktree,
@@ -279,6 +281,7 @@ export async function populate(
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
   const isBare = gitFolderOf(place.repository) === undefined;
   const missing = isBare ? [] : await include(worktree, signal);
+  if (branch !== undefined) await copyLocalInstructions(worktree, signal);
   if (!isBare && branch !== undefined) await copyHooks(worktree, signal);
   await Promise.all([startProvenance(worktree), refreshUnchanged(worktree, signal)]);
   await changeRecord(record, { isReady: true });
@@ -336,14 +339,16 @@ async function finishMove(path: string): Promise<void> {
   await rename(aside, path);
 }
 
-/** Writes `excludeFile`: the user's global ignore patterns, which it replaces, and `DEPENDENCY_PATTERNS`. */
+/** Writes `excludeFile`: the user's global ignore patterns, which it replaces, `LOCAL_INSTRUCTIONS` and `DEPENDENCY_PATTERNS`. */
 export async function writeExcludes(place: RunPlace, record: string): Promise<void> {
   const { XDG_CONFIG_HOME: configuration = join(homedir(), '.config') } = process.env;
   const file = (await gitPathSetting(place.repository, 'core.excludesfile')) ?? join(configuration, 'git', 'ignore');
   const own = await readFile(file, 'utf8').catch(ifMissing);
   await writeFile(
     excludeFile(record),
-    [own ?? '', ...DEPENDENCY_PATTERNS.filter((pattern) => !pattern.startsWith('!')), ''].join('\n'),
+    [own ?? '', LOCAL_INSTRUCTIONS, ...DEPENDENCY_PATTERNS.filter((pattern) => !pattern.startsWith('!')), ''].join(
+      '\n',
+    ),
     { mode: 0o600 },
   );
 }

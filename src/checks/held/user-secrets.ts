@@ -9,6 +9,7 @@ import { ifCode } from '../../protocol/errors.ts';
 import { sha256Of } from '../../shell/digest.ts';
 import { gitFolderOf, runGit } from '../../shell/git.ts';
 import { isDependencyPath } from '../../worktree/commit/dependency-folders.ts';
+import { LOCAL_INSTRUCTIONS } from '../../worktree/open/include.ts';
 import { type SecretValue, searchFor, secretValuesOf } from './secret-values.ts';
 import type { Match } from './tokens.ts';
 
@@ -34,7 +35,7 @@ const MIN_COPY_CHARS = { secret: 8, included: 64 } as const;
 
 const unreadable = ifCode('ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP');
 
-/** The untracked files with the name of a secret file, those that `.worktreeinclude` names, and those of git-crypt. */
+/** The untracked files with the name of a secret file, those that are copied to worktrees, and those of git-crypt. */
 export async function readUserSecrets(checkout: string, signal: AbortSignal | undefined): Promise<UserSecrets> {
   const copies = new Map<string, string>();
   const values: SecretValue[] = [];
@@ -85,7 +86,10 @@ async function secretPaths(checkout: string, signal: AbortSignal | undefined): P
     existsSync(join(gitFolder(checkout), 'git-crypt')) ? list('--', ':(attr:filter=git-crypt)') : [],
   ]);
   const secret = new Set([...[...(await expand(checkout, untracked)), ...included].filter(isSecretPath), ...encrypted]);
-  return [...new Set([...secret, ...included])].slice(0, MAX_FILES).map((path) => [path, secret.has(path)]);
+  const instructions = untracked.filter((path) => basename(path) === LOCAL_INSTRUCTIONS);
+  return [...new Set([...secret, ...instructions, ...included])]
+    .slice(0, MAX_FILES)
+    .map((path) => [path, secret.has(path)]);
 }
 
 function isSearched(path: string): boolean {

@@ -7,6 +7,7 @@ import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { makeTemporaryFolder, rm } from '../../shell/files.ts';
 import { failureOf, runProgram } from '../../shell/program.ts';
+import { withoutToolProxies } from '../../shell/tool-variables.ts';
 import { addUsage, isBound, NO_USAGE, usageSince } from '../../tasks/task/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import { answerSchemaOf } from '../agent-result.ts';
@@ -140,7 +141,11 @@ class Attempt {
     const inherited = Object.entries(this.#options.environment).flatMap(([name, value]) =>
       value !== undefined && variables.test(name) ? [[name, value]] : [],
     );
-    return { ...Object.fromEntries(inherited), ...this.#execution.environment };
+    const { environment, sandbox } = this.#execution;
+    return {
+      ...Object.fromEntries(inherited),
+      ...(sandbox === undefined ? environment : withoutToolProxies(environment)),
+    };
   }
 
   async #session(program: string, session: ClientSession, timeoutMs: number): Promise<SessionEnd> {

@@ -4,7 +4,6 @@ import { dirname, join, posix } from 'node:path';
 import * as z from 'zod';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { readBlob } from '../../git/versions.ts';
-import { inheritedEnvironment } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { makeTemporaryFolder, rm, writeFile } from '../../shell/files.ts';
@@ -13,6 +12,7 @@ import { readStored, writeStored } from '../record.ts';
 import { runIn, withWritable } from '../steps/confinement.ts';
 import { diagnoseInstall } from '../steps/outages.ts';
 import type { Step } from '../steps/step.ts';
+import { taskEnvironment } from '../steps/task-environment.ts';
 import { isLockFile, type LockTool, type LockVersions, lockToolOf, lostUpgrades } from './lock-tools.ts';
 
 export { isLockFile };
@@ -57,7 +57,8 @@ export async function deferLockConflicts(
     readonly signal?: AbortSignal | undefined;
   },
 ): Promise<readonly string[]> {
-  const { environment = inheritedEnvironment(process.env, []), signal = new AbortController().signal } = options;
+  const { environment = taskEnvironment({ env: {} }, process.env, worktree), signal = new AbortController().signal } =
+    options;
   const step = { confinement: options.confinement, environment, signal, timeoutMs: VERSION_TIMEOUT_MS };
   const left: string[] = [];
   for (const path of files) {

@@ -10,6 +10,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { entriesIn, installedPath, pathEntries } from '../../sandbox/paths.ts';
 import { failureOf, runProgram } from '../../shell/program.ts';
+import { toolVariables } from '../../shell/tool-variables.ts';
 import { removeAll } from '../cleanup/remove-all.ts';
 import { readText, replaceFile } from '../shared-state/store.ts';
 import { isolationDirectory } from './directory.ts';
@@ -18,8 +19,8 @@ import { LAYER_SCRIPT } from './python-script.ts';
 
 const TIMEOUT_MS: Millis = 2 * 60_000;
 
-/** These choose the interpreter behind a shim, or its user site. */
-const SELECTORS = ['PYENV_VERSION', 'ASDF_PYTHON_VERSION', 'MISE_PYTHON_VERSION', 'PYTHONUSERBASE', 'PYTHONNOUSERSITE'];
+/** These choose the interpreter's user site. */
+const SELECTORS = ['PYTHONUSERBASE', 'PYTHONNOUSERSITE'];
 
 interface LayerRequest {
   /** Its interpreter runs outside the sandbox. */
@@ -82,7 +83,7 @@ async function createLayer(worktree: Worktree, layer: string, request: LayerRequ
   const { end, stderr, stdout } = await runProgram({
     program: python,
     args: ['-B', '-c', LAYER_SCRIPT, JSON.stringify(argument)],
-    environment: inheritedEnvironment(environment, SELECTORS),
+    environment: { ...toolVariables(environment), ...inheritedEnvironment(environment, SELECTORS) },
     cwd: existsSync(userDirectory) ? userDirectory : repository,
     timeoutMs: TIMEOUT_MS,
     signal,

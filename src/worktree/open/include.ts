@@ -1,13 +1,18 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { isCode } from '../../protocol/errors.ts';
-import { cp } from '../../shell/files.ts';
-import { type GitRun, runGit } from '../../shell/git.ts';
+import { dirname, join } from 'node:path';
+import type { Worktree } from '../../git/place.ts';
+import { ifCode, isCode } from '../../protocol/errors.ts';
+import { canonical, readSettings } from '../../sandbox/paths.ts';
+import { cp, writeFile } from '../../shell/files.ts';
+import { type GitRun, gitFolderOf, runGit } from '../../shell/git.ts';
 import { COPY_OPTIONS } from '../isolation/shared-files.ts';
 
 /** Lists the ignored files to copy into new worktrees, in `.gitignore` syntax. */
 const INCLUDE_FILE = '.worktreeinclude';
+
+/** The user's private instructions for Claude Code. */
+export const LOCAL_INSTRUCTIONS = 'CLAUDE.local.md';
 
 /** Beyond this, patterns are not checked one by one: they cannot all have matched nothing. */
 const MAX_CHECKED_FILES = 500;
@@ -49,6 +54,40 @@ export async function copyIncluded(
     }
   }
   return missing;
+}
+
+/** Copies the untracked `LOCAL_INSTRUCTIONS` of each directory that the worktree has too. A link becomes a file. */
+export async function copyLocalInstructions({ path, place }: Worktree, signal: AbortSignal | undefined): Promise<void> {
+  for (const file of await findNamedFiles(place.repository, [LOCAL_INSTRUCTIONS], {
+    selection: ['--others'],
+    signal,
+  })) {
+    const text = readSettings(join(place.repository, file));
+    const copy = join(canonical(path), file);
+    // A committed link could lead out of the worktree.
+    if (text === undefined || canonical(dirname(copy)) !== dirname(copy)) continue;
+    await writeFile(copy, text, { flag: 'wx', mode: 0o600 }).catch(ifCode('EEXIST', 'ENOENT', 'ENOTDIR'));
+  }
+}
+
+/**
+ * The files of a checkout that match one of `patterns` at any depth, even if they are ignored. Ignored directories are not
+ * searched. `selection`: options of git-ls-files(1).
+ */
+export async function findNamedFiles(
+  checkout: string,
+  patterns: readonly string[],
+  { selection, signal }: Pick<GitRun, 'signal'> & { readonly selection: readonly string[] },
+): Promise<readonly string[]> {
+  if (gitFolderOf(checkout) === undefined) return [];
+  const excludes = ['--exclude-standard', ...patterns.map((pattern) => `--exclude=!${pattern}`)];
+  const pathspecs = patterns.map((pattern) => `:(glob)**/${pattern}`);
+  const { stdout } = await runGit(['ls-files', '-z', ...selection, ...excludes, '--', ...pathspecs], {
+    cwd: checkout,
+    signal,
+  });
+  // A nested repository is listed as a directory.
+  return stdout.split('\0').filter((path) => /[^/]$/.test(path));
 }
 
 function patternsOf(text: string): readonly string[] {

@@ -3,7 +3,9 @@ import { randomBytes } from 'node:crypto';
 import type { RunPlace, Worktree } from '../../git/place.ts';
 import { endMarked, type Mark, processStart } from '../../shell/processes.ts';
 import { cleanWorktrees, runsWithLeftovers } from '../cleanup/clean-up.ts';
+import { copyLocalInstructions } from './include.ts';
 import { openCheckout } from './merge-checkout.ts';
+import { recordMiseTrust } from './mise-trust.ts';
 
 /** `plan-PID-RANDOM+` takes the place of a run's name. No run has it, as no id ends with `+`. */
 const PLANNING = /^plan-(\d+)-[0-9a-f]+\+$/;
@@ -25,6 +27,7 @@ export async function withPlanningCheckout<T>(request: Request, use: (checkout: 
   let checkout: Worktree | undefined;
   try {
     checkout = await inTurn(() => openCheckout({ repository, root, run, head: commit }, { signal }));
+    await Promise.all([copyLocalInstructions(checkout, signal), recordMiseTrust(checkout, signal)]);
     return await use(checkout);
   } finally {
     checkout?.release();

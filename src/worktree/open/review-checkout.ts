@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { gitAt, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { rm } from '../../shell/files.ts';
 import { makeClean } from './clean-checkout.ts';
+import { copyLocalInstructions } from './include.ts';
 import { openCheckout } from './merge-checkout.ts';
+import { recordMiseTrust } from './mise-trust.ts';
 
 /** The directories and files from which the clients of coding agents read settings and instructions, at any depth. */
 const CLIENT_FILES =
@@ -37,7 +39,9 @@ export async function withReviewCheckout<T>(
   const checkout = await openCheckout(place, { signal });
   try {
     await makeClean(checkout, commit, { signal });
-    return await use({ checkout, restored: await restoreClientFiles(checkout, request) });
+    const restored = await restoreClientFiles(checkout, request);
+    await Promise.all([copyLocalInstructions(checkout, signal), recordMiseTrust(checkout, signal)]);
+    return await use({ checkout, restored });
   } finally {
     checkout.release();
   }

@@ -104,6 +104,20 @@ describe('the network', () => {
     expect(stdout).toBe('200\nproxied http://packages.test/');
   });
 
+  test("the proxy settings of single tools give way to the sandbox's proxy", async () => {
+    const { environment, policy, run } = makeMachine();
+    const proxies = {
+      npm_config_proxy: 'outer',
+      PIP_PROXY: 'outer',
+      JAVA_TOOL_OPTIONS: '-Dhttps.proxyHost=outer -Xss1m',
+    };
+    const { stdout } = await run('echo "$npm_config_proxy" "$JAVA_TOOL_OPTIONS"; printenv PIP_PROXY', policy({}), {
+      environment: { ...environment, ...proxies },
+    });
+    expect(stdout).toMatch(/^http:.*-Xss1m/);
+    expect(stdout).not.toContain('outer');
+  });
+
   test("npm installs from the private registry in the user's settings", async () => {
     const { environment, root, run, top, write } = makeMachine();
     write('package/package.json', '{"name":"left","version":"1.0.0"}');

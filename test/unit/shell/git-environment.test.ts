@@ -123,7 +123,9 @@ test.each([
 test('GIT_ALLOW_PROTOCOL restricts us and agents', async () => {
   vi.stubEnv('GIT_ALLOW_PROTOCOL', 'https');
   await expect(gitAt(repository.place, ['ls-remote', bare])).rejects.toThrow("transport 'file' not allowed");
-  const env = taskEnvironment({ env: {} }, process.env, { slot: 1 });
+  const worktree = await openWorktree(repository.place, 't');
+  onTestFinished(() => worktree.release());
+  const env = taskEnvironment({ env: {} }, process.env, worktree);
   expect(() => execFileSync('git', ['ls-remote', bare], { env, stdio: 'pipe' })).toThrow('not allowed');
 });
 
@@ -141,7 +143,7 @@ test('a worktree of a partial clone downloads its files with the variables', asy
 });
 
 test('credentials reach no hook, filter or task', async () => {
-  const secrets = ['GH_TOKEN', 'GIT_ASKPASS', 'GIT_SSH_COMMAND', 'https_proxy', 'FORGE_PASSWORD'];
+  const secrets = ['GH_TOKEN', 'GIT_ASKPASS', 'GIT_SSH_COMMAND', 'FORGE_PASSWORD'];
   for (const name of secrets) vi.stubEnv(name, 'made-up');
   vi.stubEnv('RAFT_MANAGER_GIT_ENV', 'FORGE_PASSWORD');
   mkdirSync(join(repository.top, '.git', 'hooks'), { recursive: true });

@@ -12,6 +12,7 @@ import {
   type ParsedLine,
   type Transcript as Report,
 } from '../client.ts';
+import { CLAUDE_CODE_VARIABLES } from '../client-variables.ts';
 import { promptOf } from '../prompt.ts';
 import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
 import { addDenials, SandboxDenials, STILL_DENIED } from './denials.ts';
@@ -22,17 +23,13 @@ import { sessionSettings } from './session-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
 import { isSteeringOn, Steering, withSteering } from './steering.ts';
 
-/** Variables of this process that the client needs for its account, its settings and its connection to the API. */
-export const CLIENT_VARIABLES =
-  /^(ANTHROPIC_.*|CLAUDE_CONFIG_DIR|CLAUDE_CODE_(USE|SKIP|MAX|OAUTH|API|EFFORT|DISABLE|ENABLE|ENHANCED|SUBPROCESS|CLIENT|CERT)_.*|CLAUDE_CODE_(RESTRICTED|RESTRICT_PERSONAL_CONFIG|SAFE_MODE|SHELL_PREFIX|MANAGED_SETTINGS_PATH|MCP_ALLOWLIST_ENV)|ENABLE_CLAUDEAI_MCP_SERVERS|DISABLE_[A-Z_]+|OTEL_[A-Z_]+|AWS_.*|AZURE_.*|GOOGLE_.*|GCLOUD_PROJECT|CLOUD_ML_REGION|VERTEX_.*|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/;
-
 /** Anthropic's Claude Code, run as `claude -p`. */
 export const claudeCode: AgentClient = {
   name: 'claude-code',
   title: 'Claude Code',
   program: 'claude',
   variable: 'RAFT_MANAGER_CLAUDE',
-  variables: CLIENT_VARIABLES,
+  variables: CLAUDE_CODE_VARIABLES,
   configDirVariable: 'CLAUDE_CONFIG_DIR',
   login: `run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN ${AND_RESTART}`,
   reports: 'cost',

@@ -18,6 +18,7 @@ import {
   PROGRESS_LINE,
   type Transcript,
 } from '../client.ts';
+import { CODEX_VARIABLES } from '../client-variables.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
@@ -41,8 +42,7 @@ export const codex: AgentClient = {
   title: 'Codex',
   program: 'codex',
   variable: 'RAFT_MANAGER_CODEX',
-  variables:
-    /^(CODEX_(HOME|API_KEY|ACCESS_TOKEN|CA_CERTIFICATE)|OPENAI_(API_KEY|BASE_URL|ORGANIZATION|PROJECT)|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
+  variables: CODEX_VARIABLES,
   configDirVariable: 'CODEX_HOME',
   login: `run "codex login", or set CODEX_API_KEY ${AND_RESTART}`,
   reports: 'tokens',

@@ -10,6 +10,7 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
+import { CUSTOM_VARIABLES } from '../client-variables.ts';
 import { unsupportedRestrictionError } from '../grants.ts';
 import { promptWithRules } from '../prompt.ts';
 import { splitWords } from './split-words.ts';
@@ -48,7 +49,7 @@ export function customClient(name: ExecutorName): AgentClient {
     name,
     title: program,
     program,
-    variables: /^(https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
+    variables: CUSTOM_VARIABLES,
     reports: 'nothing',
     validate: (execution) => {
       const model = modelOf(execution);

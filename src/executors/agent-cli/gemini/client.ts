@@ -18,6 +18,7 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
+import { GEMINI_VARIABLES } from '../client-variables.ts';
 import { commandIn, whyNotInGemini } from '../exact-command.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { clientFailure } from '../outcome.ts';
@@ -38,8 +39,7 @@ export const gemini: AgentClient = {
   title: 'Gemini CLI',
   program: 'gemini',
   variable: 'RAFT_MANAGER_GEMINI',
-  variables:
-    /^(GEMINI_(API_KEY|MODEL|SANDBOX(_[A-Z_]+)?|CLI_(HOME|SYSTEM_(SETTINGS|DEFAULTS)_PATH|TRUSTED_FOLDERS_PATH))|SANDBOX_FLAGS|SEATBELT_PROFILE|GOOGLE_.*|GCLOUD_PROJECT|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
+  variables: GEMINI_VARIABLES,
   configDirVariable: 'GEMINI_CLI_HOME',
   login: `run "gemini" and log in, or set GEMINI_API_KEY ${AND_RESTART}`,
   reports: 'tokens',

@@ -16,6 +16,7 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
+import { OPENCODE_VARIABLES } from '../client-variables.ts';
 import { commandIn, whyNotInOpenCode } from '../exact-command.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { clientFailure } from '../outcome.ts';
@@ -32,9 +33,7 @@ export const openCode: AgentClient = {
   title: 'OpenCode',
   program: 'opencode',
   variable: 'RAFT_MANAGER_OPENCODE',
-  // Includes the API keys of its built-in providers.
-  variables:
-    /^(OPENCODE_(API_KEY|CONFIG|CONFIG_DIR|CONFIG_CONTENT|PERMISSION|PURE|DISABLE_[A-Z_]+|MODELS_[A-Z_]+)|(ANTHROPIC|AZURE|CEREBRAS|COHERE|DEEPSEEK|FIREWORKS|GEMINI|GOOGLE_GENERATIVE_AI|GROQ|MISTRAL|MOONSHOT|OPENAI|OPENROUTER|TOGETHER|XAI|ZHIPU)_API_KEY|AZURE_RESOURCE_NAME|AWS_.*|GOOGLE_(APPLICATION_CREDENTIALS|CLOUD_PROJECT)|VERTEX_LOCATION|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
+  variables: OPENCODE_VARIABLES,
   configDirVariable: 'XDG_DATA_HOME',
   login: `run "opencode auth login", or set the API key of your provider ${AND_RESTART}`,
   reports: 'cost',

@@ -166,6 +166,8 @@ describe('permissions', () => {
   test.each([
     { client: GEMINI, name: 'GEMINI_SANDBOX' },
     { client: GEMINI, name: 'GEMINI_CLI_SYSTEM_SETTINGS_PATH' },
+    { client: GEMINI, name: 'GEMINI_CLI_CUSTOM_HEADERS' },
+    { client: GEMINI, name: 'CODE_ASSIST_ENDPOINT' },
     { client: OPENCODE, name: 'OPENCODE_PERMISSION' },
   ])('$name of the user reaches the client', ({ client, name }) => {
     expect(name).toMatch(client.client.variables);

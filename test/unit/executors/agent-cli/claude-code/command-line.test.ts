@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { AgentDefinition } from '../../../../../src/agents/definition.ts';
-import { CLIENT_VARIABLES } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
+import { claudeCode } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
 import {
   type ClaudeCall,
   claudeAgentError,
@@ -122,6 +122,10 @@ test('the client finds its account, and not the session that we may be part of',
     CLAUDE_CODE_CLIENT_KEY_PASSPHRASE: 'words',
     CLAUDE_CODE_CERT_STORE: 'system',
     GCLOUD_PROJECT: 'garden',
+    CLOUDSDK_CONFIG: '/gcloud',
+    API_TIMEOUT_MS: '1',
+    CLAUDE_CODE_EXTRA_BODY: '{}',
+    CLAUDE_CODE_SUBAGENT_MODEL: 'haiku',
     AZURE_CLIENT_ID: 'ann',
     CLAUDE_CODE_RESTRICTED: '1',
     CLAUDE_CODE_SHELL_PREFIX: 'confine',
@@ -131,6 +135,8 @@ test('the client finds its account, and not the session that we may be part of',
     CLAUDE_CODE_SESSION_ID: 's',
     CLAUDE_CODE_ENTRYPOINT: 'cli',
     CLAUDE_CODE_SSE_PORT: '1',
+    CLAUDE_CODE_CHILD_SESSION: '1',
+    CLAUDE_CODE_TASK_LIST_ID: 'shared',
     CLAUDE_PROJECT_DIR: '/project',
     CLAUDE_PLUGIN_ROOT: '/plugin',
     GITHUB_TOKEN: 'secret',
@@ -138,7 +144,7 @@ test('the client finds its account, and not the session that we may be part of',
     LD_PRELOAD: '/evil.so',
   };
   const names = Object.keys({ ...wanted, ...unwanted });
-  expect(names.filter((name) => CLIENT_VARIABLES.test(name))).toEqual(Object.keys(wanted));
+  expect(names.filter((name) => claudeCode.variables.test(name))).toEqual(Object.keys(wanted));
 });
 
 test('the permission mode "manual" of an agent file is "default", which older clients know, too', () => {

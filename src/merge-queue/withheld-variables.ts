@@ -1,0 +1,33 @@
+/** Names the variables of the user that a check did not get, and may have needed. */
+import { type Environment, lackingVariable } from '../hooks/environment.ts';
+import { MAX_LINE_CHARS } from '../protocol/limits.ts';
+import { clip } from '../protocol/text.ts';
+import { plainLines } from '../shell/plain-text.ts';
+import type { CheckOutcome } from './port.ts';
+
+/** Variables of shells, terminals and this program, which say nothing about a project. */
+const AMBIENT =
+  /^(?:_|PWD|OLDPWD|SHLVL|HOSTNAME|EDITOR|PAGER|DISPLAY|COLORTERM|LS_COLORS|DEBUG|NODE|INIT_CWD|(?:LC|XDG|TERM|SSH|GIT|RAFT|npm)_.*)$/;
+
+const MAX_NAMES = 5;
+
+type Environments = Readonly<Record<'user' | 'check', Environment>>;
+
+/** The sorted names that only the user's environment has, and that `envFrom` could pass. */
+export function withheldVariables({ check, user }: Environments): readonly string[] {
+  return Object.keys(user)
+    .filter((name) => !(name in check) && !AMBIENT.test(name) && lackingVariable(user, [name]) === undefined)
+    .sort();
+}
+
+/** Adds to the reason of a failure the withheld variables that its output mentions, and how to pass them. */
+export function withVariableAdvice(outcome: CheckOutcome, environments: Environments): CheckOutcome {
+  if (outcome.kind !== 'failed') return outcome;
+  const { failure } = outcome;
+  const words = new Set(plainLines(failure.output).flatMap((line) => line.split(/\W+/)));
+  const names = withheldVariables(environments).filter((name) => words.has(name));
+  if (names.length === 0) return outcome;
+  const list = clip(names.slice(0, MAX_NAMES).join(', '), MAX_LINE_CHARS / 2);
+  const advice = `; its output mentions variables of your environment that tasks do not get: pass them with "envFrom: [${list}]"`;
+  return { ...outcome, failure: { ...failure, reason: clip(failure.reason, MAX_LINE_CHARS - advice.length) + advice } };
+}
