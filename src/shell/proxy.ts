@@ -1,11 +1,7 @@
 /** Sends this program's own HTTP requests through the user's proxy, which Node's `fetch` ignores. */
 import { BlockList, isIPv4 } from 'node:net';
-import type { ProxyAgent } from 'undici';
 
 const LOOPBACK = ['localhost', '127.0.0.0/8', '[::1]'];
-
-/** By the URL of the proxy, so that connections are reused. */
-const agents = new Map<string, ProxyAgent>();
 
 /** Like `fetch`, through the proxy that `proxyFor` selects. */
 export async function fetchWithProxy(
@@ -15,12 +11,8 @@ export async function fetchWithProxy(
 ): Promise<Response> {
   const proxy = proxyFor(new URL(url), environment);
   if (proxy === undefined) return fetch(url, init);
-  const { default: undici } = await import('undici');
-  // Many proxies allow tunnels only to port 443, so plain HTTP is forwarded.
-  const dispatcher = agents.get(proxy) ?? new undici.ProxyAgent({ uri: proxy, proxyTunnel: false });
-  agents.set(proxy, dispatcher);
-  // Node's own `fetch` is another version of undici, which need not accept this dispatcher.
-  return undici.fetch(url, { ...(init as object), dispatcher }) as Promise<unknown> as Promise<Response>;
+  const { fetchThrough } = await import('./proxy-client.ts');
+  return fetchThrough(proxy, new URL(url), init);
 }
 
 /** The URL of the HTTP proxy for a request. Undefined for loopback, a host in `NO_PROXY`, and other kinds of proxy. */
