@@ -105,7 +105,9 @@ export class GitWorkspace implements MergeWorkspace {
       setup,
       verify,
     });
-    if (stacked.length === 0) return withVariableAdvice(outcome, { user: own, check: environment });
+    if (stacked.length === 0 && outcome.kind === 'failed') {
+      return { ...outcome, failure: withVariableAdvice(outcome.failure, { user: own, check: environment }) };
+    }
     return compareWithWorktrees(checkout, stacked, outcome);
   }
 

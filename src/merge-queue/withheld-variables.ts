@@ -3,7 +3,7 @@ import { type Environment, lackingVariable } from '../hooks/environment.ts';
 import { MAX_LINE_CHARS } from '../protocol/limits.ts';
 import { clip } from '../protocol/text.ts';
 import { plainLines } from '../shell/plain-text.ts';
-import type { CheckOutcome } from './port.ts';
+import type { Failure } from '../tasks/queue/merge-policy.ts';
 
 /** Variables of shells, terminals and this program, which say nothing about a project. */
 const AMBIENT =
@@ -21,13 +21,11 @@ export function withheldVariables({ check, user }: Environments): readonly strin
 }
 
 /** Adds to the reason of a failure the withheld variables that its output mentions, and how to pass them. */
-export function withVariableAdvice(outcome: CheckOutcome, environments: Environments): CheckOutcome {
-  if (outcome.kind !== 'failed') return outcome;
-  const { failure } = outcome;
+export function withVariableAdvice(failure: Failure, environments: Environments): Failure {
   const words = new Set(plainLines(failure.output).flatMap((line) => line.split(/\W+/)));
   const names = withheldVariables(environments).filter((name) => words.has(name));
-  if (names.length === 0) return outcome;
+  if (names.length === 0) return failure;
   const list = clip(names.slice(0, MAX_NAMES).join(', '), MAX_LINE_CHARS / 2);
   const advice = `; its output mentions variables of your environment that tasks do not get: pass them with "envFrom: [${list}]"`;
-  return { ...outcome, failure: { ...failure, reason: clip(failure.reason, MAX_LINE_CHARS - advice.length) + advice } };
+  return { ...failure, reason: clip(failure.reason, MAX_LINE_CHARS - advice.length) + advice };
 }

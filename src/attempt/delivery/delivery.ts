@@ -3,6 +3,7 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
 import type { Merger, MergeVerdict } from '../../merge-queue/merger.ts';
 import { firstLine, outputTail } from '../../merge-queue/output.ts';
+import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
 import { ifCode } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
@@ -96,7 +97,7 @@ export class Delivery {
 
   /** Gets the worktree ready for the first round. `message`: the conflicts that the agent must resolve first. */
   async start(): Promise<(Failed & CheckFailure) | { readonly kind: 'ready'; readonly message?: string }> {
-    const { spec, worktree } = this.#attempt;
+    const { environment, host, spec, worktree } = this.#attempt;
     const conflicts = await this.#open();
     const missing = await whyNoDirectory(worktree, spec.directory);
     if (missing !== undefined) return { kind: 'failed', next: 'final', code: 'BAD_INPUT', reason: missing };
@@ -104,7 +105,8 @@ export class Delivery {
     // Conflict markers in a manifest make `setup` fail.
     if (conflicts.length > 0) return { kind: 'ready', message: conflictText(conflicts) };
     if (failure === undefined) return { kind: 'ready' };
-    return { kind: 'failed', next: 'retry', code: failure.code, reason: failure.reason, output: failure.output };
+    const { code, output, reason } = withVariableAdvice(failure, { user: host.environment, check: environment });
+    return { kind: 'failed', next: 'retry', code, reason, output };
   }
 
   /** Brings a new worktree to the task's base. Returns the conflicts that its agent must resolve first. */
