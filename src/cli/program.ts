@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Help } from 'commander';
 import { printable } from './exit.ts';
 import { packageVersion } from './own-package.ts';
 
@@ -12,27 +12,54 @@ interface ListedCommand {
   load(): Promise<(command: Command) => void>;
 }
 
-/** In the order of `--help`. A command's file loads all that it works with, so only the called one is loaded. */
+/** The only group that the help lists without `--all`. */
+const EVERYDAY = 'Everyday commands:';
+
+/** In the order of the help. A command's file loads all that it works with, so only the called one is loaded. */
 const COMMANDS: Readonly<Record<string, ListedCommand>> = {
-  run: {
-    group: 'Work:',
-    summary: 'run a task file and print a report, or start it in the background',
-    takes: '[options] [file]',
-    load: async () => (await import('./commands/run.ts')).defineRun,
-  },
   plan: {
+    group: EVERYDAY,
     summary: 'turn a goal into a task file, and optionally run it',
     takes: '[options] [goal...]',
     load: async () => (await import('./commands/plan.ts')).definePlan,
   },
-  runs: {
-    summary: 'list, show, resume, cancel, land and delete runs',
-    load: async () => (await import('./commands/runs.ts')).defineRuns,
+  run: {
+    summary: 'run a task file and print a report, or start it in the background',
+    takes: '[options] [file]',
+    load: async () => (await import('./commands/run.ts')).defineRun,
+  },
+  status: {
+    summary: 'show the runs, what needs you, and the next command',
+    takes: '[options]',
+    load: async () => (await import('./commands/status.ts')).defineStatus,
   },
   review: {
     summary: 'approve, answer, grant, retry or drop tasks that need review',
     takes: '[options]',
     load: async () => (await import('./commands/review.ts')).defineReview,
+  },
+  land: {
+    summary: "merge a run's result into a branch, or open a pull request",
+    takes: '[options] [run]',
+    load: async () => (await import('./commands/runs.ts')).defineLand,
+  },
+  stop: {
+    summary: 'stop a run, or everything, and keep the work',
+    takes: '[options] [run]',
+    load: async () => (await import('./commands/stop.ts')).defineStop,
+  },
+  runs: {
+    summary: 'list, show, watch, resume, cancel and delete runs',
+    load: async () => (await import('./commands/runs.ts')).defineRuns,
+  },
+  task: {
+    summary: 'inspect, answer, steer, add and manage tasks',
+    load: async () => (await import('./commands/task.ts')).defineTask,
+  },
+  board: {
+    summary: 'open a live dashboard of tasks, agents and changes in the browser',
+    takes: '[options]',
+    load: async () => (await import('./commands/board.ts')).defineBoard,
   },
   config: {
     summary: "show the project's settings, and where each comes from",
@@ -44,7 +71,13 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     takes: '[options] <files...>',
     load: async () => (await import('./commands/hooks.ts')).defineTrust,
   },
+  doctor: {
+    summary: 'check the state directory for problems and suggest fixes',
+    takes: '[options] [dir]',
+    load: async () => (await import('./commands/doctor.ts')).defineDoctor,
+  },
   up: {
+    group: 'More work:',
     summary: "start this project's swarm in the background",
     takes: '[options]',
     load: async () => (await import('./commands/up.ts')).defineUp,
@@ -54,24 +87,10 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     takes: '[options]',
     load: async () => (await import('./commands/down.ts')).defineDown,
   },
-  status: {
-    summary: 'show nodes, roles, term, coordinator, lag, task counts and runs',
-    takes: '[options]',
-    load: async () => (await import('./commands/status.ts')).defineStatus,
-  },
   cost: {
     summary: 'show model costs by day, agent, model and task',
     takes: '[options]',
     load: async () => (await import('./commands/cost.ts')).defineCost,
-  },
-  board: {
-    summary: 'open a live dashboard of tasks, agents and changes in the browser',
-    takes: '[options]',
-    load: async () => (await import('./commands/board.ts')).defineBoard,
-  },
-  task: {
-    summary: 'add, list, claim and manage tasks',
-    load: async () => (await import('./commands/task.ts')).defineTask,
   },
   reserve: {
     summary: 'reserve repository paths (globs) or "merge", and print the fence',
@@ -164,11 +183,6 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     takes: '[options]',
     load: async () => (await import('./commands/cluster/verify.ts')).defineVerify,
   },
-  doctor: {
-    summary: 'check the state directory for problems and suggest fixes',
-    takes: '[options] [dir]',
-    load: async () => (await import('./commands/doctor.ts')).defineDoctor,
-  },
   worktrees: {
     summary: 'list the git worktrees of runs, and remove merged ones',
     load: async () => (await import('./commands/worktrees.ts')).defineWorktrees,
@@ -212,7 +226,9 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
 /** The command line. With `args` only the command that they call is complete; without, every command is. */
 export async function createProgram(args?: readonly string[]): Promise<Command> {
   const program = new Command('raft-manager')
-    .description('Coordinate a swarm of agents through leader election and a replicated task log.')
+    .description(
+      'Run coding agents in parallel on one repository. Each task gets its own git worktree, and only work that passes your checks is merged.',
+    )
     .version(packageVersion())
     .showHelpAfterError('(use --help for usage)')
     .exitOverride()
@@ -222,11 +238,10 @@ export async function createProgram(args?: readonly string[]): Promise<Command> 
       `
 Examples:
   raft-manager plan "Move all date handling to Temporal" --run
-  raft-manager run - <<< 'tasks: [{id: hello, run: echo hello}]'
-  raft-manager run tasks.yaml     run a task file
-  raft-manager runs               list current and past runs
-  raft-manager up --agents 3      start a background swarm
-  raft-manager status             show the coordinator, nodes and tasks
+  raft-manager run --detach       run plan.yaml in the background
+  raft-manager land               merge its result into the current branch
+  raft-manager demo               try it on a sample project, without an API key
+  raft-manager init               use it from Claude Code
 
 Exit codes: 0 success, 1 failure, 2 invalid input or usage, 3 no quorum or no swarm.`,
     );
@@ -244,8 +259,18 @@ Exit codes: 0 success, 1 failure, 2 invalid input or usage, 3 no quorum or no sw
   else program.command('completion').arguments('<shell>').description('print a shell completion script');
   const completion = program.commands.find((command) => command.name() === 'completion');
   completion?.addHelpText('after', '\nExample, for ~/.bashrc:\n  source <(raft-manager completion bash)');
-  // Added last, or subcommands would inherit it with its heading.
-  return inherit(program).helpCommand(true);
+  const listsAll = args?.includes('--all') ?? true;
+  // Added last, or subcommands would inherit them.
+  return inherit(program)
+    .helpCommand(true)
+    .configureHelp(listsAll ? {} : { formatHelp: everydayHelp });
+}
+
+/** Hiding the other commands would also remove them from completion, suggestions and the reference. */
+function everydayHelp(program: Command, help: Help): string {
+  help.visibleCommands = () => program.commands.filter((command) => command.helpGroup() === EVERYDAY);
+  help.subcommandTerm = (command) => command.name();
+  return `${Help.prototype.formatHelp.call(help, program, help)}\n"raft-manager help --all" lists all commands, and "help COMMAND" explains one.\n`;
 }
 
 /** Subcommands throw like their parent instead of ending the process on their own. */

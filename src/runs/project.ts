@@ -11,6 +11,7 @@ import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import { bareId, qualifiedId, splitTaskId } from '../tasks/task/task-id.ts';
 import type { StartContext } from './host/detach.ts';
 import { Catalog } from './read/catalog.ts';
+import { impliedRun, type RunPurpose } from './read/implied-run.ts';
 import { SwarmLog } from './read/log-reader.ts';
 import { ambiguousTaskAmong, bestMatches, fullIdInRun, unknownTaskAmong } from './read/names.ts';
 import { type NamedRun, Run } from './run.ts';
@@ -78,6 +79,11 @@ export class Project {
     if (name === this.#connection?.scope?.runId) return (await this.current()).run as NamedRun;
     const { log, run } = await this.#catalog.run(name);
     return new Run(this.context, log, run);
+  }
+
+  /** The run `name`, or without a name the only one that qualifies. @throws SwarmError UNKNOWN_RUN with the candidates. */
+  async runFor(purpose: RunPurpose, name: string | undefined): Promise<NamedRun> {
+    return name === undefined ? impliedRun(await this.runs(), purpose) : this.run(name);
   }
 
   /**

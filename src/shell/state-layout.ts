@@ -7,6 +7,9 @@ import { stateAround } from './user-folder.ts';
 /** Latest format of a roster. Here, because the hooks of Claude Code have no time to load the module that reads it. */
 export const ROSTER_FORMAT = 2;
 
+/** The task file that `plan` writes and `run` reads, in the working directory. */
+export const DEFAULT_PLAN_FILE = 'plan.yaml';
+
 export type SwarmFolder = Readonly<ReturnType<typeof swarmFolder>>;
 
 /** Where things lie in the folder of one swarm. */

@@ -33,7 +33,7 @@ export function stopOf(reported: Reported, taskId: string): CheckFailure | undef
   const isGrantable = grantableCommands({ deniedCommands: denied, ungrantable }).length > 0;
   const cause = isGrantable ? undefined : ungrantable.at(-1)?.cause;
   const remedy =
-    cause === undefined ? `to allow it, run "raft-manager review grant ${taskId}"` : `it cannot be granted: ${cause}`;
+    cause === undefined ? `to allow it, run "raft-manager task grant ${taskId}"` : `it cannot be granted: ${cause}`;
   return deniedWith(reported, { denial, remedy });
 }
 

@@ -19,7 +19,7 @@ async function executeDown(options: PlaceOptions): Promise<void> {
   const project = openProject({ dir: options.dir });
   const folder = standingSwarm(project);
   const runs = await runsInProgress(project);
-  const notes = runs.map((run) => `run ${run} continues; to stop it, run "raft-manager runs cancel ${run}"`);
+  const notes = runs.map((run) => `run ${run} continues; to stop it, run "raft-manager stop ${run}"`);
   if (!(await stopBackgroundSwarm(folder))) {
     const what = runs.length === 0 ? 'swarm' : 'background swarm';
     throw new SwarmError('NOT_RUNNING', [`no ${what} is running in ${folder.root}`, ...notes].join('; '), { runs });

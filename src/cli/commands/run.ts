@@ -1,8 +1,10 @@
+import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { PlanOptions } from '../../runs/host/plan.ts';
 import { planRun, previewOf } from '../../runs/host/plan.ts';
 import { planResume } from '../../runs/host/resume.ts';
+import { DEFAULT_PLAN_FILE } from '../../shell/state-layout.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';
@@ -17,7 +19,11 @@ import { withWorktrees } from '../worktree-options.ts';
 
 /** Starts or resumes a run, in this terminal or in the background. */
 export function defineRun(command: Command): void {
-  withRunFlags(withPlace(command.argument('[file]', 'task file in YAML or JSON; "-" reads standard input')));
+  withRunFlags(
+    withPlace(
+      command.argument('[file]', `task file in YAML or JSON; "-" reads standard input (default: ${DEFAULT_PLAN_FILE})`),
+    ),
+  );
   withKeyFlags(command, ['retries'])
     .addOption(
       new Option('--dry-run', 'validate the file and show the order of its tasks, but start nothing').conflicts(
@@ -33,6 +39,7 @@ Ctrl-C stops it immediately. In both cases, "raft-manager run --resume" resumes.
 "raft-manager runs" lists all runs, including those that have ended.
 
 Examples:
+  raft-manager run
   raft-manager run tasks.yaml
   raft-manager run plan.yaml --executor claude-code --into main
   raft-manager run plan.yaml --executor claude-code --detach --notify desktop
@@ -71,9 +78,10 @@ const WITH_RESUME: readonly string[] = [
 async function run(file: string | undefined, flags: Flags, command: Command): Promise<void> {
   checkReportFile(flags.report);
   if (!flags.resume) await askToTrustProject();
-  if (flags.dryRun) return preview(required(file), flags);
+  if (flags.dryRun) return preview(file ?? defaultFile(), flags);
   const context = await runContext(flags);
-  if (!flags.resume) return startRun(await planRun({ path: required(file) }, flags, context), { context, flags });
+  if (!flags.resume)
+    return startRun(await planRun({ path: file ?? defaultFile() }, flags, context), { context, flags });
   const resumed = await planResume({ file }, flags, context);
   warnAboutIgnoredFlags(command);
   return startRun(resumed, { context, flags });
@@ -93,7 +101,8 @@ async function preview(file: string, flags: Flags): Promise<void> {
   printResult(flags, found, () => previewLines(found, { file, ...tableOptions() }));
 }
 
-function required(file: string | undefined): string {
-  if (file !== undefined) return file;
-  throw new SwarmError('BAD_INPUT', 'specify a task file, e.g. "raft-manager run tasks.yaml", or --resume');
+function defaultFile(): string {
+  if (existsSync(DEFAULT_PLAN_FILE)) return DEFAULT_PLAN_FILE;
+  const remedy = 'write one with "raft-manager plan GOAL", or specify a task file or --resume';
+  throw new SwarmError('BAD_INPUT', `there is no ${DEFAULT_PLAN_FILE} in this directory; ${remedy}`);
 }

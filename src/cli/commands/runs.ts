@@ -4,7 +4,6 @@ import type { ResumeOptions } from '../../runs/host/resume.ts';
 import { planResume } from '../../runs/host/resume.ts';
 import type { LandOptions } from '../../runs/land/land-ended.ts';
 import { Project } from '../../runs/project.ts';
-import type { NamedRun } from '../../runs/run.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { publicRun, RUN_STATES, type RunJson, type RunState } from '../../tasks/run/run.ts';
 import { describeRun } from '../../views/history.ts';
@@ -14,7 +13,7 @@ import { Interrupts, warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';
 import { budgetOptions, collectChoice, parseInteger, type ReachOptions, withExamples, withReach } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
-import { printResult, tableOptions } from '../reach.ts';
+import { printLine, printResult, tableOptions } from '../reach.ts';
 import { readProject, runContext } from '../run-context.ts';
 import { checkReportFile, withRunFlags } from '../run-flags.ts';
 import { type RunFlags, startRun } from '../run-in-terminal.ts';
@@ -24,7 +23,7 @@ import { prePushOption } from '../worktree-options.ts';
 
 const RUN = 'run id, or a unique prefix';
 
-/** Lists, shows, resumes, cancels, lands and deletes runs. */
+/** Lists, shows, watches, resumes, cancels, lands and deletes runs. */
 export function defineRuns(runs: Command): void {
   runs.addCommand(listCommand(), { isDefault: true });
   const commands = [
@@ -32,20 +31,18 @@ export function defineRuns(runs: Command): void {
       .description("show a run with each task's summary, changes, commit, cost and verify result")
       .argument('[run]', `${RUN} (default: the latest run)`)
       .action(showRun),
+    withReach(new Command('watch'), 'raft-manager runs watch')
+      .description('follow a run until it stops (exit code 1 unless all tasks completed)')
+      .argument('[run]', `${RUN} (default: the only running run, or the latest if none is running)`)
+      .action(async (name: string | undefined, options: ReachOptions) =>
+        (await import('./task-watch.ts')).watchRun(name, options),
+      ),
     resumeCommand(),
     withReach(new Command('cancel'), 'raft-manager runs cancel plan-1226-0605')
       .description('cancel the unfinished tasks of a run and stop its workers; merged work stays on its branch')
-      .argument('<run>', RUN)
+      .argument('[run]', `${RUN} (default: the only unfinished run)`)
       .action(cancelAction),
-    withReach(new Command('land'), 'raft-manager runs land plan-1226-0605 --into main')
-      .description('merge the result of a finished or cancelled run into a branch, or open a pull request')
-      .argument('<run>', RUN)
-      .option('--into <branch>', "branch to land on (default: the run's target, or the current branch)")
-      .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
-      .addOption(prePushOption())
-      .option('--with-base', 'also land the commits that the run builds on and the target lacks')
-      .option('--no-with-base', 'land only the work of the tasks, even if the run was started with --with-base')
-      .action(landRun),
+    defineLand(new Command('land').description('the same as "raft-manager land"')),
     withReach(new Command('delete'), 'raft-manager runs delete plan-1226-0605')
       .description(
         'remove a run that is not running from the history, with its archived files; its branches and worktrees stay',
@@ -54,7 +51,22 @@ export function defineRuns(runs: Command): void {
       .action(deleteAction),
   ];
   for (const command of commands) runs.addCommand(command);
-  withExamples(runs, 'raft-manager runs', 'raft-manager runs show', 'raft-manager runs land plan-1226-0605');
+  withExamples(runs, 'raft-manager runs', 'raft-manager runs show', 'raft-manager runs watch');
+}
+
+/** Defines both 'land' and 'land'. */
+export function defineLand(command: Command): Command {
+  return withReach(command, 'raft-manager land', 'raft-manager land plan-1226-0605 --into main')
+    .argument(
+      '[run]',
+      'a finished or cancelled run: its id, or a unique prefix (default: the only finished run that has not landed)',
+    )
+    .option('--into <branch>', "branch to land on (default: the run's target, or the current branch)")
+    .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
+    .addOption(prePushOption())
+    .option('--with-base', 'also land the commits that the run builds on and the target lacks')
+    .option('--no-with-base', 'land only the work of the tasks, even if the run was started with --with-base')
+    .action(landRun);
 }
 
 function listCommand(): Command {
@@ -113,24 +125,27 @@ async function resumeRun(run: string | undefined, flags: RunFlags & ResumeOption
   await startRun(await planResume({ run }, flags, context), { context, flags });
 }
 
-async function runToChange(name: string, options: ReachOptions): Promise<NamedRun> {
-  return new Project(await runContext(options)).run(name);
+async function projectToChange(options: ReachOptions): Promise<Project> {
+  return new Project(await runContext(options));
 }
 
-async function cancelAction(name: string, options: ReachOptions): Promise<void> {
+async function cancelAction(name: string | undefined, options: ReachOptions): Promise<void> {
   const { cancelRun } = await import('../../runs/act/cancel.ts');
-  const run = await cancelRun(await runToChange(name, options), claimantName(undefined));
+  const project = await projectToChange(options);
+  const run = await cancelRun(await project.runFor('cancel', name), claimantName(undefined));
   const hasWork = run.branch !== null && run.counts.completed > 0 && run.result?.into == null;
-  const land = hasWork ? [`to land the tasks that were completed: ${ownCommand()} runs land ${run.id}`] : [];
+  const land = hasWork ? [`to land the tasks that were completed: ${ownCommand()} land ${run.id}`] : [];
   printResult(options, publicRun(run), () => [`run ${run.id} is cancelled`, ...land]);
 }
 
 async function landRun(
-  name: string,
+  name: string | undefined,
   options: ReachOptions & Pick<LandOptions, 'into' | 'pr' | 'prePush' | 'withBase'>,
 ): Promise<void> {
   const { landEndedRun } = await import('../../runs/land/land-ended.ts');
-  const run = await runToChange(name, options);
+  const project = await projectToChange(options);
+  const run = await project.runFor('land', name);
+  if (name === undefined && !options.json) printLine(`landing run ${run.id}`);
   const interrupts = new Interrupts();
   try {
     const { into, lines, pullRequest, result } = await landEndedRun(run, {
@@ -155,7 +170,8 @@ async function landRun(
 
 async function deleteAction(name: string, options: ReachOptions): Promise<void> {
   const { deleteRun } = await import('../../runs/act/delete.ts');
-  const run = await deleteRun(await runToChange(name, options));
+  const project = await projectToChange(options);
+  const run = await deleteRun(await project.run(name));
   printResult(options, publicRun(run), () => [`run ${run.id} is deleted`, ...remainsOf(run)]);
 }
 

@@ -1,19 +1,20 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
-import { hasCode, ifSwarmError } from '../../protocol/errors.ts';
+import { hasCode, ifSwarmError, SwarmError } from '../../protocol/errors.ts';
 import { Project } from '../../runs/project.ts';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { type Agenda, readAgenda } from '../../runs/read/agenda.ts';
+import { DEFAULT_PLAN_FILE, type SwarmFolder } from '../../shell/state-layout.ts';
 import { crdt } from '../../siblings/crdt-synchronizer/client.ts';
 import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.ts';
 import type { ClusterStatus } from '../../swarm/client/status.ts';
 import { isUp as mayRespond, runFolders } from '../../swarm/data-dir/discovery.ts';
 import { hasLostHost, keyOfRun } from '../../swarm/data-dir/run-folder.ts';
 import type { Overview } from '../../swarm/port.ts';
-import { hasEnded, publicRun, type RunJson } from '../../tasks/run/run.ts';
+import { publicRun } from '../../tasks/run/run.ts';
 import { noTasks } from '../../tasks/task/task.ts';
 import { NO_USAGE } from '../../tasks/task/usage.ts';
-import { interruptionLine, interruptionLines, shownQueue } from '../../views/interruption.ts';
+import { interruptionLine, shownQueue } from '../../views/interruption.ts';
 import { EXIT, warn } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
@@ -27,11 +28,11 @@ import {
   withClient,
 } from '../reach.ts';
 import { readContext } from '../run-context.ts';
+import { agendaLines } from '../view/agenda.ts';
 import { queueLines } from '../view/queue.ts';
-import { runTable } from '../view/runs.ts';
 import { briefLine, changedLines, queuesOf, statusLines, wordLines } from '../view/status.ts';
 
-/** Shows nodes, roles, lag, task counts, runs and merge queues. */
+/** Shows the runs, what needs the user and the next command; then nodes, task counts and merge queues. */
 export function defineStatus(command: Command): void {
   command
     .addOption(new Option('--brief', 'print a one-line quorum summary').conflicts(['json', 'watch']))
@@ -60,18 +61,11 @@ const BLACKBOARD_TIMEOUT_MS = 1_000;
 
 const UNKNOWN = { overview: undefined, blackboard: undefined, runId: undefined };
 
-const MAX_ENDED_SHOWN = 5;
 const MAX_NOTICES_SHOWN = 3;
 
 async function executeStatus(options: StatusOptions): Promise<void> {
   if (options.brief) warnOfLostHosts(options);
-  const folder = await folderOfSwarm(options).catch(async (error: unknown) => {
-    // Runs with a swarm of their own leave no swarm in the project.
-    const runs = hasCode(error, 'NOT_RUNNING') && !options.brief ? await currentRuns(options) : undefined;
-    if (runs !== undefined && runs.length > 0)
-      printResult(options, { runs: runs.map(publicRun) }, () => runLines(runs).slice(1));
-    throw error;
-  });
+  const folder = await folderOfSwarm(options).catch((error: unknown) => showWithoutSwarm(error, options));
   const show = options.watch ? watching(options) : showOnce;
   for (;;) {
     const clusterStatus = await clusterStatusOf(folder, Math.min(options.timeout, STATUS_TIMEOUT_MS));
@@ -79,9 +73,9 @@ async function executeStatus(options: StatusOptions): Promise<void> {
     const answers = isUp && !options.brief ? await askOne(folder, clusterStatus, options) : UNKNOWN;
     // A swarm that is up without a quorum would not answer, and its files are in use.
     const isReadable = clusterStatus.quorum || !mayRespond(folder);
-    const runs = isReadable && !options.brief ? await currentRuns(options) : undefined;
+    const agenda = isReadable && !options.brief ? await agendaOf(options, answers.overview) : undefined;
     const isIdle = !isUp && existsSync(folder.implicit);
-    show({ clusterStatus: await withEtcdChecked(clusterStatus), ...answers, runs, isIdle }, options);
+    show({ clusterStatus: await withEtcdChecked(clusterStatus), ...answers, ...agenda, isIdle }, options);
     process.exitCode = clusterStatus.quorum ? EXIT.ok : EXIT.unreachable;
     if (!options.watch) return;
     await delay(options.interval);
@@ -95,14 +89,21 @@ function warnOfLostHosts(options: ReachOptions): void {
   }
 }
 
-/** The unfinished runs and the latest that have ended, newest first; undefined if they cannot be read. */
-async function currentRuns(options: ReachOptions): Promise<readonly RunJson[] | undefined> {
-  const read = async (): Promise<readonly RunJson[]> => {
-    const context = { ...readContext(options), warn: () => undefined };
-    const runs = (await new Project(context).runs()).map(({ record }) => record);
-    const older = new Set(runs.filter(({ state }) => hasEnded(state)).slice(MAX_ENDED_SHOWN));
-    return runs.filter((run) => !older.has(run));
-  };
+/** In a new project, or one whose runs had swarms of their own. It still fails, because scripts rely on exit code 3. */
+async function showWithoutSwarm(error: unknown, options: StatusOptions): Promise<never> {
+  const agenda = hasCode(error, 'NOT_RUNNING') && !options.brief ? await agendaOf(options, undefined) : undefined;
+  if (agenda === undefined || (options.json && agenda.runs.length === 0)) throw error;
+  printResult(options, { runs: agenda.runs.map(publicRun) }, () => openingLines(agenda));
+  const { shared, state } = readContext(options).project;
+  // Only the original message names the state directory of the first release.
+  if (shared !== undefined) throw error;
+  throw new SwarmError('NOT_RUNNING', `no swarm is running in ${state}; a run starts its own`);
+}
+
+/** Undefined if the runs cannot be read. */
+async function agendaOf(options: ReachOptions, overview: Overview | undefined): Promise<Agenda | undefined> {
+  const read = async (): Promise<Agenda> =>
+    readAgenda(new Project({ ...readContext(options), warn: () => undefined }), overview?.counts.parked ?? 0);
   return read().catch(ifSwarmError);
 }
 
@@ -151,14 +152,13 @@ interface StatusOptions extends ReachOptions, ShowOptions {
 }
 
 /** Everything that `status` shows. */
-interface Look {
+interface Look extends Partial<Agenda> {
   readonly clusterStatus: ClusterStatus;
   readonly overview: Overview | undefined;
   /** As the instance that answers knows it; undefined when none does. */
   readonly blackboard: BlackboardJson | undefined;
   /** The run that `overview` is limited to. */
   readonly runId: string | undefined;
-  readonly runs: readonly RunJson[] | undefined;
   /** The swarm is down, and only runs start it. */
   readonly isIdle: boolean;
 }
@@ -169,18 +169,22 @@ interface ShowOptions extends Pick<ReachOptions, 'json'> {
 }
 
 function screenLines(look: Look, { verbose }: ShowOptions): readonly string[] {
-  const { blackboard, clusterStatus, isIdle, overview, runId, runs = [] } = look;
+  const { blackboard, clusterStatus, isIdle, overview, runId, runs = [], waiting = [] } = look;
   const shown = runs.map((run) => ({ ...run, queue: shownQueue(run) }));
   const queues = queuesOf({ overview, runs: shown }).flatMap((queue) => queueLines(queue, MAX_NOTICES_SHOWN));
-  if (isIdle && !verbose) return ['no swarm is running', ...runLines(runs), ...queues];
+  // A swarm that only serves tasks without a run needs no advice on starting one.
+  const hasAgenda = look.runs !== undefined && (isIdle || runs.length + waiting.length > 0);
+  const opening = hasAgenda ? openingLines({ runs, waiting }) : [];
+  if (isIdle && !verbose) return [...opening, 'no swarm is running', ...queues];
   const lines = statusLines(clusterStatus, overview, { runId, verbose, ...tableOptions() });
-  return [...lines, ...runLines(runs), ...queues, ...wordLines(blackboard)];
+  return [...opening, ...lines, ...queues, ...wordLines(blackboard)];
 }
 
-function runLines(runs: readonly RunJson[]): readonly string[] {
-  if (runs.length === 0) return [];
-  const hints = interruptionLines(runs, ownCommand());
-  return ['', ...runTable(runs, { now: Date.now(), ...tableOptions() }), ...(hints.length === 0 ? [] : ['', ...hints])];
+function openingLines(agenda: Agenda): readonly string[] {
+  const plannedAt = statSync(DEFAULT_PLAN_FILE, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const [latest] = agenda.runs;
+  const hasNewPlan = plannedAt > (latest?.endedAt ?? 0);
+  return [...agendaLines(agenda, { command: ownCommand(), hasNewPlan, now: Date.now(), ...tableOptions() }), ''];
 }
 
 function showOnce(look: Look, options: ShowOptions): void {

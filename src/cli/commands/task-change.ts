@@ -73,7 +73,11 @@ export function controlCommands(): Command[] {
         } as const;
         await change(id, comment, options, () => `comment queued for the agent of ${id}`);
       }),
-    onTask('approve', 'approve a task that is held by a gate', 'deploy')
+    onTask(
+      'approve',
+      "let a gated task start, or approve a parked task's commit: this waives what held it back, but not verification",
+      'deploy',
+    )
       .option('--as <name>', 'name of the approver (default: RAFT_MANAGER_AGENT, or USER-HOST)')
       .action((id: string, options: RunChoice & { readonly as?: string }) =>
         change(id, { kind: 'approve', taskId: id, by: claimantName(options.as) }, options, () => `${id} is approved`),

@@ -3,9 +3,10 @@ import { Project } from '../../runs/project.ts';
 import { EXIT, warn } from '../exit.ts';
 import { warnOfInterruptions } from '../interrupted-runs.ts';
 import { type ReachOptions, type RunChoice, runOption } from '../options.ts';
-import { printResult } from '../reach.ts';
+import { printJson, printResult, tableOptions } from '../reach.ts';
 import { readProject, runContext } from '../run-context.ts';
 import { textOf } from '../task-requests.ts';
+import { patchForTerminal } from '../view/patch.ts';
 import { transcriptLines } from '../view/transcript.ts';
 
 /** The subcommands of `task` that show, continue and revert past work. Their services are loaded on demand. */
@@ -16,6 +17,12 @@ export function historyCommands(): Command[] {
       .argument('<id>', 'task id, or RUN/TASK')
       .addHelpText('after', '\nExample:\n  raft-manager task logs build | less')
       .action(showLogs),
+    new Command('diff')
+      .description("show a task's changes, including those that it has not committed yet")
+      .argument('<id>', 'task id, or RUN/TASK')
+      .addOption(runOption())
+      .addHelpText('after', '\nExample:\n  raft-manager task diff parser')
+      .action(showDiff),
     new Command('follow-up')
       .description("continue a finished task's conversation as a new task, and print its id")
       .argument('<id>', 'task id, or RUN/TASK')
@@ -43,6 +50,15 @@ async function showLogs(id: string, options: ReachOptions): Promise<void> {
   const transcript = readTranscript(found);
   printResult(options, transcript, () => transcriptLines(transcript, found.task));
   if (!options.json) await warnOfInterruptions(project, [found.task]);
+}
+
+async function showDiff(id: string, options: RunChoice): Promise<void> {
+  const { readTaskPatch } = await import('../../runs/read/task-patch.ts');
+  const { isTTY } = process.stdout;
+  const found = await readProject(options).task(id, { run: options.run });
+  const patch = await readTaskPatch(found, isTTY ? 'terminal' : 'other');
+  if (options.json) printJson({ id: found.task.id, ...patch });
+  else process.stdout.write(isTTY ? patchForTerminal(patch.text, tableOptions().paint) : patch.text);
 }
 
 async function followUpAction(

@@ -52,9 +52,10 @@ async function watchTask(name: string, options: RunChoice): Promise<void> {
   for (const warning of await checkResultOf(process.cwd(), { ...task, merged: last.merged })) warn(warning);
 }
 
-async function watchRun(name: string, options: RunChoice): Promise<void> {
+/** Follows a run until it stops. Sets exit code 1 unless all of its tasks have completed. */
+export async function watchRun(name: string | undefined, options: RunChoice): Promise<void> {
   const project = readProject(options);
-  const run = await project.run(name);
+  const run = await project.runFor('watch', name);
   const isLive = run.record.state === 'running';
   const signal = isLive ? interruptSignal() : undefined;
   const reported = isLive ? await printChanges(run.watch(signal), options) : new Set();

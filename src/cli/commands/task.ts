@@ -14,6 +14,7 @@ import { type ReachOptions, withExamples, withReach } from '../options.ts';
 import { printJson, printLine } from '../reach.ts';
 import { submitContext, textOf } from '../task-requests.ts';
 import { withSteps } from '../worktree-options.ts';
+import { decisionCommands } from './review.ts';
 import { controlCommands } from './task-change.ts';
 import { historyCommands } from './task-history.ts';
 import { importCommand } from './task-import.ts';
@@ -32,7 +33,7 @@ export function defineTask(task: Command): void {
     ...controlCommands(),
   ])
     task.addCommand(withReach(command));
-  task.addCommand(importCommand());
+  for (const command of [...decisionCommands('task'), importCommand()]) task.addCommand(command);
   withExamples(task, 'raft-manager task add build --run "npm run build"');
 }
 

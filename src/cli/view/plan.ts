@@ -57,7 +57,7 @@ export function ownCommandLines({ choices, tasks }: GoalPlan): readonly string[]
 }
 
 export function targetSetting(into: string | undefined): Setting {
-  return ['into', into ?? 'none; the result stays on its branch until "runs land"'];
+  return ['into', into ?? 'none; the result stays on its branch until "raft-manager land"'];
 }
 
 export function usageSettings({ usage }: GoalPlan): readonly Setting[] {

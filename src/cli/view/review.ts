@@ -62,7 +62,8 @@ const ARGUMENTS: Partial<Record<Choice, string>> = { answer: ' TEXT', grant: ' [
 export function listedLines(task: TaskDetail, changes: TaskChanges | undefined, failure?: string): readonly string[] {
   const commands = inSuggestedOrder(task, choicesOf(task)).map((choice) => {
     const remark = choice === 'approve' && hasFailedVerification(task) ? `  # ${APPROVAL_EFFECT}` : '';
-    return `raft-manager review ${choice} ${task.id}${ARGUMENTS[choice] ?? ''}${remark}`;
+    const parent = choice === 'approve' || choice === 'retry' ? 'review' : 'task';
+    return `raft-manager ${parent} ${choice} ${task.id}${ARGUMENTS[choice] ?? ''}${remark}`;
   });
   // This output often ends up in a log.
   const shown = changes && task.reason.startsWith(HELD_BACK) ? { ...changes, text: undefined } : changes;
@@ -111,7 +112,7 @@ export function decidedLines(
       return [...commands.map((one) => `allowed for this ${scope}: ${visibleCommand(one)}`), `resuming ${id}${others}`];
     }
     case 'answer': {
-      const hint = 'an answer allows no command; if one is denied again, use "raft-manager review grant"';
+      const hint = 'an answer allows no command; if one is denied again, use "raft-manager task grant"';
       return [`resuming ${id} with your answer`, ...(grantableCommands(task).length === 0 ? [] : [hint])];
     }
     case 'retry':

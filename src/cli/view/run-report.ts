@@ -147,7 +147,7 @@ function nextLines(
   const [denied, ...others] = tasks.filter((task) => waitsForPerson(task, 'run') && choicesOf(task).includes('grant'));
   if (denied !== undefined) {
     const name = `${run.id}/${others.length === 0 ? denied.id : 'TASK'}`;
-    hints.push(`to allow the denied commands: raft-manager review grant ${name} [--for run]`);
+    hints.push(`to allow the denied commands: raft-manager task grant ${name} [--for run]`);
   }
   if (parked.length > 0) hints.push('to review and resume: raft-manager review');
   if (failed.length > 0) hints.push(`fix the cause, then resume: ${resume}`, dropHint(run.id, failed));
@@ -158,5 +158,5 @@ function nextLines(
 function dropHint(runId: string, failed: readonly TaskJson[]): string {
   const [only] = failed.length === 1 ? failed : [];
   const [what, id] = only === undefined ? ['the failed tasks', 'TASK'] : [plain(only.id), plain(only.id)];
-  return `or finish without ${what}: raft-manager review drop ${runId}/${id}`;
+  return `or finish without ${what}: raft-manager task drop ${runId}/${id}`;
 }

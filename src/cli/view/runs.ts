@@ -125,15 +125,14 @@ type Step = readonly [string, string];
 
 function nextSteps({ budget, counts, id, paused, result, state }: RunJson, hasWork: boolean): readonly Step[] {
   const review: readonly Step[] = counts.parked + counts.failed === 0 ? [] : [['review', `review --run ${id}`]];
-  const cancel: Step = ['cancel', `runs cancel ${id}`];
   if (state === 'running') {
     const unpause: readonly Step[] = paused === null ? [] : [['continue', `swarm resume --run ${id}`]];
-    return [...unpause, ...review, ['follow', `task watch --run ${id}`], cancel];
+    return [...unpause, ...review, ['follow', `runs watch ${id}`], ['stop', `stop ${id}`]];
   }
   if (hasEnded(state)) {
-    return hasWork && result?.into == null && result?.pullRequest == null ? [['land', `runs land ${id}`]] : [];
+    return hasWork && result?.into == null && result?.pullRequest == null ? [['land', `land ${id}`]] : [];
   }
-  return [...review, ['resume', resumeArguments({ budget, id })], cancel];
+  return [...review, ['resume', resumeArguments({ budget, id })], ['cancel', `runs cancel ${id}`]];
 }
 
 function nextLines(steps: readonly Step[], { command }: Pick<RunViewOptions, 'command'>): readonly string[] {
@@ -151,8 +150,8 @@ export function detachedLines(
 ): readonly string[] {
   const steps: readonly Step[] = [
     ['inspect', `runs show ${id}`],
-    ['follow', `task watch --run ${id}`],
-    ['cancel', `runs cancel ${id}`],
+    ['follow', `runs watch ${id}`],
+    ['stop', `stop ${id}`],
   ];
   return [
     `${options.verb} run ${id} in the background (${counted(totalOf(counts), 'task')})`,

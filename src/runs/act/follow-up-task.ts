@@ -70,7 +70,7 @@ function checkFinished({ id, state }: TaskJson, spec: TaskSpec): void {
     throw new SwarmError('WRONG_STATE', message);
   }
   if (isFinished(state)) return;
-  const command = state === 'parked' ? 'review answer' : 'task comment';
+  const command = state === 'parked' ? 'task answer' : 'task comment';
   const message = `${id} is ${state}, not finished; to send its agent a message, run: raft-manager ${command} ${id} TEXT`;
   throw new SwarmError('WRONG_STATE', message);
 }

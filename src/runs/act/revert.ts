@@ -108,7 +108,7 @@ function describe(
 
 function landingError({ id }: TaskDetail, run: RunJson | undefined): string | null {
   if (run?.result?.error == null) return null;
-  return `${id} is merged but did not land: ${run.result.error}; to try again, run: raft-manager runs land ${run.id}`;
+  return `${id} is merged but did not land: ${run.result.error}; to try again, run: raft-manager land ${run.id}`;
 }
 
 function mergeError({ id, reason, state }: TaskDetail, run: RunJson | undefined): string | null {
@@ -123,5 +123,5 @@ function mergeError({ id, reason, state }: TaskDetail, run: RunJson | undefined)
 function nextStep(worktree: WorktreeSpec, run: RunJson | undefined): string | null {
   if (run?.branch !== resultBranch(worktree.run)) return `to merge the result: ${resultMergeCommand(worktree)}`;
   if (run.result?.pullRequest != null) return `pull request: ${run.result.pullRequest}`;
-  return hasEnded(run.state) ? `to land the result with the revert: raft-manager runs land ${run.id}` : null;
+  return hasEnded(run.state) ? `to land the result with the revert: raft-manager land ${run.id}` : null;
 }

@@ -1,15 +1,13 @@
 /** Finds the tasks that need review, in all runs and in the running swarm, and applies decisions to them. */
-import { ifBadInput, ifCode, SwarmError } from '../../protocol/errors.ts';
+import { ifCode, SwarmError } from '../../protocol/errors.ts';
 import { isUp } from '../../swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { type Choice, type Decision, dependentsOf, waitsForPerson } from '../../tasks/task/decision.ts';
 import { isParkedFor } from '../../tasks/task/denial.ts';
 import type { TaskDetail, TaskJson } from '../../tasks/task/task.ts';
 import { findWork, type ShownWork } from '../../worktree/diff/task-work.ts';
-import { findRepository } from '../../worktree/open/check.ts';
-import { settingsOf } from '../host/settings.ts';
 import type { Project } from '../project.ts';
 import { ambiguousTaskAmong, bestMatches } from '../read/names.ts';
+import { repositoryOf } from '../read/task-patch.ts';
 import type { Run } from '../run.ts';
 import { checkChoice, checkDecision, checkMayDecide, decideTask } from './decide.ts';
 
@@ -168,10 +166,5 @@ export async function openReviewQueue(project: Project, runName: string | undefi
 }
 
 async function withWork(item: Omit<ReviewItem, 'work'>): Promise<ReviewItem> {
-  const { context, folder, record } = item.run;
-  const repository =
-    record === undefined
-      ? await findRepository(loadRoster(folder).workspace).catch(ifBadInput)
-      : settingsOf(context.project, record).worktrees?.repository;
-  return { ...item, work: await findWork(item.task, repository) };
+  return { ...item, work: await findWork(item.task, await repositoryOf(item.run)) };
 }

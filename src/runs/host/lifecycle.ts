@@ -53,6 +53,7 @@ import {
   takenNames,
   tasksInRun,
 } from './start.ts';
+import { watchStopRequest } from './stop-request.ts';
 
 export interface RunOptions {
   /** Limits for all tasks together; an absent limit keeps its stored value. */
@@ -96,6 +97,7 @@ export async function executeRun(
   checkRunBudget(run, options.budget);
   const unlock = await takeRunLock(context, run.key);
   const folder = runFolderOf(context.project, run.key);
+  const stop = watchStopRequest(folder, host.signal);
   let notifier: Notifier | undefined;
   try {
     if (run.file !== undefined) refreshSchemaCopy(run.file, context.project);
@@ -109,6 +111,7 @@ export async function executeRun(
     const report = await new HostedRun(run, {
       ...options,
       ...host,
+      signal: stop.signal,
       context,
       keep,
       notifier,
@@ -118,12 +121,13 @@ export async function executeRun(
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
     else saveFailureOutput(folder, report.tasks);
     // A user who interrupts a run needs no notification of its end.
-    await notifier?.end(host.signal.aborted ? undefined : endOf(report));
+    await notifier?.end(stop.signal.aborted ? undefined : endOf(report));
     return report;
   } catch (error) {
     await notifier?.end({ state: 'failed', summary: messageOf(error) });
     throw error;
   } finally {
+    stop.close();
     unlock();
   }
 }

@@ -17,6 +17,7 @@ import type { RunListener } from '../host/events.ts';
 import { takeRunLock } from '../host/lock.ts';
 import type { PlannedRun } from '../host/plan.ts';
 import { worktreesOf } from '../host/settings.ts';
+import { watchStopRequest } from '../host/stop-request.ts';
 import { findPullRequestTarget } from '../host/worktree-plan.ts';
 import { archiveLog } from '../read/archive-log.ts';
 import type { NamedRun } from '../run.ts';
@@ -60,16 +61,19 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
   checkOutsideRun('land', id, context.environment);
   checkLandable(record);
   const unlock = await takeRunLock(context, key);
+  const folder = runFolderOf(context.project, key);
+  const stop = watchStopRequest(folder, options.signal);
   try {
-    const landing = await landWithAgent(run, options);
+    const landing = await landWithAgent(run, { ...options, signal: stop.signal });
     if (landing.into !== null || landing.pullRequest !== undefined) return landing;
     const lines = withOutcomeFirst(landing);
     // The error code follows the last line, which must therefore not be a command to copy.
     if (landing.record !== undefined) lines.push(`the work stays on ${landing.result}`);
     throw new SwarmError('WRONG_STATE', `run ${id} did not land: ${lines.join('\n')}`);
   } finally {
+    stop.close();
     unlock();
-    removeIfOnlyLock(runFolderOf(context.project, key));
+    removeIfOnlyLock(folder);
   }
 }
 

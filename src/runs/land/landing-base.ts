@@ -39,7 +39,10 @@ export async function reviewBase(
 ): Promise<{ readonly warning?: string; readonly approval?: BaseApproval }> {
   const { base, branch, into, pullRequest, withBase } = start;
   if (withBase && into === undefined && pullRequest === undefined) {
-    throw new SwarmError('BAD_INPUT', '--with-base requires a target; add --into BRANCH, or pass it to "runs land"');
+    throw new SwarmError(
+      'BAD_INPUT',
+      '--with-base requires a target; add --into BRANCH, or pass it to "raft-manager land"',
+    );
   }
   const target = await (pullRequest === undefined ? localBranch(start, into) : trackedBase(start, pullRequest));
   if (target === undefined || target.commit === base) return {};
@@ -112,7 +115,7 @@ export async function fateOfBase(
 export function landCommand({ into, pullRequest, run }: RunWorktrees): string {
   const branch = pullRequest?.base ?? into;
   const target = branch === undefined ? '' : ` --into ${shellWord(branch)}`;
-  return `raft-manager runs land ${run}${pullRequest === undefined ? '' : ' --pr'}${target}`;
+  return `raft-manager land ${run}${pullRequest === undefined ? '' : ' --pr'}${target}`;
 }
 
 /** The user's choices if the work cannot land without its base, one per line. */
@@ -124,7 +127,7 @@ export async function baseChoices(worktrees: RunWorktrees, division: Division): 
   const commits = [resultBranch(run), '--not', ...baseTips.map((id) => id.slice(0, 12)), 'HEAD'].join(' ');
   const prefix = into === undefined || pullRequest !== undefined ? '' : `${await switchCommand(worktrees, into)} && `;
   return [
-    `to land the work on another branch: raft-manager runs land ${run} --into ${otherBranch} --no-with-base`,
+    `to land the work on another branch: raft-manager land ${run} --into ${otherBranch} --no-with-base`,
     `to land it with these commits${caveat}: ${landCommand(worktrees)} --with-base`,
     ...(isEntangled ? [] : [`to apply it by hand, unverified: ${prefix}git cherry-pick --no-merges ${commits}`]),
   ].join('\n');

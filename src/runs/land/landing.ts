@@ -206,7 +206,7 @@ export class Lander {
   async #undeliveredLines(merged: string, delivery: Delivery): Promise<readonly string[]> {
     const { store, worktrees } = this.#options;
     const { into, pullRequest, run } = worktrees;
-    const land = `raft-manager runs land ${run}`;
+    const land = `raft-manager land ${run}`;
     if (into === undefined && pullRequest === undefined) {
       const advice = delivery === 'all' ? [`to land it on the current branch and clean up: ${land}`] : [];
       const warning = (await this.#mergeWarning().catch(ifSwarmError)) ?? [];
@@ -367,7 +367,7 @@ export class Lander {
     const { run, worktrees } = this.#options;
     const { into = null, pullRequest, withBase } = worktrees;
     const isStoredTarget = pullRequest === undefined && into === run.into;
-    const command = isStoredTarget ? `raft-manager runs land ${run.id}` : landCommand(worktrees);
+    const command = isStoredTarget ? `raft-manager land ${run.id}` : landCommand(worktrees);
     return typeof withBase === 'boolean' ? `${command} --${withBase ? '' : 'no-'}with-base` : command;
   }
 }

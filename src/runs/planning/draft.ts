@@ -10,6 +10,7 @@ import { checkBranchName } from '../../git/branches.ts';
 import type { Worktree } from '../../git/place.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { DEFAULT_PLAN_FILE } from '../../shell/state-layout.ts';
 import { realPathOf } from '../../swarm/data-dir/discovery.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import { withoutFirstUse } from '../../task-file/problems.ts';
@@ -33,7 +34,7 @@ import { planningMessage } from './messages.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withTasks } from './plan-file.ts';
 import { askPlanner, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
-import { DEFAULT_PLAN_FILE, projectChoice, readPlan } from './read-plan.ts';
+import { projectChoice, readPlan } from './read-plan.ts';
 import { checkedText, readObjective } from './specification.ts';
 
 const DEFAULT_TIMEOUT_MS = 30 * 60_000;

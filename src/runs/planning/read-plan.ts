@@ -12,8 +12,6 @@ import { executorOf } from './executor-choice.ts';
 import type { GoalPlan, PlanDraft } from './goal-plan.ts';
 import { plannedTasks } from './plan-file.ts';
 
-export const DEFAULT_PLAN_FILE = 'plan.yaml';
-
 /**
  * The content of a draft. Its `choices` stay where the text still agrees with them. `name` is used in messages.
  *

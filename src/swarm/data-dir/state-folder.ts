@@ -247,7 +247,7 @@ function judgeUnmarked(folder: string, mark: FoundMark | undefined, isAccess: bo
 function doubtAbout(folder: string, mark: FoundMark | undefined): string | undefined {
   const undated = ['security', 'swarm.recovering'].find((name) => existsSync(join(folder, name)));
   if (undated !== undefined) return `the creation time of its ${undated} directory cannot be verified`;
-  // Only releases that write a mark keep archives of runs, whose commands `runs land` would execute.
+  // Only releases that write a mark keep archives of runs, whose commands `land` would execute.
   const archive =
     mark === undefined ? pathsIn(join(folder, 'runs')).find((run) => existsSync(join(run, 'history.json'))) : undefined;
   if (archive !== undefined) return `the creation time of ${archive} cannot be verified`;

@@ -82,6 +82,12 @@ export function hasEnded(state: RunPhase | RunState): state is 'finished' | 'can
   return state === 'finished' || state === 'cancelled';
 }
 
+/** Whether a run has finished with merged work that has neither landed nor become a pull request. */
+export function awaitsLanding({ base, counts, queue, result, state }: RunJson): boolean {
+  const hasWork = base !== null && counts.completed > 0 && queue?.head !== base;
+  return state === 'finished' && hasWork && result?.into == null && result?.pullRequest == null;
+}
+
 /** In order of submission. */
 export function tasksOfRun({ index, tasks }: MachineState, runId: string): readonly TaskRecord[] {
   return [...index.ofRun(runId).ids].flatMap((id) => tasks.get(id) ?? []);

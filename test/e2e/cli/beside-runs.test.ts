@@ -50,7 +50,7 @@ test('up joins a run and takes the swarm over, and down stops no run', async () 
   const first = await slowRun(project, 'first');
   expect(await project.run(['down'])).toMatchObject({
     exitCode: 3,
-    stderr: expect.stringMatching(/run (first-\S+) continues; .* "raft-manager runs cancel \1"/),
+    stderr: expect.stringMatching(/run (first-\S+) continues; .* "raft-manager stop \1"/),
   });
   expect(await project.run(['up', '--port', '7101'])).toMatchObject({
     exitCode: 2,

@@ -138,7 +138,7 @@ test('a run with a target is marked once it has landed, also if an agent was all
   project.write('go', '');
   const [ran, { exitCode, stderr }] = await Promise.all([running.ended, following.ended]);
   expect(ran).toMatchObject({ exitCode: 1 });
-  const run = /T001, T002: .* has not landed on main; run "raft-manager runs land (\S+)"/.exec(stderr)?.[1] ?? stderr;
+  const run = /T001, T002: .* has not landed on main; run "raft-manager land (\S+)"/.exec(stderr)?.[1] ?? stderr;
   expect([exitCode, git('diff', '--name-only')]).toEqual([1, '']);
   git('clean', '--force', 'T001.txt');
   expect(await start('runs', 'land', run).ended).toMatchObject({ exitCode: 0 });

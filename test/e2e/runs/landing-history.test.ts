@@ -73,8 +73,8 @@ test('work that needs an unfinished branch stays on its own, until the user choo
   expect([exitCode, verified, story.files()]).toEqual([1, false, ['base.txt']]);
 
   const choices = (await story.command('runs', 'land', run)).stderr;
-  expect(choices).toContain(`raft-manager runs land ${run} --into main --with-base`);
-  expect(choices).toContain(`raft-manager runs land ${run} --into feature`);
+  expect(choices).toContain(`raft-manager land ${run} --into main --with-base`);
+  expect(choices).toContain(`raft-manager land ${run} --into feature`);
   execFileSync('bash', ['-c', /by hand, unverified: (.*)/.exec(choices)?.[1] ?? 'false'], { stdio: 'pipe' });
   expect(story.files()).toEqual(['a.txt', 'b.txt', 'base.txt']);
 

@@ -77,7 +77,7 @@ test('a run with failed tasks lands the rest once they are dropped', async () =>
   const plan = story.project.write('failing.json', JSON.stringify({ workspace: 'worktree', tasks }));
   const stopped = await story.command('run', plan, '--agents', '1', ...INTO);
   expect(stopped.stdout).toMatch(/but main was not updated: .*\nto land only the merged work: .* runs cancel failing-/);
-  expect(stopped.stdout).toContain('or finish without the failed tasks: raft-manager review drop failing-');
+  expect(stopped.stdout).toContain('or finish without the failed tasks: raft-manager task drop failing-');
   expect((await story.command('review', 'drop', 'after')).stderr).toContain('blocked (its dependency bad is failed)');
   expect((await story.command('task', 'cancel', 'worse')).stderr).toContain('still needs review');
 

@@ -57,7 +57,7 @@ test('reverts in a result that has not landed build on each other', async () => 
   await ok(project, ['run', project.plan({ tasks }), '--agents', '1']);
   await ok(project, ['task', 'revert', 'a']);
   const { branch, next, runId } = await json<Revert>(project, ['task', 'revert', 'b']);
-  expect(next).toContain(`runs land ${runId}`);
+  expect(next).toContain(`land ${runId}`);
   expect(project.files(branch)).toEqual(['base.txt', 'c']);
   expect(project.files('main')).toEqual(['base.txt']);
   await allGone(project);

@@ -62,7 +62,7 @@ const RESTRICTED_CALLS: readonly { name: string; callers: readonly string[]; ins
       // The user asks to resume, and the surface chooses the host.
       'src/api/run-handle.ts',
       'src/board/run-actions.ts',
-      'src/cli/commands/review.ts',
+      'src/cli/review-actions.ts',
       'src/cli/commands/run.ts',
       'src/cli/commands/runs.ts',
       'src/runs/act/delegation.ts',

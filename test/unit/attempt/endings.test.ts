@@ -146,7 +146,7 @@ describe('"no change"', () => {
     const parked = { state: 'parked', code: 'PERMISSION_DENIED', deniedCommands: denied };
     expect(tasks).toMatchObject({ undoes: parked, silent: parked, blocked: parked });
     expect(tasks.blocked?.reason).toBe(
-      'permission denied: npm install x; blocked: I need x; to allow it, run "raft-manager review grant blocked"',
+      'permission denied: npm install x; blocked: I need x; to allow it, run "raft-manager task grant blocked"',
     );
   });
 

@@ -137,7 +137,7 @@ test('a narrow terminal has the whole question and the exact denied commands', (
     `  denied         ${deniedCommands[0]}`,
     "  denied         $'ls\\rrm -r src\\u001b[2K'",
     '  not grantable  the agent file forbids it',
-    `→ to allow the denied commands: raft-manager review grant ${RUN.id}/pack [--for run]`,
+    `→ to allow the denied commands: raft-manager task grant ${RUN.id}/pack [--for run]`,
   ]);
   expect(reportOf([task]).filter((line) => line.includes(summary))).toHaveLength(1);
 });

@@ -6,7 +6,7 @@ import { createProgram } from '../../../src/cli/program.ts';
 import { schemaText } from '../../../src/task-file/json-schema.ts';
 
 test('the help lists each command as its file declares it, without loading the file', async () => {
-  const [listed, loaded] = await Promise.all([createProgram([]), createProgram()]);
+  const [listed, loaded] = await Promise.all([createProgram(['help', '--all']), createProgram()]);
   expect(listed.helpInformation()).toBe(loaded.helpInformation());
 });
 
@@ -36,24 +36,10 @@ test.each([
   expect(instanceOptions(args)).toEqual(called);
 });
 
-test('the help begins with the commands that people need first', async () => {
-  const [first = ''] = (await createProgram([])).helpInformation().split('\nClaude Code:\n');
-  const names = [...first.matchAll(/^ {2}([a-z]+) /gm)].map(([, name]) => name);
-  expect(names).toEqual([
-    'run',
-    'plan',
-    'runs',
-    'review',
-    'up',
-    'down',
-    'status',
-    'cost',
-    'board',
-    'task',
-    'reserve',
-    'release',
-    'demo',
-  ]);
+test('the help lists only the everyday commands', async () => {
+  const help = (await createProgram([])).helpInformation();
+  const names = [...help.matchAll(/^ {2}([a-z]+) /gm)].map(([, name]) => name);
+  expect(names.join(' ')).toBe('plan run status review land stop runs task board config trust doctor');
 });
 
 interface HelpPage {

@@ -45,7 +45,7 @@ test('the list has each command in full, the cause if it cannot be granted, and 
   expect(text).toContain(
     `${'x'.repeat(3_000)}'\n  $ git push\n    cannot be granted: a deny rule forbids it\n  $ npm ci\n`,
   );
-  expect(text).toContain('raft-manager review grant pack');
+  expect(text).toContain('raft-manager task grant pack');
   const answered = decidedLines(DENIED, { choice: 'answer', text: 'yes' }, { dependents: [], work: undefined });
   expect(answered.at(-1)).toContain('an answer allows no command');
 });

@@ -166,7 +166,7 @@ describe('a task that fails verify', () => {
 
   test('is offered an answer first', async () => {
     expect(listedLines(failing, undefined).slice(-4, -2)).toEqual([
-      '  raft-manager review answer pack TEXT',
+      '  raft-manager task answer pack TEXT',
       expect.stringContaining('review approve pack  # only verifies again'),
     ]);
     expect((await review([failing], 's')).printed.join('\n')).toContain('v view, n answer, a approve');

@@ -131,7 +131,7 @@ describe('the report', () => {
       '  no disk',
       '',
       `→ fix the cause, then resume: ${resume}`,
-      `→ or finish without pack: raft-manager review drop ${run.run.id}/pack`,
+      `→ or finish without pack: raft-manager task drop ${run.run.id}/pack`,
     ]);
   });
 

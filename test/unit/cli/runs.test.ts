@@ -55,16 +55,16 @@ test("a run is shown with each task's summary, changes, commit, cost and verify 
     'pack  completed  passed  b8da8c33  2 files +40 -3  $1.50  Packed it.',
     '',
     'next steps',
-    '  land  rm runs land release',
+    '  land  rm land release',
   ]);
 });
 
 test.each<{ why: string; run: Partial<RunJson>; task?: TaskJson; commands: readonly string[] }>([
-  { why: 'running', run: { state: 'running' }, commands: ['task watch --run release', 'runs cancel release'] },
+  { why: 'running', run: { state: 'running' }, commands: ['runs watch release', 'stop release'] },
   {
     why: 'paused',
     run: { state: 'running', paused: 'freeze' },
-    commands: ['swarm resume --run release', 'task watch --run release', 'runs cancel release'],
+    commands: ['swarm resume --run release', 'runs watch release', 'stop release'],
   },
   {
     why: 'in need of review',
@@ -76,7 +76,7 @@ test.each<{ why: string; run: Partial<RunJson>; task?: TaskJson; commands: reado
     run: { state: 'interrupted', budget: { maxTokens: null, maxCostUsd: 1, exhausted: '$1.00 of $1.00' } },
     commands: ['runs resume release --budget-usd AMOUNT', 'runs cancel release'],
   },
-  { why: 'cancelled after a merge', run: { state: 'cancelled' }, commands: ['runs land release'] },
+  { why: 'cancelled after a merge', run: { state: 'cancelled' }, commands: ['land release'] },
   { why: 'finished without a merge', run: {}, task: TASK, commands: [] },
   { why: 'landed', run: { result: { ...NO_RESULT, into: 'main' } }, commands: [] },
 ])('the next steps of a run that is $why', ({ commands, run, task = MERGED }) => {

@@ -6,6 +6,12 @@ const refusals = [
   { why: 'nothing is up', args: ['task', 'list'], exitCode: 3, says: 'raft-manager up' },
   { why: 'nothing to stop', args: ['down'], exitCode: 3, says: 'no swarm is running' },
   { why: 'no such command', args: ['frobnicate'], exitCode: 2, says: 'unknown command' },
+  { why: 'a typo in an unlisted command', args: ['quorom'], exitCode: 2, says: 'Did you mean quorum?' },
+  { why: 'no default plan', args: ['run'], exitCode: 2, says: 'there is no plan.yaml in this directory' },
+  { why: 'nothing to resume', args: ['run', '--resume'], exitCode: 2, says: 'no unfinished run in' },
+  { why: 'nothing to land', args: ['land'], exitCode: 2, says: 'this project has no runs' },
+  { why: 'a deletion without a name', args: ['runs', 'delete'], exitCode: 2, says: 'missing required argument' },
+  { why: 'one run and all', args: ['stop', 'a', '--all'], exitCode: 2, says: 'either a run or --all' },
   { why: 'no such option', args: ['status', '--frob'], exitCode: 2, says: "unknown option '--frob'" },
   { why: 'a time that is none', args: ['status', '--timeout', 'soon'], exitCode: 2, says: '500ms, 30s' },
   { why: 'no fence', args: ['task', 'complete', 'a'], exitCode: 2, says: '--fence' },
@@ -33,12 +39,22 @@ test.each(refusals)('refuses with $exitCode: $why', async ({ args, exitCode, say
   expect(ended.stderr).toContain(says);
 });
 
+test('status names the next command in a new project, and keeps its exit code', async () => {
+  const project = openProject();
+  const shown = (next: string) => ({ exitCode: 3, stdout: `no runs\n\nnext: raft-manager ${next}\n\n` });
+  expect(await project.call(['status'])).toMatchObject(shown('plan "GOAL"'));
+  project.write('plan.yaml', '');
+  expect(await project.call(['status'])).toMatchObject(shown('run'));
+  expect(await project.call(['status', '--json'])).toMatchObject({ exitCode: 3, stdout: '' });
+  expect(await project.call(['stop', '--all'])).toMatchObject({ exitCode: 0, stdout: 'nothing is running\n' });
+});
+
 test('explains every command, with an example', async () => {
   const project = openProject();
-  const { stdout } = await project.call(['--help']);
+  const { stdout } = await project.call(['help', '--all']);
   const commands = [...stdout.matchAll(/^ {2}([a-z]+) /gm)].map(([, name]) => name ?? '');
-  expect(commands).toContain('run');
-  expect(await project.call(['help'])).toMatchObject({ stdout });
+  expect(commands).toContain('quorum');
+  expect(await project.call(['help'])).toMatchObject({ stdout: (await project.call(['--help'])).stdout });
   const helps = await Promise.all(
     commands
       .filter((name) => name !== 'help')

@@ -41,7 +41,7 @@ test('the prompt of a follow-up is valid however long the earlier texts are', ()
 
 test.each([
   { why: 'a running task', changed: { task: { ...TASK, state: 'running' } }, text: 'x', error: 'task comment pack' },
-  { why: 'a parked task', changed: { task: { ...TASK, state: 'parked' } }, text: 'x', error: 'review answer pack' },
+  { why: 'a parked task', changed: { task: { ...TASK, state: 'parked' } }, text: 'x', error: 'task answer pack' },
   { why: 'a command', changed: { spec: { ...spec, run: 'make' } }, text: 'x', error: 'has no conversation' },
   { why: 'blank text', changed: {}, text: ' \n', error: 'expected the text of the follow-up' },
 ] as const)('there is no follow-up for $why', ({ changed, text, error }) => {

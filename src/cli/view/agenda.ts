@@ -1,0 +1,53 @@
+/** The start of `status`: the runs, what needs the user, and the next command. */
+import { clip } from '../../protocol/text.ts';
+import type { Agenda } from '../../runs/read/agenda.ts';
+import { plain } from '../../shell/plain-text.ts';
+import { awaitsLanding, type RunJson } from '../../tasks/run/run.ts';
+import { interruptionLine, resumeArguments } from '../../views/interruption.ts';
+import { type RunViewOptions, runTable } from './runs.ts';
+import { section } from './task-record.ts';
+
+const MAX_TASKS = 10;
+const MAX_REASON_CHARS = 200;
+
+/** Something that waits for the user, and the arguments of the command that deals with it. */
+interface Need {
+  readonly text: string;
+  readonly next: string;
+}
+
+/** `hasNewPlan`: the default task file exists, and has not been run. */
+export function agendaLines(
+  { runs, waiting }: Agenda,
+  { command, hasNewPlan, ...options }: RunViewOptions & { readonly hasNewPlan: boolean },
+): readonly string[] {
+  const decisions = waiting
+    .slice(0, MAX_TASKS)
+    .map(({ id, reason, state }) => `${id} (${state}): ${clip(plain(reason), MAX_REASON_CHARS)}`);
+  if (waiting.length > MAX_TASKS) decisions.push(`… and ${waiting.length - MAX_TASKS} more`);
+  const needs = [
+    ...decisions.map((text) => ({ text, next: 'review' })),
+    ...runs.flatMap((run) => needOf(run, command) ?? []),
+  ];
+  const running = runs.find(({ state }) => state === 'running');
+  const start = hasNewPlan ? 'run' : 'plan "GOAL"';
+  const next = needs[0]?.next ?? (running === undefined ? start : `runs watch ${running.id}`);
+  const texts = needs.map(({ text }) => plain(text));
+  return [
+    ...(runs.length === 0 ? ['no runs'] : runTable(runs, options)),
+    ...section('needs you', texts),
+    '',
+    `next: ${command} ${next}`,
+  ];
+}
+
+function needOf(run: RunJson, command: string): Need | undefined {
+  const { id, paused, result, state } = run;
+  if (state === 'interrupted') return { text: interruptionLine(run, command), next: resumeArguments(run) };
+  if (state === 'running' && paused !== null) {
+    return { text: `run ${id} is paused: ${paused}`, next: `swarm resume --run ${id}` };
+  }
+  if (!awaitsLanding(run)) return undefined;
+  const outcome = result?.error == null ? 'is ready to land' : `did not land: ${clip(result.error, MAX_REASON_CHARS)}`;
+  return { text: `run ${id} ${outcome}`, next: `land ${id}` };
+}

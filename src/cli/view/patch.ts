@@ -1,0 +1,15 @@
+/** The output of `task diff` in a terminal. */
+import { printable } from '../exit.ts';
+import { noColours, type Paint, type Style } from './table.ts';
+
+/** By the first character of a line. */
+const STYLES: Readonly<Record<string, Style>> = { '+': 'green', '-': 'red', '@': 'cyan' };
+
+/** Adds colours. Control characters are escaped rather than removed, because they are part of the change. */
+export function patchForTerminal(patch: string, paint: Paint = noColours): string {
+  const escaped = patch.replace(/[^\t]+/g, (text) => printable(text, []));
+  return escaped.replace(/^.+/gm, (line) => {
+    const style = STYLES[line.charAt(0)];
+    return style === undefined ? line : paint(style, line);
+  });
+}

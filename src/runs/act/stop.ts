@@ -1,0 +1,41 @@
+/** Interrupts runs from outside their hosts, as Ctrl-C does, so that they can be resumed. */
+import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
+import { runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { hostOf, keyOfRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { stopBackgroundSwarm } from '../../swarm/hosting/background-swarm.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { stopHost } from '../host/stop-request.ts';
+import type { Project } from '../project.ts';
+import type { NamedRun } from '../run.ts';
+
+export interface Stopped {
+  /** In their new state. A run may finish during the grace period of its tasks. */
+  readonly runs: readonly RunJson[];
+  /** Whether a background swarm was stopped. */
+  readonly down: boolean;
+}
+
+/** Has no effect on a run that is not running. @throws SwarmError TIMEOUT; WRONG_STATE if it is hosted elsewhere. */
+export async function stopRun(run: NamedRun): Promise<Stopped> {
+  await stopHost(runFolderOf(run.context.project, run.record.key));
+  const record = await run.refresh();
+  if (record.state !== 'running') return { runs: [record], down: false };
+  throw new SwarmError('WRONG_STATE', `run ${record.id} is still running: it was resumed, or another machine hosts it`);
+}
+
+/**
+ * Stops the project's runs on this machine, and then its background swarm. This needs no quorum; runs whose log cannot be
+ * read are only missing from the result.
+ *
+ * @throws SwarmError TIMEOUT, after everything else has stopped.
+ */
+export async function stopProject(project: Project): Promise<Stopped> {
+  const place = project.context.project;
+  const hosted = runFolders(place).filter((folder) => hostOf(folder) !== undefined);
+  const outcomes = await Promise.allSettled(hosted.map(stopHost));
+  const down = await stopBackgroundSwarm(standingSwarm(place));
+  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  const keys = hosted.map(keyOfRun);
+  const runs = keys.length === 0 ? [] : ((await project.runs().catch(ifSwarmError)) ?? []);
+  return { runs: runs.map(({ record }) => record).filter(({ key }) => keys.includes(key)), down };
+}

@@ -1,0 +1,56 @@
+/**
+ * How another process interrupts the host of a run: with a file in the run's directory. A command in the log would need a
+ * quorum, and a signal would also end the program, board or MCP server in which the host runs.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { ifCode, orElse, SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { rmSync, writeFileSync } from '../../shell/files.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { hostOf } from '../../swarm/data-dir/run-folder.ts';
+
+const POLL_MS: Millis = 200;
+const TIMEOUT_MS: Millis = 60_000;
+
+export interface StopWatch {
+  /** Aborted by a request, or with the caller's signal. */
+  readonly signal: AbortSignal;
+  close(): void;
+}
+
+/** For the process that holds the lock of the run. */
+export function watchStopRequest(folder: SwarmFolder, signal: AbortSignal | undefined): StopWatch {
+  const path = requestPath(folder, process.pid);
+  const request = new AbortController();
+  const poll = setInterval(() => existsSync(path) && request.abort(), POLL_MS).unref();
+  return {
+    signal: signal === undefined ? request.signal : AbortSignal.any([signal, request.signal]),
+    close() {
+      clearInterval(poll);
+      if (existsSync(path)) rmSync(path, { force: true });
+    },
+  };
+}
+
+/** Interrupts the host of a run, if it has one, and waits for it. @throws SwarmError TIMEOUT after a minute. */
+export async function stopHost(folder: SwarmFolder): Promise<void> {
+  const pid = hostOf(folder);
+  if (pid === undefined) return;
+  const path = requestPath(folder, pid);
+  // A host that has just finished has removed the directory.
+  orElse(() => writeFileSync(path, '', { mode: 0o600 }), ifCode('ENOENT'));
+  for (const deadline = performance.now() + TIMEOUT_MS; hostOf(folder) === pid; await delay(POLL_MS)) {
+    if (performance.now() > deadline) {
+      const problem = `process ${pid}, which hosts the run in ${folder.root}, did not stop within ${TIMEOUT_MS / 1_000} s`;
+      throw new SwarmError('TIMEOUT', `${problem}; it may be of an earlier release; stop it with "kill ${pid}"`);
+    }
+  }
+  rmSync(path, { force: true });
+}
+
+/** With the pid, so that a request that is left behind does not stop the next host. */
+function requestPath({ root }: SwarmFolder, pid: number): string {
+  return join(root, `stop-${pid}`);
+}

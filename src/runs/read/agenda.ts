@@ -1,0 +1,33 @@
+/** What is going on in a project, and what waits for the user. */
+import { isUp } from '../../swarm/data-dir/discovery.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { waitsForPerson } from '../../tasks/task/decision.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
+import type { Project } from '../project.ts';
+
+export interface Agenda {
+  /** The unfinished runs and the latest that have ended, newest first. */
+  readonly runs: readonly RunJson[];
+  /** The tasks that need a decision, with full ids. */
+  readonly waiting: readonly Pick<TaskJson, 'id' | 'reason' | 'state'>[];
+}
+
+const MAX_ENDED_RUNS = 5;
+
+/**
+ * Reads tasks only where the counts show that some may wait. `parkedInSwarm`: that count for the running swarm, whose
+ * default run has no record.
+ */
+export async function readAgenda(project: Project, parkedInSwarm: number): Promise<Agenda> {
+  const runs = await project.runs();
+  const older = new Set(runs.filter(({ record }) => hasEnded(record.state)).slice(MAX_ENDED_RUNS));
+  const stuck = runs.filter(({ record: { counts, state } }) => !hasEnded(state) && counts.parked + counts.failed > 0);
+  const defaultRuns = parkedInSwarm === 0 ? [] : project.defaultRuns().filter(({ folder }) => isUp(folder));
+  const waiting: TaskJson[] = [];
+  for (const run of [...stuck, ...defaultRuns]) {
+    for (const task of await run.tasks()) {
+      if (waitsForPerson(task, run.id === null ? 'service' : 'run')) waiting.push({ ...task, id: run.fullId(task.id) });
+    }
+  }
+  return { runs: runs.filter((run) => !older.has(run)).map(({ record }) => record), waiting };
+}

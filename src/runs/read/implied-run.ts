@@ -1,0 +1,36 @@
+/** Which run a command means if the user names none. */
+import { SwarmError } from '../../protocol/errors.ts';
+import { runListText } from '../../swarm/client/run-scope.ts';
+import { awaitsLanding, hasEnded, type RunJson } from '../../tasks/run/run.ts';
+
+/** Deleting is not among them: it destroys transcripts, so it always takes a name. */
+export type RunPurpose = 'cancel' | 'land' | 'stop' | 'watch';
+
+interface Condition {
+  /** Completes "the run is". */
+  readonly text: string;
+  holds(run: RunJson): boolean;
+}
+
+const RUNNING: Condition = { text: 'running', holds: ({ state }) => state === 'running' };
+
+const CONDITIONS: Readonly<Record<RunPurpose, Condition>> = {
+  cancel: { text: 'unfinished', holds: ({ state }) => !hasEnded(state) },
+  // The partial work of a cancelled run lands only by name.
+  land: { text: 'finished and waiting to land', holds: awaitsLanding },
+  stop: RUNNING,
+  watch: RUNNING,
+};
+
+/** The only run that qualifies. `runs`: newest first. @throws SwarmError UNKNOWN_RUN with the candidates. */
+export function impliedRun<Run extends { readonly record: RunJson }>(runs: readonly Run[], purpose: RunPurpose): Run {
+  const { holds, text } = CONDITIONS[purpose];
+  const matches = runs.filter(({ record }) => holds(record));
+  // A short run may stop between `run --detach` and the command that watches it.
+  const run = matches[0] ?? (purpose === 'watch' ? runs[0] : undefined);
+  if (run !== undefined && matches.length <= 1) return run;
+  const candidates = (run === undefined ? runs : matches).map(({ record }) => record);
+  const problem = run === undefined ? `no run is ${text}; runs:` : `several runs are ${text}; specify one of`;
+  const message = runs.length === 0 ? 'this project has no runs' : `${problem} ${runListText(candidates)}`;
+  throw new SwarmError('UNKNOWN_RUN', message, { candidates: candidates.map(({ id }) => id) });
+}

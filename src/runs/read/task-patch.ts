@@ -1,0 +1,31 @@
+/** Finds the changes of a task in the repository of its run. */
+import { ifBadInput, SwarmError } from '../../protocol/errors.ts';
+import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import { HELD_BACK } from '../../tasks/task/decision.ts';
+import { type Patch, readPatch } from '../../worktree/diff/task-work.ts';
+import { findRepository } from '../../worktree/open/check.ts';
+import { settingsOf } from '../host/settings.ts';
+import type { FoundTask } from '../project.ts';
+import type { Run } from '../run.ts';
+
+/** Undefined if the run has none. */
+export async function repositoryOf({ context, folder, record }: Run): Promise<string | undefined> {
+  if (record !== undefined) return settingsOf(context.project, record).worktrees?.repository;
+  return findRepository(loadRoster(folder).workspace).catch(ifBadInput);
+}
+
+/**
+ * What a task has changed so far, committed or not. Held-back content may be a secret, so it goes only to a terminal:
+ * other output often ends up in a log.
+ *
+ * @throws SwarmError WRONG_STATE if the changes are not on this machine, or are withheld.
+ */
+export async function readTaskPatch({ run, task }: FoundTask, destination: 'terminal' | 'other'): Promise<Patch> {
+  const patch = await readPatch(task, await repositoryOf(run));
+  const refusal = (cause: string) => new SwarmError('WRONG_STATE', `cannot show the changes of ${task.id}: ${cause}`);
+  if (task.worktree === null) throw refusal('it does not use a worktree');
+  if (patch === undefined) throw refusal(`it is ${task.state}, and has no worktree or commit on this machine`);
+  if (destination === 'terminal' || !task.reason.startsWith(HELD_BACK)) return patch;
+  const command = `git diff ${patch.base.slice(0, 12)} ${task.commit?.slice(0, 12) ?? 'BRANCH'}`;
+  throw refusal(`they are held back and may contain a secret; use a terminal, or run "${command}"`);
+}
