@@ -1,3 +1,4 @@
+import { externalError } from '../protocol/errors.ts';
 import type { Git } from './temporary-index.ts';
 
 /** Limits the output of one git process. */
@@ -11,6 +12,17 @@ export interface BlobHead {
   readonly head: string | undefined;
 }
 
+/**
+ * `cat-file --batch-check` can succeed for an object that git could not download, which a check would take for empty.
+ *
+ * @throws SwarmError BAD_INPUT if its `output` has such an object.
+ */
+export function checkNoneMissing(output: string): void {
+  const id = /^(\w+) missing$/m.exec(output)?.[1];
+  if (id === undefined) return;
+  throw externalError('git', `cannot read git object ${id}. In a partial clone, check that its remote is reachable`);
+}
+
 /** The size and the beginning of each blob, by id. Blobs over `maxBytes` are not read. */
 export async function readBlobHeads(
   git: Git,
@@ -20,6 +32,7 @@ export async function readBlobHeads(
   const blobs = new Map<string, BlobHead>();
   if (ids.length === 0) return blobs;
   const { stdout } = await git(['cat-file', '--batch-check'], { input: `${[...new Set(ids)].join('\n')}\n` });
+  checkNoneMissing(stdout);
   let batch: { readonly id: string; readonly size: number }[] = [];
   let bytes = 0;
   const readBatch = async (): Promise<void> => {

@@ -3,8 +3,9 @@ import { SwarmError } from '../protocol/errors.ts';
 import { gitReason } from '../shell/git-errors.ts';
 import { definedFilters, encrypts, filtersOf, isGitCrypt } from './attributes.ts';
 import { readBlobHeads } from './blobs.ts';
+import { omittedPaths } from './omitted-paths.ts';
 import { gitAt } from './place.ts';
-import { type Git, withIndexOf } from './temporary-index.ts';
+import { type Git, updateOmitted, withIndexOf } from './temporary-index.ts';
 import { withTrialCheckout } from './trial-checkout.ts';
 
 const GIT_CRYPT_HEADER_BYTES = 22;
@@ -19,7 +20,10 @@ const TRIAL = { environment: { GIT_LFS_SKIP_SMUDGE: '1' }, exitCodes: [1, 128, 1
  * @throws SwarmError BAD_INPUT if git fails because of a filter.
  */
 export async function checkFilters(repository: string, base: string): Promise<readonly string[]> {
-  const files = await withIndexOf(repository, base, filteredFiles);
+  const files = await withIndexOf(repository, base, async (git) => {
+    await updateOmitted(git, await omittedPaths(repository), '--force-remove');
+    return filteredFiles(git);
+  });
   if (files.length === 0) return [];
   const samples = new Map(files.map(({ filter, path }) => [filter, path]));
   const defined = await definedFilters(repository);
@@ -84,8 +88,7 @@ function tryFilter(
     await git(['checkout', '--quiet', '--', ':(glob)**/.gitattributes'], TRIAL);
     if ((await roundTrip(['checkout-index', '--force', '--', file])) === undefined) return undefined;
     // The filter may be a script of the repository, or read other tracked files.
-    await git(['read-tree', '--empty']);
-    return roundTrip(['reset', '--quiet', '--hard']);
+    return roundTrip(['checkout', '--quiet', '--', '.']);
   });
 }
 

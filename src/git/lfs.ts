@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { externalError, SwarmError } from '../protocol/errors.ts';
 import { gitReason, isAccessRefused } from '../shell/git-errors.ts';
 import { readBlobHeads } from './blobs.ts';
+import { excludingOmitted } from './omitted-paths.ts';
 import { gitAt, gitFolder, type RunPlace, settingsAt } from './place.ts';
 import type { Git } from './temporary-index.ts';
 import { withTrialCheckout } from './trial-checkout.ts';
@@ -101,7 +102,18 @@ async function pathsWithoutObject(
   { from, to }: { readonly from: string; readonly to: string },
 ): Promise<readonly string[]> {
   const git: Git = (args, run) => gitAt(place, args, run);
-  const { stdout } = await git(['diff-tree', '-r', '-z', '--no-renames', '-G^oid sha256:', from, to]);
+  const pathspecs = await excludingOmitted(place.repository);
+  const { stdout } = await git([
+    'diff-tree',
+    '-r',
+    '-z',
+    '--no-renames',
+    '-G^oid sha256:',
+    from,
+    to,
+    '--',
+    ...pathspecs,
+  ]);
   const changes = [...stdout.matchAll(/:\d+ 100\d+ \w+ (\w+) \w\0([^\0]+)\0/g)];
   const blobs = await readBlobHeads(
     git,

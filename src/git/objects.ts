@@ -1,7 +1,9 @@
 /** Reads trees and blobs in bulk, as git stores them: no filter or diff driver runs. */
 import { randomUUID } from 'node:crypto';
 import { asLines } from '../protocol/text.ts';
+import { checkNoneMissing } from './blobs.ts';
 import { factAbout } from './known-facts.ts';
+import { excludingOmitted } from './omitted-paths.ts';
 import { gitAt, type RunPlace } from './place.ts';
 
 export const LINK_MODE = '120000';
@@ -73,6 +75,7 @@ export class Objects {
   async sizes(ids: readonly string[]): Promise<(id: string) => number> {
     const unknown = [...new Set(ids)].filter((id) => !this.#sizes.has(id));
     const listed = unknown.length === 0 ? '' : await this.#git(['cat-file', '--batch-check'], unknown);
+    checkNoneMissing(listed);
     for (const [, id = '', size] of listed.matchAll(/^(\w+) blob (\d+)$/gm)) this.#sizes.set(id, Number(size));
     return (id) => this.#sizes.get(id) ?? 0;
   }
@@ -100,10 +103,15 @@ export class Objects {
     }
   }
 
-  /** Those of the single-line `values` that occur in a file of one of the commits. */
+  /** Those of the single-line `values` that occur in a file of one of the commits. Omitted paths are not searched. */
   async occurring(values: readonly string[], commits: readonly string[]): Promise<ReadonlySet<string>> {
     const options = ['--text', '--fixed-strings', '--only-matching', '-h', '--no-line-number', '--no-column'];
-    const found = await this.#git(['grep', ...options, '--no-color', '-f', '-', ...commits, '--'], values, [1]);
+    const pathspecs = await excludingOmitted(this.#place.repository);
+    const found = await this.#git(
+      ['grep', ...options, '--no-color', '-f', '-', ...commits, '--', ...pathspecs],
+      values,
+      [1],
+    );
     return new Set(found.split('\n'));
   }
 

@@ -3,8 +3,10 @@ import { hasKind, SwarmError } from '../protocol/errors.ts';
 import { mkdir, rm } from '../shell/files.ts';
 import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '../shell/git.ts';
 import { lastValue } from '../shell/git-settings.ts';
+import { omittedPaths } from './omitted-paths.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { type CommitSettings, commitSettings, signingOption } from './signing.ts';
+import { loadIndex } from './temporary-index.ts';
 
 export interface Commit {
   readonly id: string;
@@ -175,18 +177,20 @@ export class TreeMerger {
   async #load(tree: string): Promise<void> {
     await this.close();
     await mkdir(join(this.#scratch, 'files'), { recursive: true, mode: 0o700 });
-    await this.#inScratch(['read-tree', tree]);
+    await loadIndex((args, run) => this.#inScratch(args, run), this.#checkout.place, tree);
     // They select merge drivers, and recent releases of git do not read them from the index. Exit code 1: there are none.
     await this.#inScratch(['checkout', '--quiet', '--', ':(glob)**/.gitattributes'], { exitCodes: [1] });
   }
 
-  #inScratch(args: readonly string[], run: Partial<GitRun> = {}): Promise<GitAnswer> {
-    const { path } = this.#checkout;
+  async #inScratch(args: readonly string[], run: Partial<GitRun> = {}): Promise<GitAnswer> {
+    const { path, place } = this.#checkout;
+    // The patterns of the checkout keep a merge from writing, and so downloading, omitted files.
+    const isSparse = (await omittedPaths(place.repository)).size > 0;
     const cwd = join(this.#scratch, 'files');
     return this.git(args, {
       ...run,
       cwd,
-      settings: ['core.sparseCheckout=false', 'core.splitIndex=false'],
+      settings: [`core.sparseCheckout=${isSparse}`, 'core.splitIndex=false', ...(run.settings ?? [])],
       environment: {
         GIT_DIR: gitFolderOf(path) ?? path,
         GIT_WORK_TREE: cwd,

@@ -3,7 +3,7 @@ import { makeTemporaryFolder, mkdir, rm, writeFile } from '../shell/files.ts';
 import { runGit } from '../shell/git.ts';
 import { linkFilterKeys } from './filter-keys.ts';
 import { gitFolder } from './place.ts';
-import type { Git } from './temporary-index.ts';
+import { type Git, loadIndex } from './temporary-index.ts';
 
 /** Enough to check out a very large repository on a slow disk. */
 const TIMEOUT_MS = 30 * 60_000;
@@ -28,7 +28,7 @@ export async function withTrialCheckout<T>(
     await writeFile(join(gitDir, 'HEAD'), `${head}\n`);
     await writeFile(join(path, '.git'), `gitdir: ${gitDir}\n`);
     await linkFilterKeys(repository, path);
-    await git(['read-tree', commit]);
+    await loadIndex(git, { repository }, commit);
     return await use(git);
   } finally {
     await Promise.all([path, gitDir].map((directory) => rm(directory, { recursive: true, force: true })));

@@ -7,6 +7,7 @@ import { makeTemporaryFolder, rm } from '../shell/files.ts';
 import type { GitRun } from '../shell/git.ts';
 import { isBeyondLink } from './linked-paths.ts';
 import { gitIn, type Worktree } from './place.ts';
+import { loadIndex } from './temporary-index.ts';
 
 /** `MODE OBJECT` as git prints them; undefined where the path does not exist. */
 export type Version = string | undefined;
@@ -103,7 +104,7 @@ export async function editTree(
   const folder = await makeTemporaryFolder();
   try {
     const run = { environment: { GIT_INDEX_FILE: join(folder, 'index') }, settings: ['core.splitIndex=false'] };
-    await gitIn(worktree, ['read-tree', tree], run);
+    await loadIndex((args, more) => gitIn(worktree, args, { ...run, ...more }), worktree.place, tree);
     await setEntries(worktree, entries, run);
     return (await gitIn(worktree, ['write-tree'], run)).stdout.trim();
   } finally {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { isTestFile } from '../checks/earlier-tests/test-files.ts';
 import { compareTrees } from '../checks/weakened/trees.ts';
+import { excludingOmitted, omittedPaths } from '../git/omitted-paths.ts';
 import { gitAt, type RunPlace, treeOf } from '../git/place.ts';
 import type { Environment } from '../hooks/environment.ts';
 import { hasCode, ifMissing, ifSwarmError, isSystemError } from '../protocol/errors.ts';
@@ -98,7 +99,8 @@ export class StoredTestHistory implements TestHistory {
   }
 
   async mayHideOutput({ commit, task }: Checked): Promise<boolean> {
-    const { before } = await compareTrees(await this.#place(), { from: commit, to: commit });
+    const place = await this.#place();
+    const { before } = await compareTrees(place, { from: commit, to: commit }, await omittedPaths(place.repository));
     // The parsers would slow down the start of every instance.
     const { expectsHiddenOutput } = await import('../checks/weakened/compare.ts');
     return expectsHiddenOutput(before, task.worktree);
@@ -114,7 +116,9 @@ export class StoredTestHistory implements TestHistory {
     const args = ['grep', '--no-color', '-I', '-z', '-o', '-w', '-F', ...filtered.flatMap((name) => ['-e', name])];
     const settings = ['grep.lineNumber=false', 'grep.column=false'];
     const options = { exitCodes: [1], settings, signal };
-    const found = await gitAt(await this.#place(), [...args, commit, '--'], options).catch(ifSwarmError);
+    const place = await this.#place();
+    const pathspecs = await excludingOmitted(place.repository);
+    const found = await gitAt(place, [...args, commit, '--', ...pathspecs], options).catch(ifSwarmError);
     const named = new Set(output.split(/\W+/));
     for (const line of found?.stdout.split('\n') ?? []) {
       const [path = '', name = ''] = line.slice(commit.length + 1).split('\0');

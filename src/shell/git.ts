@@ -154,7 +154,7 @@ function mayConnect(subcommand: string, { access, cwd, environment, hooks }: Git
 }
 
 /** In a partial clone, any command that reads a file may download it. */
-function isPartialClone(directory: string): boolean {
+export function isPartialClone(directory: string): boolean {
   try {
     const shared = sharedFolder(gitFolderOf(directory) ?? directory);
     return (

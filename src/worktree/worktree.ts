@@ -22,7 +22,7 @@ import {
 } from '../git/place.ts';
 import { ifMissing, SwarmError } from '../protocol/errors.ts';
 import { isWithin, rename, rm, rmdir, writeFile } from '../shell/files.ts';
-import { gitFolderOf, gitPathSetting, runGit } from '../shell/git.ts';
+import { gitFolderOf, gitPathSetting } from '../shell/git.ts';
 import { removeCheckout } from './cleanup/remove-checkout.ts';
 import { DEPENDENCY_PATTERNS } from './commit/dependency-folders.ts';
 import { attributeRepositories } from './commit/nested-repositories.ts';
@@ -33,7 +33,7 @@ import { grantWorktreeAccess } from './open/access.ts';
 import { directoryName } from './open/directory-names.ts';
 import { copyIncluded, copyLocalInstructions, LOCAL_INSTRUCTIONS } from './open/include.ts';
 import { recordMiseTrust } from './open/mise-trust.ts';
-import { includeAllFiles } from './open/sparse-checkout.ts';
+import { rebuildIndex, widenCheckout } from './open/sparse-checkout.ts';
 import { refreshUnchanged } from './open/unchanged-files.ts';
 import { checkOutsideCheckouts, usableRoot } from './open/worktree-root.ts';
 import {
@@ -126,7 +126,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     if (isMerging) await undoMerge(worktree, target);
     // A checkout of the merge queue is emptied before each use.
     if (target.branch !== undefined) {
-      await includeAllFiles(worktree);
+      await widenCheckout(worktree);
       await recoverProvenance(worktree);
     }
     await changeRecord(record, { openedAt: Date.now(), isMerging: false });
@@ -276,7 +276,7 @@ export async function populate(
   await removeStaleLocks(place, path, undefined);
   await linkFilterKeys(place.repository, path);
   forgetGitConfig(worktree);
-  await includeAllFiles(worktree);
+  await widenCheckout(worktree);
   await discardIsolation(worktree);
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
   const isBare = gitFolderOf(place.repository) === undefined;
@@ -321,7 +321,7 @@ async function reconnect(place: RunPlace, { branch, signal }: Target, path: stri
   await rename(join(path, '.git'), join(aside, '.git'));
   await finishMove(path);
   await linkFilterKeys(place.repository, path);
-  await runGit(['reset', '--quiet'], { cwd: path, signal, environment: { GIT_CEILING_DIRECTORIES: dirname(path) } });
+  await rebuildIndex(place, path, signal);
 }
 
 /** Names with `=` are never those of a worktree. */

@@ -1,5 +1,6 @@
 /** Checks a task's commit before it is pushed or submitted. */
-import { isFile, Objects } from '../../git/objects.ts';
+import { type Change, isFile, Objects } from '../../git/objects.ts';
+import { isOmitted, type OmittedPaths, omittedPaths, withoutChanged } from '../../git/omitted-paths.ts';
 import { commitOf } from '../../git/place.ts';
 import { findUnfiltered } from '../../git/unfiltered.ts';
 import { DEFAULT_MAX_FILE_BYTES } from '../../protocol/limits.ts';
@@ -45,9 +46,10 @@ export async function screenCommit(worktree: TaskWorktree, options: ScreenOption
   const { place } = worktree;
   const objects = new Objects(place, signal);
   const known = [...new Set([start, base, place.head ?? start])];
+  const omitted = await omittedPaths(place.repository);
   const [secrets, changes, commits] = await Promise.all([
     readUserSecrets(place.repository, signal),
-    objects.changes(start, commit),
+    changesToInspect(objects, omitted, options),
     readAllCommits(worktree, [commit, '--not', ...known]),
   ]);
   const inspector = new Inspector({
@@ -70,6 +72,18 @@ export async function screenCommit(worktree: TaskWorktree, options: ScreenOption
   const relevant = (await objects.changes(start, approved)).filter((one) => paths.has(one.path) || !isFile(one));
   const covered = [...(await inspector.files(approved, relevant)), ...(await inspector.message(then?.message ?? ''))];
   return { ...screened, findings: without(present, covered) };
+}
+
+/** Leaves out the omitted files that a merge of the base has brought: they are not the task's, and need a download. */
+async function changesToInspect(
+  objects: Objects,
+  omitted: OmittedPaths,
+  { base, commit, start }: ScreenOptions,
+): Promise<readonly Change[]> {
+  const changes = await objects.changes(start, commit);
+  if (omitted.size === 0) return changes;
+  const asInBase = withoutChanged(omitted, await objects.changes(base, commit));
+  return changes.filter(({ path }) => !isOmitted(asInBase, path));
 }
 
 interface Tip {

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { isOmitted, type OmittedPaths } from '../../git/omitted-paths.ts';
 import { PROJECT_FILE_NAME } from '../../task-file/project-keys.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { finding, lineOfWords } from './finding.ts';
@@ -27,8 +28,15 @@ export type Verification = Pick<WorktreeSpec, 'verify' | 'directory' | 'testRepo
 /** Of each kind. The rest are counted. */
 const MAX_FINDINGS = 20;
 
-/** Finds the differences between two trees that weaken how the second is verified. */
-export async function compareChecks(comparison: Comparison, verification: Verification): Promise<readonly Weakening[]> {
+/**
+ * Finds the differences between two trees that weaken how the second is verified. The tests in `omitted` paths may not have
+ * run on the first, so their counts cannot show a loss.
+ */
+export async function compareChecks(
+  comparison: Comparison,
+  verification: Verification,
+  omitted: OmittedPaths = new Set(),
+): Promise<readonly Weakening[]> {
   if (comparison.changed.size === 0) return [];
   const { verify = '', directory = '.', testReport } = verification;
   const [was, is] = [
@@ -42,7 +50,8 @@ export async function compareChecks(comparison: Comparison, verification: Verifi
   const wasHidden = (await hidingIn(comparison.before, was)) !== undefined;
   const newHiding = wasHidden ? undefined : await hidingIn(comparison.after, is);
   const counted = wasHidden || newHiding !== undefined ? [] : reporting;
-  const isCounted = (path: string): boolean => hasReport || counted.some((step) => countedFiles(step)?.test(path));
+  const isCounted = (path: string): boolean =>
+    !isOmitted(omitted, path) && (hasReport || counted.some((step) => countedFiles(step)?.test(path)));
   const steps: Steps = {
     was: await withMentioned(comparison.before, was),
     is: await withMentioned(comparison.after, is),

@@ -1,3 +1,6 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { omittedPaths } from '../../git/omitted-paths.ts';
 import type { Worktree } from '../../git/place.ts';
 import { baselineOf } from '../../worktree/commit/baseline.ts';
 import type { Verification, Weakening } from './compare.ts';
@@ -13,8 +16,15 @@ export async function findWeakenedChecks(
   worktree: Worktree,
   { commit, spec }: { readonly commit: string; readonly spec: Verification },
 ): Promise<readonly Weakening[]> {
-  const comparison = await compareTrees(worktree.place, { from: await baselineOf(worktree, commit), to: commit });
+  const omitted = await omittedPaths(worktree.place.repository);
+  // `verify` can use the paths that `setup` has checked out.
+  const absent = new Set([...omitted].filter((path) => !existsSync(join(worktree.path, path))));
+  const comparison = await compareTrees(
+    worktree.place,
+    { from: await baselineOf(worktree, commit), to: commit },
+    absent,
+  );
   // The parsers would slow down the start of every instance.
   const { compareChecks } = await import('./compare.ts');
-  return compareChecks(comparison, spec);
+  return compareChecks(comparison, spec, omitted);
 }

@@ -1,5 +1,6 @@
 /** The files before and after the work on a task. They are read from git on demand, and never executed. */
 import { type Entry, isFile, Objects } from '../../git/objects.ts';
+import { isOmitted, type OmittedPaths, withoutChanged } from '../../git/omitted-paths.ts';
 import type { RunPlace } from '../../git/place.ts';
 
 /** The regular files of one commit. */
@@ -32,13 +33,14 @@ export interface FileChange {
 const MAX_FILE_BYTES = 1024 * 1024;
 
 /**
- * Compares two commits or trees.
+ * Compares two commits or trees, without the `omitted` paths in which they are equal.
  *
  * @throws SwarmError BAD_INPUT if git cannot read them.
  */
 export async function compareTrees(
   place: Pick<RunPlace, 'repository'>,
   { from, to }: { readonly from: string; readonly to: string },
+  omitted: OmittedPaths = new Set(),
 ): Promise<Comparison> {
   const objects = new Objects(place, undefined);
   const blobs = new Blobs(objects);
@@ -47,7 +49,8 @@ export async function compareTrees(
     before: change.before.find(isFile)?.id,
     after: isFile(change) ? change.id : undefined,
   }));
-  const oldIds = once(async () => idsByPath(await objects.tree(from)));
+  const unread = withoutChanged(omitted, changes);
+  const oldIds = once(async () => idsByPath((await objects.tree(from)).filter(({ path }) => !isOmitted(unread, path))));
   const newIds = once(async () => {
     const ids = new Map(await oldIds());
     for (const { path, after } of changes) {

@@ -1,6 +1,7 @@
 /** Combines the start of a task with the user's commits, where no commit has both. */
 import { join } from 'node:path';
 import { gitIn, isAncestor, type Worktree } from '../../git/place.ts';
+import { loadIndex } from '../../git/temporary-index.ts';
 import {
   isFile,
   modeOf,
@@ -30,6 +31,7 @@ export async function baselineOf(worktree: Worktree, commit: string): Promise<st
   try {
     const run = { environment: { GIT_INDEX_FILE: join(folder, 'index') } };
     const fork = (await gitIn(worktree, ['merge-base', start, base])).stdout.trim();
+    await loadIndex((args, more) => gitIn(worktree, args, { ...run, ...more }), place, start);
     await gitIn(worktree, ['read-tree', '-i', '-m', '--aggressive', fork, start, base], run);
     const entries = new Map<string, Version>();
     for (const [path, sides] of await unmergedPaths(worktree, run)) {
@@ -37,7 +39,8 @@ export async function baselineOf(worktree: Worktree, commit: string): Promise<st
       entries.set(path, merged === undefined ? sides.theirs : `${modeOf(sides.theirs)} ${merged}`);
     }
     await setEntries(worktree, entries, run);
-    return (await gitIn(worktree, ['write-tree'], run)).stdout.trim();
+    // A partial clone may lack the files that the base has added.
+    return (await gitIn(worktree, ['write-tree', '--missing-ok'], run)).stdout.trim();
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

@@ -18,7 +18,7 @@ import { quotedPath } from '../conflicts/conflict-text.ts';
 import { mergeEncryptedFiles } from '../conflicts/filtered-conflicts.ts';
 import { deferLockConflicts } from '../conflicts/lock-files.ts';
 import { checkResolutions, unresolved } from '../conflicts/resolution.ts';
-import { includeAllFiles } from '../open/sparse-checkout.ts';
+import { widenCheckout } from '../open/sparse-checkout.ts';
 import { changeRecord, readRecord } from '../record.ts';
 import type { Confinement } from '../steps/confinement.ts';
 import type { LogEntry } from '../task-start.ts';
@@ -73,7 +73,7 @@ export async function reconcile(
   }
   // The agent has exited, and may have been killed during a commit.
   await removeStaleLocks(worktree.place, worktree.path, worktree.branch);
-  await includeAllFiles(worktree);
+  await widenCheckout(worktree);
   const [record, reflog, merging] = [
     await recordUnmerged(worktree),
     await readReflog(worktree),

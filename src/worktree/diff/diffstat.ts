@@ -15,8 +15,10 @@ export function readDiffstat(place: RunPlace, range: Range): Promise<Diffstat | 
 
 async function count(place: RunPlace, { commit, start }: Range): Promise<Diffstat> {
   const asked = ['diff-tree', '-r', '--shortstat', '--find-renames', start, commit];
+  // The counts are not worth a download in a partial clone.
+  const environment = { GIT_ALLOW_PROTOCOL: 'none' };
   // Git does not translate this line, and omits the counts that are 0.
-  const { stdout } = await gitAt(place, asked);
+  const { stdout } = await gitAt(place, asked, { environment });
   const number = (noun: string): number => Number(new RegExp(`(\\d+) ${noun}`).exec(stdout)?.[1] ?? 0);
   return { files: number('file'), insertions: number('insertion'), deletions: number('deletion') };
 }

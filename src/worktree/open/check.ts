@@ -3,6 +3,7 @@ import { statfs } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { checkFilters } from '../../git/filter-check.ts';
 import { factAbout, isCommitId } from '../../git/known-facts.ts';
+import { omittedPaths } from '../../git/omitted-paths.ts';
 import { commitOf, gitAt, type RunPlace } from '../../git/place.ts';
 import { signingNote } from '../../git/signing.ts';
 import { SwarmError } from '../../protocol/errors.ts';
@@ -200,7 +201,11 @@ async function notesOn(repository: string, base: string): Promise<readonly strin
       'Submodules are not checked out in worktrees. If a task needs them, add setup: git submodule update --init',
     );
   }
-  if (await isSparse(repository)) {
+  if ((await omittedPaths(repository)).size > 0) {
+    notes.push(
+      'This partial clone is sparse, so verify runs no tests outside your checkout and the directories that tasks change. To include more, run: git sparse-checkout add DIRECTORY',
+    );
+  } else if (await isSparse(repository)) {
     const download = (await hasPromisorRemote({ repository }))
       ? '. Git downloads those that this partial clone lacks'
       : '';

@@ -1,6 +1,7 @@
 /** The directory of a worktree in which a task's agent, `setup` and `verify` run. */
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
+import { isOmitted, omittedPaths } from '../../git/omitted-paths.ts';
 import { gitAt, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { mkdirSync } from '../../shell/files.ts';
 import { gitFolderOf, runGit } from '../../shell/git.ts';
@@ -43,6 +44,9 @@ export async function checkDirectory(
   place: Repository,
   { commit, directory }: { readonly commit: string; readonly directory: string },
 ): Promise<DirectoryError | undefined> {
+  if (isOmitted(await omittedPaths(place.repository), directory)) {
+    return { cause: 'it is outside your sparse checkout; add it with "git sparse-checkout add"', isAbsent: false };
+  }
   const asked = ['--literal-pathspecs', 'ls-tree', '-t', '-z', '--full-tree', commit, '--', directory];
   const modeOf = async (path: string): Promise<string | undefined> => {
     const { stdout } = await gitAt(place, asked.with(-1, path));

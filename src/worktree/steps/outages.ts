@@ -1,4 +1,6 @@
 /** What the disk and the output of a failed command in a worktree say about an outage. */
+
+import { excludingOmitted } from '../../git/omitted-paths.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { externalError, SwarmError } from '../../protocol/errors.ts';
 import { withSandboxCause } from '../../sandbox/blocked.ts';
@@ -55,6 +57,7 @@ async function isKnownHost(
 ): Promise<boolean> {
   const known = ['github.com', ...PUBLIC_REGISTRIES, ...userRegistries(environment)];
   if (known.some((one) => one === host || one.startsWith(`${host}:`))) return true;
-  const search = ['grep', '--quiet', '-w', '-F', '-e', host, reference, '--', ...DEPENDENCY_PATHSPECS];
+  const pathspecs = [...DEPENDENCY_PATHSPECS, ...(await excludingOmitted(worktree.place.repository))];
+  const search = ['grep', '--quiet', '-w', '-F', '-e', host, reference, '--', ...pathspecs];
   return (await gitIn(worktree, search, { exitCodes: [1, 128] })).exitCode === 0;
 }

@@ -11,7 +11,7 @@ import { attributeRepositories } from '../commit/nested-repositories.ts';
 import { asSetup } from '../commit/provenance.ts';
 import { runIsolated } from '../isolation/environment.ts';
 import { unshareFiles } from '../isolation/shared-files.ts';
-import { includeAllFiles } from '../open/sparse-checkout.ts';
+import { widenCheckout } from '../open/sparse-checkout.ts';
 import { changeRecord, readRecord } from '../record.ts';
 import type { Confinement } from './confinement.ts';
 import { daemonMark, endDaemons, hasDaemons } from './daemons.ts';
@@ -139,7 +139,7 @@ export async function runSetup(worktree: Worktree, step: Step): Promise<StepResu
   const run = () => attributeRepositories(worktree, () => runStep(worktree, step, 'setup')).finally(unshare);
   const result = await asSetup(worktree, run);
   if (result.kind !== 'passed') return result;
-  await includeAllFiles(worktree);
+  await widenCheckout(worktree);
   await changeRecord(worktree.record, { prepared, needsDaemons: await hasDaemons(worktree) });
   return result;
 }

@@ -119,7 +119,7 @@ async function unlistedRunner(site: Site): Promise<Runner> {
   const [first] = tests;
   if (first === undefined) return { reason: `${unlisted}, and there is no test_*.py` };
   if (/django/i.test(await tree.read(directory, 'manage.py')))
-    return { arguments: 'manage.py test --noinput -v 2', reason: `Django in ${posix.join(directory, 'manage.py')}` };
+    return { arguments: 'manage.py test -v 2', reason: `Django in ${posix.join(directory, 'manage.py')}` };
   const unittest = await unittestArguments(site, tests);
   const example = posix.join(directory, first);
   if (unittest !== undefined) return { arguments: unittest, reason: `unittest in ${example}` };

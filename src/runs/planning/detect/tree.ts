@@ -1,6 +1,7 @@
 /** The files of the commit that worktrees start from. Untracked and modified files are not in them. */
 import { randomUUID } from 'node:crypto';
 import { posix } from 'node:path';
+import { isOmitted, omittedPaths } from '../../../git/omitted-paths.ts';
 import { runGit } from '../../../shell/git.ts';
 
 interface Entry {
@@ -22,16 +23,18 @@ export class Tree {
     this.#entries = entries;
   }
 
-  /** The tree of `HEAD`; empty if there is no commit. */
+  /** The tree of `HEAD` without its omitted paths; empty if there is no commit. */
   static async open(repository: string): Promise<Tree> {
     const { stdout } = await runGit(['ls-tree', '-r', '-z', '--full-tree', 'HEAD'], {
       cwd: repository,
       exitCodes: [128],
     });
+    const omitted = await omittedPaths(repository);
     const entries = new Map<string, Entry>();
     for (const line of stdout.split('\0')) {
       const [, mode, id, path] = /^(\d+) blob (\S+)\t(.*)$/s.exec(line) ?? [];
-      if (mode !== undefined && id !== undefined && path !== undefined) entries.set(path, { mode, id });
+      if (mode !== undefined && id !== undefined && path !== undefined && !isOmitted(omitted, path))
+        entries.set(path, { mode, id });
     }
     return new Tree(repository, entries);
   }

@@ -1,12 +1,20 @@
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { screenCommit } from '../../../../src/checks/held/screen.ts';
+import { findWeakenedChecks } from '../../../../src/checks/weakened/find.ts';
+import { Objects } from '../../../../src/git/objects.ts';
+import { editTree } from '../../../../src/git/versions.ts';
+import { detectCommands } from '../../../../src/runs/planning/detect/commands.ts';
+import { readDiffstat } from '../../../../src/worktree/diff/diffstat.ts';
 import { checkRepository } from '../../../../src/worktree/open/check.ts';
 import { makeClean } from '../../../../src/worktree/open/clean-checkout.ts';
+import { checkDirectory } from '../../../../src/worktree/open/directory.ts';
 import { openCheckout } from '../../../../src/worktree/open/merge-checkout.ts';
+import { readResultTip } from '../../../../src/worktree/result/result-branch.ts';
 import { runSetup } from '../../../../src/worktree/steps/step.ts';
 import { openWorktree } from '../../../../src/worktree/worktree.ts';
-import { committed, read, startedRun, type TestRepository, write } from '../../../support/worktree/repository.ts';
+import { committed, finish, read, startedRun, TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const FILES = { readme: '', 'lib/a': 'a', 'lib/b': 'b', 'shop/c': 'c', 'shop/ü d': 'd', 'web/e': 'e' };
 const CONE = ['sparse-checkout init --cone', 'sparse-checkout set lib'];
@@ -88,17 +96,84 @@ test('a setup that narrows the checkout hides nothing from verify', async () => 
   expect(missingIn(checkout.path)).toEqual([]);
 });
 
-test('a sparse partial clone announces the download of the other files', async () => {
-  const repository = await startedRun(FILES);
-  const { folder, git, top } = repository;
-  const clone = join(folder, 'clone');
-  runAll(repository, top, ['config uploadpack.allowFilter true', 'config uploadpack.allowAnySHA1InWant true']);
-  git('clone', '--no-checkout', '--filter=blob:none', `file://${top}`, clone);
-  write(clone, { '.git/info/sparse-checkout': '/lib/\n' });
-  runAll(repository, clone, ['config core.sparseCheckout true', 'reset --hard']);
-  const { base, notes, root } = await checkRepository(clone);
-  expect(notes).toEqual([expect.stringContaining('Git downloads')]);
-  const { path, release } = await openCheckout({ repository: clone, root, run: 'r1', head: base });
-  release();
-  expect(missingIn(path)).toEqual([]);
+const OUTSIDE = ['shop/c', 'shop/ü d', 'web/e'];
+
+/** A blobless clone that has only `lib` and the files at the top. */
+async function partialClone() {
+  const origin = TestRepository.withFiles({
+    ...FILES,
+    'package.json': '{"workspaces": ["web"]}',
+    'web/package.json': '{}',
+    'web/.gitattributes': '* text\n',
+    '[id] */f': 'f',
+    'shop/test/c.test.js': "test('c', () => {});\n",
+  });
+  const clone = join(origin.folder, 'clone');
+  runAll(origin, origin.top, ['config uploadpack.allowFilter true', 'config uploadpack.allowAnySHA1InWant true']);
+  origin.git('clone', '--no-checkout', '--filter=blob:none', `file://${origin.top}`, clone);
+  write(clone, { '.git/info/sparse-checkout': '/*\n!/*/\n/lib/\n' });
+  runAll(origin, clone, ['config core.sparseCheckout true', 'reset --hard']);
+  const git = (...args: readonly string[]) => origin.in(clone, ...args);
+  const place = { ...origin.place, repository: clone };
+  await readResultTip(place, { base: git('rev-parse', 'HEAD') });
+  const absent = () => git('rev-list', '--objects', '--missing=print', 'main').match(/^\?/gm)?.length;
+  return { absent, clone, git, origin, place };
+}
+
+test('work inside a sparse partial clone is checked and merged without a download', async () => {
+  const { absent, clone, git, place } = await partialClone();
+  expect((await checkRepository(clone)).notes).toEqual([expect.stringContaining('verify runs no tests outside')]);
+  expect((await checkDirectory(place, { commit: 'main', directory: 'web' }))?.cause).toContain('sparse-checkout add');
+  await detectCommands(clone);
+  (await openWorktree(place, 'second')).release();
+  (await finish(place, 'first', { 'lib/a': 'changed' })).release();
+  const worktree = await finish(place, 'second', { 'new/file': 'new' });
+  const commit = git('rev-parse', worktree.branch);
+  await findWeakenedChecks(worktree, { commit, spec: { verify: 'npm test --workspaces' } });
+  await editTree(worktree, commit, new Map([['lib/b', undefined]]));
+  await new Objects(place, undefined).occurring(['secret'], [commit]);
+  worktree.release();
+  expect(git('diff-tree', '-r', '--name-only', 'main', 'raft/r1/result')).toBe('lib/a\nnew/file');
+  expect(absent()).toBe(7);
+});
+
+test('a change outside a sparse partial clone is committed, and verified with its whole directory', async () => {
+  const { git, place } = await partialClone();
+  const worktree = await openWorktree(place, 't');
+  expect(missingIn(worktree.path)).toEqual(OUTSIDE);
+  write(worktree.path, { 'shop/test/c.test.js': '', 'shop/new': 'new' });
+  const commit = await committed(worktree);
+  expect(git('diff', '--name-status', 'main', commit)).toBe('A\tshop/new\nM\tshop/test/c.test.js');
+  const findings = await findWeakenedChecks(worktree, { commit, spec: { verify: 'node --test' } });
+  expect(findings).toMatchObject([{ about: 'tests' }]);
+  const checkout = await openCheckout(place);
+  await makeClean(checkout, commit);
+  for (const { release } of [checkout, worktree]) release();
+  expect(missingIn(checkout.path)).toEqual(['web/e']);
+});
+
+test('the files that a merged base has outside a sparse partial clone are not downloaded', async () => {
+  const { absent, git, origin, place } = await partialClone();
+  const [start, base] = [git('rev-parse', 'main'), origin.commit({ 'web/new': 'new' })];
+  git('pull', '--quiet', '--ff-only');
+  const worktree = await openWorktree(place, 't');
+  await screenCommit(worktree, { base, commit: base, start });
+  await readDiffstat(place, { commit: base, start });
+  worktree.release();
+  expect(absent()).toBe(8);
+});
+
+test('a worktree that git has forgotten does not delete the files that a partial clone lacks', async () => {
+  const { clone, git, place } = await partialClone();
+  (await openWorktree(place, 't')).release();
+  rmSync(join(clone, '.git/worktrees'), { recursive: true });
+  (await finish(place, 't', { 'web/e': 'changed' })).release();
+  expect(git('diff-tree', '-r', '--name-only', 'main', 'raft/r1/result')).toBe('web/e');
+});
+
+test('a file that cannot be downloaded is not taken for empty', async () => {
+  const { git, origin, place } = await partialClone();
+  git('remote', 'set-url', 'origin', join(origin.folder, 'absent'));
+  for (const id of [origin.git('rev-parse', 'main:web/e'), '1'.repeat(40)])
+    await expect(new Objects(place, undefined).sizes([id])).rejects.toThrow(/remote/);
 });

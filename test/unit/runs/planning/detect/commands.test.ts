@@ -203,7 +203,7 @@ const CASES: readonly Case[] = [
   {
     why: 'Django',
     files: { 'requirements.txt': '', 'manage.py': 'import django', 'shop/tests.py': '' },
-    commands: [pip('-r requirements.txt'), '.venv/bin/python manage.py test --noinput -v 2'],
+    commands: [pip('-r requirements.txt'), '.venv/bin/python manage.py test -v 2'],
   },
   {
     why: 'Poetry',
