@@ -31,7 +31,7 @@ export const geminiHome: ClientHome = {
         'cloudcode-pa.googleapis.com',
         'oauth2.googleapis.com',
         ...(usesVertex ? vertexHosts(user.GOOGLE_CLOUD_LOCATION) : []),
-        ...hostsOf([user.GOOGLE_GEMINI_BASE_URL, user.GOOGLE_VERTEX_BASE_URL]),
+        ...hostsOf([user.GOOGLE_GEMINI_BASE_URL, user.GOOGLE_VERTEX_BASE_URL, user.CODE_ASSIST_ENDPOINT]),
       ],
     };
   },
