@@ -158,9 +158,10 @@ describe('without a change', () => {
 });
 
 test('a setup that fails ends the attempt before an agent begins', async () => {
-  const swarm = new WorktreeSwarm({ setup: 'echo no network; exit 7' });
+  const swarm = new WorktreeSwarm({ setup: 'echo no NPM_TOKEN; exit 7', environment: { NPM_TOKEN: 'made-up' } });
   const { fix } = await swarm.work({ fix: edits({ b: 'b' }) }, { fix: { retries: 0 } });
-  expect(fix).toMatchObject({ state: 'failed', code: 'SETUP_FAILED', output: 'no network\n' });
+  expect(fix).toMatchObject({ state: 'failed', code: 'SETUP_FAILED', output: 'no NPM_TOKEN\n' });
+  expect(fix?.reason).toContain('envFrom: [NPM_TOKEN]');
   expect(swarm.told.size).toBe(0);
 });
 
