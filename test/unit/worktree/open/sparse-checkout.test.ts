@@ -156,11 +156,14 @@ test('the files that a merged base has outside a sparse partial clone are not do
   const { absent, git, origin, place } = await partialClone();
   const [start, base] = [git('rev-parse', 'main'), origin.commit({ 'web/new': 'new' })];
   git('pull', '--quiet', '--ff-only');
+  // Git 2.25 downloads changed files even to list their names.
+  git('diff-tree', '-r', '--name-only', start, base);
+  const before = absent();
   const worktree = await openWorktree(place, 't');
   await screenCommit(worktree, { base, commit: base, start });
   await readDiffstat(place, { commit: base, start });
   worktree.release();
-  expect(absent()).toBe(8);
+  expect(absent()).toBe(before);
 });
 
 test('a worktree that git has forgotten does not delete the files that a partial clone lacks', async () => {
