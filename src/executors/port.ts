@@ -222,6 +222,7 @@ interface Work {
   readonly id: string;
   readonly run?: string | undefined;
   readonly prompt?: string | undefined;
+  readonly sandbox?: string | undefined;
 }
 
 /** Runs tasks. */

@@ -2,12 +2,13 @@
 
 const REFUSED_HOSTS = /^the sandbox refused connections to ([\w.:[\], -]{1,200});/m;
 
+const WRITE_RULE = 'the sandbox allows writes only to the working tree (not to git), $TMPDIR and package caches';
+
+type Symptom = readonly [output: RegExp, cause: string];
+
 /** The errors of the C library and of Node, and what they mean inside the sandbox. */
-const SYMPTOMS: readonly (readonly [RegExp, string])[] = [
-  [
-    /read-only file system|\bEROFS\b/i,
-    'the sandbox allows writes only to the working tree (not to git), $TMPDIR and package caches',
-  ],
+const SYMPTOMS: readonly Symptom[] = [
+  [/read-only file system|\bEROFS\b/i, WRITE_RULE],
   [
     /network is unreachable|temporary failure in name resolution|\b(?:ENETUNREACH|EAI_AGAIN)\b/i,
     'the sandbox allows connections only through $HTTPS_PROXY, to package registries and `sandboxHosts`',
@@ -18,11 +19,24 @@ const SYMPTOMS: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
+/** macOS reports every denial as EPERM. */
+const MACOS_SYMPTOMS: readonly Symptom[] = [
+  [
+    /x509: OSStatus -26276/,
+    'Go programs cannot verify certificates with `sandbox: strict` on macOS; run `go mod download` in your checkout first, or use `sandbox: auto`',
+  ],
+  [
+    /operation not permitted|\bEPERM\b/i,
+    `${WRITE_RULE}, hides credentials, and allows connections only through $HTTPS_PROXY`,
+  ],
+];
+
 /** `reason`, followed by the likely cause if `output`, that of `runConfined`, suggests one. */
-export function withSandboxCause(reason: string, output: string): string {
+export function withSandboxCause(reason: string, output: string, platform: NodeJS.Platform = process.platform): string {
   const hosts = REFUSED_HOSTS.exec(output)?.[1];
   if (hosts !== undefined)
     return `${reason}; the sandbox refused connections to ${hosts}, which \`sandboxHosts\` can allow`;
-  const cause = SYMPTOMS.find(([symptom]) => symptom.test(output))?.[1];
+  const symptoms = platform === 'darwin' ? [...MACOS_SYMPTOMS, ...SYMPTOMS] : SYMPTOMS;
+  const cause = symptoms.find(([symptom]) => symptom.test(output))?.[1];
   return cause === undefined ? reason : `${reason}; ${cause}`;
 }

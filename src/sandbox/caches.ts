@@ -83,7 +83,7 @@ export function pnpmVariables(environment: Environment, writable: readonly strin
 
 /** An absolute path that the user's settings of npm or pnpm give for `key`. */
 function npmSetting(user: UserDirectories, key: string): readonly string[] {
-  return [...user.config('pnpm/rc'), ...user.inHome('.npmrc')].flatMap((file) => {
+  return [...user.preferences('pnpm/rc'), ...user.inHome('.npmrc')].flatMap((file) => {
     const value = new RegExp(`^${key} *= *"?(~?/[^"\r\n]*)`, 'm').exec(readSettings(file)?.toString() ?? '')?.[1];
     return value === undefined ? [] : [value.trim().replace(/^~/, () => user.home)];
   });

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
 import { isWithin, makeTemporaryFolder, mkdir, socketRoot } from '../shell/files.ts';
 import { endMarked, processStart } from '../shell/processes.ts';
 import { failureOf, type ProgramResult, type ProgramRun, runProgram } from '../shell/program.ts';
@@ -9,7 +10,7 @@ import { pnpmVariables } from './caches.ts';
 import { LAUNCH_VARIABLE, type Launch, REFUSED_FILE } from './launch.ts';
 import { canonical, OWN_PACKAGE, pathEntries, readSettings, unique } from './paths.ts';
 import type { SandboxPolicy } from './policy.ts';
-import { PROXY_VARIABLE, startScript } from './start-script.ts';
+import { startScript } from './start-script.ts';
 import { removeTemporary } from './temporary.ts';
 
 export interface Command {
@@ -71,14 +72,15 @@ export async function confine(
   });
   const owner = { pid: process.pid, start: processStart(process.pid) };
   const launch: Launch = { policy: { ...policy, writable }, folder, script, owner };
-  const proxies = Object.entries({ ...hostEnvironment, ...environment }).filter(([name]) => PROXY_VARIABLE.test(name));
   // An earlier command could have put a `bwrap` there.
   const path = pathEntries(hostEnvironment).filter((entry) => !writable.some((one) => isWithin(one, canonical(entry))));
   return {
     program: process.execPath,
     args: [LAUNCHER],
     environment: {
-      ...(Object.fromEntries(proxies) as Record<string, string>),
+      ...upstreamProxy({ ...hostEnvironment, ...environment }),
+      // The user's proxy may itself use TLS.
+      ...present({ NODE_EXTRA_CA_CERTS: hostEnvironment.NODE_EXTRA_CA_CERTS }),
       ...carried,
       PATH: path.join(':'),
       // The runtime makes some directories in the home directory writable.
@@ -93,6 +95,19 @@ export async function confine(
       await removeTemporary(folder);
     },
   };
+}
+
+/** The user's proxy, for the runtime. It ignores `ALL_PROXY`, and an empty variable would hide its other spelling. */
+function upstreamProxy(environment: NodeJS.ProcessEnv): Record<string, string> {
+  const setting = (name: string): string | undefined =>
+    environment[name] || environment[name.toLowerCase()] || undefined;
+  // The runtime cannot use a SOCKS proxy.
+  const fallback = setting('ALL_PROXY')?.startsWith('socks') ? undefined : setting('ALL_PROXY');
+  return present({
+    HTTP_PROXY: setting('HTTP_PROXY') ?? fallback,
+    HTTPS_PROXY: setting('HTTPS_PROXY') ?? fallback,
+    NO_PROXY: setting('NO_PROXY'),
+  });
 }
 
 /** Why the sandbox cannot enforce `policy`; undefined if it can. */

@@ -6,13 +6,19 @@ const IN_HOME = [
   ...['.aws', '.azure', '.kube', '.docker', '.oci', '.boto', '.s3cfg', '.vault-token', '.terraformrc'],
   ...['.terraform.d/credentials.tfrc.json', '.pulumi/credentials.json', '.fly/config.yml', '.cache/huggingface/token'],
   ...['.bash_history', '.zsh_history', '.mozilla', 'Library/Keychains', 'Library/Cookies'],
-  ...['.claude.json', '.anthropic'],
+  ...['.claude.json', '.anthropic', 'Library/Safari', 'Library/Containers/com.apple.Safari'],
 ];
 
 const IN_CONFIG = [
   ...['gh', 'hub', 'glab-cli', 'git/credentials', 'github-copilot', 'gcloud', 'doctl', 'op', 'rclone', 'sops'],
-  ...['containers/auth.json', 'anthropic', 'google-chrome', 'chromium'],
+  ...['containers/auth.json', 'anthropic'],
 ];
+
+/** Profiles with cookies and passwords, in the configuration directory. */
+const BROWSERS = {
+  linux: ['google-chrome', 'chromium', 'microsoft-edge', 'BraveSoftware', 'mozilla'],
+  darwin: ['Google/Chrome', 'Chromium', 'Microsoft Edge', 'BraveSoftware', 'Firefox', 'Arc'],
+};
 
 /** In the directory of Codex, besides `auth.json`: its logins to MCP servers, and its encrypted ones. */
 export const CODEX_LOGINS: readonly string[] = ['.credentials.json', 'secrets'];
@@ -36,15 +42,19 @@ const VARIABLES = [
  * The usual locations of a user's credentials, including the logins of agent clients. Files that a package manager needs
  * to install from one of `registries` are not listed.
  */
-export function credentialPaths(environment: Environment, registries: readonly string[]): readonly string[] {
-  const user = new UserDirectories(environment);
+export function credentialPaths(
+  environment: Environment,
+  registries: readonly string[],
+  platform: NodeJS.Platform = process.platform,
+): readonly string[] {
+  const user = new UserDirectories(environment, platform);
   const names = new Set(registries.map((host) => host.replace(/:\d+$/, '')));
   const textOf = (file: string): string => readSettings(file)?.toString() ?? '';
   const hasRegistryLogin = (file: string): boolean =>
     [...textOf(file).matchAll(/\bmachine\s+(\S+)/g)].some(([, name = '']) => names.has(name.toLowerCase()));
   return [
     ...user.inHome(...IN_HOME),
-    ...user.config(...IN_CONFIG),
+    ...user.config(...IN_CONFIG, ...(platform === 'darwin' ? BROWSERS.darwin : BROWSERS.linux)),
     ...user.data('keyrings', 'opencode/auth.json', 'opencode/mcp-auth.json'),
     ...user.named(...VARIABLES).flatMap((list) => list.split(':').filter((path) => path.startsWith('/'))),
     ...user.under('CLAUDE_CONFIG_DIR', '.claude', '.credentials.json'),

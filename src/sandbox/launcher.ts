@@ -1,24 +1,21 @@
 /** Runs in the process that `confine` describes: starts the proxy and the sandbox, and supervises the command. */
 import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { type SandboxAskCallback, SandboxManager, type SandboxRuntimeConfig } from '@anthropic-ai/sandbox-runtime';
-import { appendFileSync, isWithin } from '../shell/files.ts';
+import { type SandboxAskCallback, SandboxManager } from '@anthropic-ai/sandbox-runtime';
+import { appendFileSync } from '../shell/files.ts';
 import { endMarked, processStart, signalGroup } from '../shell/processes.ts';
 import { loadSpawn } from '../shell/spawn.ts';
 import { CARRIER, type Launch, REFUSED_FILE, SANDBOX_VARIABLE } from './launch.ts';
-import { canonical } from './paths.ts';
-import type { SandboxPolicy } from './policy.ts';
+import { mavenVariables } from './maven.ts';
+import { runtimeConfig } from './runtime-config.ts';
+import { PROXY_PORT } from './start-script.ts';
 import { removeTemporary } from './temporary.ts';
 
 const MAX_REFUSED = 10;
 const OWNER_POLL_MS = 250;
 /** Time between SIGTERM and SIGKILL. Callers that allow less kill the launcher, and the sandbox dies with it. */
 const GRACE_MS = 10_000;
-
-/** The runtime makes these writable in every sandbox. They belong to the user's sessions of Claude Code. */
-const SHARED_TEMPORARY = ['/tmp/claude', '/private/tmp/claude'];
 
 /**
  * Runs the command and returns its exit code.
@@ -34,7 +31,8 @@ export async function runLaunch(launch: Launch, stop: AbortSignal): Promise<numb
   const { pid, start } = launch.owner;
   const watch = setInterval(() => processStart(pid) === start || orphaned.abort(), OWNER_POLL_MS);
   try {
-    await SandboxManager.initialize(configOf(launch.policy), refuser(launch));
+    await SandboxManager.initialize(runtimeConfig(launch.policy, process.platform), refuser(launch));
+    await configureMaven(launch);
     const command = await SandboxManager.wrapWithSandbox(launch.script);
     return await supervise(command, launch, AbortSignal.any([stop, orphaned.signal]));
   } finally {
@@ -57,19 +55,13 @@ function refuser({ folder }: Launch): SandboxAskCallback {
   };
 }
 
-function configOf({ hosts, readable = [], readOnly, unreadable, writable }: SandboxPolicy): SandboxRuntimeConfig {
-  const shared = SHARED_TEMPORARY.filter((folder) => !writable.some((path) => isWithin(folder, path)));
-  return {
-    network: { allowedDomains: [...hosts], deniedDomains: [], allowLocalBinding: true },
-    mandatoryDenySearchDepth: 1,
-    filesystem: {
-      allowWrite: [...writable],
-      // A path that does not exist would get a placeholder.
-      denyWrite: [...readOnly, ...shared].filter(existsSync),
-      denyRead: unreadable.filter(existsSync),
-      allowRead: readable.map(canonical),
-    },
-  };
+/** Sets variables of this process, which the command inherits. */
+async function configureMaven({ folder: directory, policy }: Launch): Promise<void> {
+  const port = process.platform === 'linux' ? PROXY_PORT : SandboxManager.getProxyPort();
+  const password = SandboxManager.getProxyAuthToken();
+  if (port === undefined || password === undefined) return;
+  const request = { directory, environment: process.env, proxy: { password, port }, root: policy.writable[0] };
+  Object.assign(process.env, await mavenVariables(request));
 }
 
 async function supervise(command: string, { folder }: Launch, stop: AbortSignal): Promise<number> {

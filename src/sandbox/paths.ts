@@ -51,11 +51,13 @@ export function readSettings(path: string): Buffer | undefined {
 /** Where a user's programs keep their files. A task may lack a variable that moves one, so the default is always listed. */
 export class UserDirectories {
   readonly #environment: Environment;
+  readonly #platform: NodeJS.Platform;
   readonly home: string;
 
-  constructor(environment: Environment) {
+  constructor(environment: Environment, platform: NodeJS.Platform = process.platform) {
     const { HOME = '' } = environment;
     this.#environment = environment;
+    this.#platform = platform;
     this.home = isAbsolute(HOME) ? HOME : userInfo().homedir;
   }
 
@@ -78,6 +80,11 @@ export class UserDirectories {
     return this.under('XDG_CONFIG_HOME', '.config', ...names).concat(this.#library('Application Support', names));
   }
 
+  /** Like `config`, for a program that uses `~/Library/Preferences` on macOS. */
+  preferences(...names: readonly string[]): string[] {
+    return this.under('XDG_CONFIG_HOME', '.config', ...names).concat(this.#library('Preferences', names));
+  }
+
   cache(...names: readonly string[]): string[] {
     return this.under('XDG_CACHE_HOME', '.cache', ...names).concat(this.#library('Caches', names));
   }
@@ -87,6 +94,6 @@ export class UserDirectories {
   }
 
   #library(folder: string, names: readonly string[]): string[] {
-    return process.platform === 'darwin' ? names.map((name) => join(this.home, 'Library', folder, name)) : [];
+    return this.#platform === 'darwin' ? names.map((name) => join(this.home, 'Library', folder, name)) : [];
   }
 }

@@ -18,7 +18,7 @@ const VARIABLES =
 
 /** By file name, what matches the settings that contain the URLs of registries. */
 const SETTINGS: readonly (readonly [RegExp, RegExp])[] = [
-  [/^(\.?npmrc|rc|\.yarnrc)$/, /^[ \t]*"?(@[^\s:]+:)?registry\b.*/gm],
+  [/^(\.?npmrc|rc|auth\.ini|config\.yaml|\.yarnrc)$/, /^[ \t]*"?(@[^\s:]+:)?registry\b.*/gm],
   [/^\.yarnrc\.yml$/, /^[ \t]*npmRegistryServer:.*/gm],
   [/^pip\.conf$/, /^(extra[-_])?index[-_]url\b.*(\r?\n[ \t]+\S.*)*/gim],
   [/^requirements\.txt$/, /^(-i|--(extra-)?index-url)\b.*/gm],
@@ -36,11 +36,15 @@ export const REPOSITORY_SETTINGS: readonly string[] = [
 ];
 
 /** The registries in the user's and the system's settings, and in the environment. */
-export function userRegistries(environment: Environment): readonly string[] {
-  const user = new UserDirectories(environment);
+export function userRegistries(
+  environment: Environment,
+  platform: NodeJS.Platform = process.platform,
+): readonly string[] {
+  const user = new UserDirectories(environment, platform);
   const files = [
     ...user.inHome('.npmrc', '.yarnrc', '.yarnrc.yml', '.pip/pip.conf', '.m2/settings.xml'),
-    ...user.config('pnpm/rc', 'pip/pip.conf', 'uv/uv.toml', 'go/env'),
+    ...user.preferences('pnpm/rc', 'pnpm/auth.ini', 'pnpm/config.yaml'),
+    ...user.config('pip/pip.conf', 'uv/uv.toml', 'go/env'),
     ...user.under('CARGO_HOME', '.cargo', 'config.toml', 'config'),
     ...user.under('GRADLE_USER_HOME', '.gradle', 'init.gradle', 'init.gradle.kts'),
     join(dirname(process.execPath), '..', 'etc', 'npmrc'),
@@ -71,7 +75,7 @@ export function registriesIn(name: string, text: string): readonly string[] {
   return unique([...active.matchAll(setting)].flatMap(([found]) => hostsIn(found)));
 }
 
-function withoutXmlComments(text: string): string {
+export function withoutXmlComments(text: string): string {
   const [first = '', ...rest] = text.split('<!--');
   return first + rest.map((part) => part.split('-->')[1] ?? '').join('');
 }

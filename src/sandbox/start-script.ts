@@ -20,7 +20,7 @@ interface StartScript {
 }
 
 /** The sandbox points these at its proxy. */
-export const PROXY_VARIABLE = /^(https?|all|no|ftp|grpc)_proxy$/i;
+const PROXY_VARIABLE = /^(https?|all|no|ftp|grpc)_proxy$/i;
 
 /** The sandbox sets these too, and both values apply. */
 const JOINED = ['GIT_CONFIG_PARAMETERS', 'JAVA_TOOL_OPTIONS'];
@@ -29,7 +29,7 @@ const JOINED = ['GIT_CONFIG_PARAMETERS', 'JAVA_TOOL_OPTIONS'];
 const EXPORTABLE = /^(?!(E?UID|PPID|SHELLOPTS|BASHOPTS|BASH_VERSINFO)$)[A-Za-z_]\w*$/;
 
 /** Where the sandbox runtime listens inside the network namespace on Linux. */
-const PROXY_PORT = 3128;
+export const PROXY_PORT = 3128;
 const SOCKS_PORT = 1080;
 
 export function startScript({ command, cwd, environment, hosts }: Start): StartScript {

@@ -14,6 +14,7 @@ import { answerSchemaOf } from '../agent-result.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import type { AgentClient, ClientCall, ClientSession, Environment, Launch } from './client.ts';
 import { CallSandbox } from './confinement/call-sandbox.ts';
+import { strictClientProblem } from './confinement/client-policy.ts';
 import { findClient, missingClientError } from './find-client.ts';
 import { decodeSession, type SessionScope } from './saved-session.ts';
 import { type SessionEnd, SessionRun } from './session-run.ts';
@@ -40,8 +41,10 @@ export function createClientExecutor(client: AgentClient, options: ClientOptions
     ...(client.isSteerable?.(options.environment) && { steering: true }),
     preflight: async (environment) =>
       findClient(client, environment) === undefined ? missingClientError(client, environment) : undefined,
-    refuse: ({ id, prompt }) =>
-      prompt === undefined ? `task ${id} has no "prompt" field, which executor "${name}" requires` : undefined,
+    refuse({ id, prompt, sandbox }) {
+      if (prompt === undefined) return `task ${id} has no "prompt" field, which executor "${name}" requires`;
+      return sandbox === 'strict' ? strictClientProblem(name, process.platform) : undefined;
+    },
     async execute(execution) {
       const { result, resetsAt } = await new Attempt(client, execution, options).run();
       return pauses?.apply(result, resetsAt) ?? result;

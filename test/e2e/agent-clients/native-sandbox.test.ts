@@ -244,3 +244,19 @@ test('Codex runs any command inside the profile, whatever the project adds', asy
   expect(['temporary', 'resumed'].filter((name) => !existsSync(join(tree, name)))).toEqual([]);
   expect([...marks(), ...paths]).toEqual([]);
 });
+
+test("a command of Codex reaches its own server, but not the machine's", async () => {
+  const { home, task, tree } = await setUp();
+  const { paths, port } = await startServer();
+  const script = `http.createServer((_, response) => response.end("served")).listen(0, "127.0.0.1", function () {
+    child_process.exec("curl -sfo answer http://127.0.0.1:" + this.address().port, () => process.exit()); })`;
+  const outside = ['', '--noproxy none.invalid'].map((flag) => `curl -sf ${flag} http://127.0.0.1:${port}`);
+  const api = await startModelApi(CODEX.format, [
+    ...[`node -e '${script}'`, ...outside].map(CODEX.run),
+    { says: 'over' },
+  ]);
+  const environment = { PATH: process.env.PATH, ...CODEX.configure(api, home) };
+  const sandbox = { ...(task({}).sandbox ?? expect.unreachable()), hosts: ['packages.test'] };
+  await createClientExecutor(CODEX.client, { environment }).execute(task({ sandbox }));
+  expect([readFileSync(join(tree, 'answer'), 'utf8'), paths]).toEqual(['served', []]);
+});

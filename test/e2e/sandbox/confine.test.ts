@@ -95,11 +95,11 @@ describe('the network', () => {
     expect(output).toContain(`the sandbox refused connections to ${host};`);
   });
 
-  test("allowed hosts are reached through the user's proxy", async () => {
+  test.each(['HTTP_PROXY', 'all_proxy'])("allowed hosts are reached through the user's %s", async (variable) => {
     const { environment, policy, run } = makeMachine();
     const proxy = await serve((request, response) => response.end(`proxied ${request.url}`));
     const { stdout } = await run(getByProxy('packages.test'), policy({ hosts: ['packages.test'] }), {
-      environment: { ...environment, HTTP_PROXY: `http://${proxy}` },
+      environment: { ...environment, HTTP_PROXY: '', [variable]: `http://${proxy}` },
     });
     expect(stdout).toBe('200\nproxied http://packages.test/');
   });
@@ -116,6 +116,16 @@ describe('the network', () => {
     });
     expect(stdout).toMatch(/^http:.*-Xss1m/);
     expect(stdout).not.toContain('outer');
+  });
+
+  test("Maven's settings name the proxy and its password", async () => {
+    const { environment, run, top, write } = makeMachine();
+    write('maven/bin/mvn', '', 0o755);
+    write('maven/conf/settings.xml', '<settings/>');
+    environment.PATH = `${top}/maven/bin:${environment.PATH}`;
+    const settings = `$(grep -oP 'maven.conf=\\K[^"]*' <<<"$JAVA_TOOL_OPTIONS")/settings.xml`;
+    const { output, stdout } = await run(`echo "$HTTP_PROXY $SANDBOX_PROXY_LOGIN"; cat "${settings}"`);
+    expect(stdout, output).toMatch(/:(\w+)@localhost:(\d+) \1\n.*<port>\2<.*env\.SANDBOX_PROXY_LOGIN/);
   });
 
   test("npm installs from the private registry in the user's settings", async () => {

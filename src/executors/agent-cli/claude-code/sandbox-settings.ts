@@ -17,6 +17,10 @@ export interface SandboxSettings {
   readonly isLocked: boolean;
   /** The user has commands that never run in the sandbox. Allowing every command would allow those. */
   readonly hasExclusions: boolean;
+  /** A file sets `network.allowLocalBinding` to false. */
+  readonly forbidsLocalBinding: boolean;
+  /** A file sets `enableWeakerNetworkIsolation` to false. */
+  readonly forbidsTrustService: boolean;
   /** Patterns of the commands that the user's own rules allow. */
   readonly allowed: readonly string[];
   /** The ask rules of all files. */
@@ -59,6 +63,8 @@ export async function readSandboxSettings(
         (one) => one.sandbox.allowUnsandboxedCommands === false || one.disableAllHooks || one.allowManagedHooksOnly,
       ),
     hasExclusions: own.some(({ sandbox }) => strings.parse(sandbox.excludedCommands).length > 0),
+    forbidsLocalBinding: layers.some(({ sandbox }) => table.parse(sandbox.network).allowLocalBinding === false),
+    forbidsTrustService: layers.some(({ sandbox }) => sandbox.enableWeakerNetworkIsolation === false),
     allowed: own.flatMap(({ permissions }) => commandPatterns(permissions.allow)),
     ask: layers.flatMap(({ permissions }) => permissions.ask),
     widening: layers.filter((one) => one.source === 'project' && mayWiden(one)).map(({ path }) => path),

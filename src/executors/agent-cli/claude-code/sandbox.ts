@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { ifCode, orElse } from '../../../protocol/errors.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import { isWithin } from '../../../shell/files.ts';
-import { isInSubnet } from '../../../shell/proxy.ts';
 import { grantedCommands } from '../../denials.ts';
 import type { Execution } from '../../port.ts';
 import { editsOf, toolOf } from '../../restrictions.ts';
+import { isUnproxied, LOOPBACK, PRIVATE_NETWORKS } from '../unproxied-hosts.ts';
 import { rulePath } from './checkout-settings.ts';
 import { grantHook } from './grant-hook.ts';
 import type { Settings } from './parent-settings.ts';
@@ -28,7 +28,12 @@ const READING_GIT = /^git (?:diff|log|show)\b.*\*/;
  * sandbox. Then only `excludedCommands` leave it, which cannot express every command. For the others the hook sets
  * `dangerouslyDisableSandbox`, unless the project's files would take effect.
  */
-export function sandboxOf(policy: SandboxPolicy, task: Task, own: SandboxSettings): Settings {
+export function sandboxOf(
+  policy: SandboxPolicy,
+  task: Task,
+  own: SandboxSettings,
+  platform: NodeJS.Platform = process.platform,
+): Settings {
   const { agent } = task;
   const commands = exactCommands(task);
   // In a sandbox that the settings enable, allowed commands have always run inside.
@@ -42,6 +47,7 @@ export function sandboxOf(policy: SandboxPolicy, task: Task, own: SandboxSetting
     ...own.allowed,
   ];
   const isWidened = own.enabledBy !== 'user';
+  const isWidenedOnMacOs = isWidened && platform === 'darwin';
   const isEditor = editsOf(agent.tools) === 'some';
   return {
     ...grantHook({ commands, allowsAll: !own.hasExclusions, outside }),
@@ -57,7 +63,13 @@ export function sandboxOf(policy: SandboxPolicy, task: Task, own: SandboxSetting
         denyWrite: [...(mayLeave ? policy.readOnly : []), ...(isEditor ? [] : policy.writable.slice(0, 1))],
         denyRead: hiddenPaths(policy),
       },
-      network: { allowedDomains: isWidened ? policy.hosts : [] },
+      network: {
+        allowedDomains: isWidened ? policy.hosts : [],
+        // Tests need it to listen on a port. It also opens the machine's loopback ports.
+        ...(isWidenedOnMacOs && !own.forbidsLocalBinding && { allowLocalBinding: true }),
+      },
+      // Go needs it to verify certificates.
+      ...(isWidenedOnMacOs && !own.forbidsTrustService && { enableWeakerNetworkIsolation: true }),
     },
   };
 }
@@ -102,12 +114,11 @@ function hiddenPaths({ readable = [], unreadable, writable }: SandboxPolicy): re
 }
 
 /** In the sandbox these bypass the proxy, so they lead to the sandbox's own network. */
-const UNPROXIED = ['localhost', '127.0.0.1', '::1', '169.254.0.0/16', '10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'];
+const UNPROXIED = [...LOOPBACK, '169.254.0.0/16', ...PRIVATE_NETWORKS];
 
 /** A script for `CLAUDE_ENV_FILE` that sends the local ones of `hosts` through the proxy; undefined if there are none. */
 export function proxyScript(hosts: readonly string[]): string | undefined {
-  const names = hosts.map((host) => host.replace(/^\[(.*)\](?::\d+)?$|^([^:]*):\d+$/, '$1$2'));
-  const kept = UNPROXIED.filter((entry) => !names.some((name) => name === entry || isInSubnet(name, entry)));
+  const kept = UNPROXIED.filter((entry) => !hosts.some((host) => isUnproxied(host, [entry])));
   if (kept.length === UNPROXIED.length) return undefined;
   // An empty list would make some tools fall back to their default.
   const list = kept.join(',') || 'none.invalid';

@@ -5,6 +5,7 @@ import { isAbsolute, join } from 'node:path';
 import * as z from 'zod';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import { filesIn, readSettingsText, strings, table } from '../settings-files.ts';
+import { isUnproxied, LOOPBACK, PRIVATE_NETWORKS } from '../unproxied-hosts.ts';
 
 const flag = z.boolean().optional().catch(undefined);
 
@@ -20,6 +21,8 @@ type Layer = z.output<typeof limitsSchema>;
 export interface CodexLimits {
   /** Why commands get no network. */
   readonly offline: string | undefined;
+  /** A file sets `allow_local_binding` to false. */
+  readonly forbidsLocalBinding: boolean;
   /** Further directories that the user lets commands write. */
   readonly writable: readonly string[];
   /** The user has rules that run commands outside the sandbox. */
@@ -52,6 +55,9 @@ export async function limitsOf({ home, isTrusted, own, project }: Configuration)
   const rules = await Promise.all((await filesIn(join(home, 'rules'), '.rules')).map(readSettingsText));
   return {
     offline: causes.find((cause) => cause !== false),
+    forbidsLocalBinding: [...project, ...own].some(
+      ({ features }) => table.parse(features.network_proxy).allow_local_binding === false,
+    ),
     writable: own.flatMap((layer) => layer.sandbox_workspace_write.writable_roots).filter((path) => isAbsolute(path)),
     hasAllowRules: rules.some((text) => /["']allow["']/.test(text)),
   };
@@ -64,7 +70,12 @@ interface Profile {
 }
 
 /** The profile for `policy`. `tempDir` is used if the policy has no temporary directory. */
-export function permissionProfile(policy: SandboxPolicy, limits: CodexLimits, tempDir: string): Profile {
+export function permissionProfile(
+  policy: SandboxPolicy,
+  limits: CodexLimits,
+  tempDir: string,
+  platform: NodeJS.Platform = process.platform,
+): Profile {
   const { hosts, readable = [], readOnly, temporary = tempDir, unreadable, writable } = policy;
   // The client would create a placeholder for a missing path.
   const access = (paths: readonly string[], value: string) =>
@@ -79,7 +90,14 @@ export function permissionProfile(policy: SandboxPolicy, limits: CodexLimits, te
   const isOnline = limits.offline === undefined && hosts.length > 0;
   // The client ignores ports.
   const domains = new Map(hosts.map((host) => [host.replace(/^(\[.*\]|[^:]*):\d+$/, '$1'), 'allow']));
-  const network = isOnline ? `{enabled=true,domains=${inlineTable(domains)}}` : '{enabled=false}';
+  // Local binding lets commands reach their own servers, and allowed names that resolve to private addresses. It also
+  // exempts local addresses from the proxy, which is the only route to them, except to loopback on macOS.
+  const unreachable = platform === 'darwin' ? PRIVATE_NETWORKS : [...LOOPBACK, ...PRIVATE_NETWORKS];
+  const localHost = hosts.find((host) => isUnproxied(host, unreachable));
+  const mayBind = !limits.forbidsLocalBinding && localHost === undefined;
+  const network = isOnline
+    ? `{enabled=true,allow_local_binding=${mayBind},domains=${inlineTable(domains)}}`
+    : '{enabled=false}';
   // Tables are merged, so a file that knew the name could add to the profile.
   const name = `raft-manager-${randomUUID()}`;
   return {
@@ -92,6 +110,11 @@ export function permissionProfile(policy: SandboxPolicy, limits: CodexLimits, te
     ],
     notices: [
       ...(limits.offline === undefined ? [] : [`commands have no network: ${limits.offline}`]),
+      ...(isOnline && localHost !== undefined
+        ? [
+            `commands may not reach servers that they start, because Codex must proxy local addresses for ${localHost}; use a DNS name for that host`,
+          ]
+        : []),
       ...(limits.hasAllowRules
         ? ['commands that your Codex rules allow run inside the sandbox, too; use --sandbox off if they need more']
         : []),

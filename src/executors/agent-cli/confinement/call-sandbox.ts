@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { SwarmError } from '../../../protocol/errors.ts';
 import { clip } from '../../../protocol/text.ts';
 import { type Confined, confine } from '../../../sandbox/confine.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
@@ -9,7 +10,7 @@ import type { AgentClient, ClientCall, ClientCommand, Launch, ShellRules } from 
 import { isExecutable } from '../find-client.ts';
 import { realPathOf } from '../settings-files.ts';
 import { loginsDirectory } from './access.ts';
-import { clientPolicy, HOMES, withoutWorktree } from './client-policy.ts';
+import { clientPolicy, HOMES, strictClientProblem, withoutWorktree } from './client-policy.ts';
 import { withoutCodexSandbox } from './codex.ts';
 import { LoginCopy } from './login-copy.ts';
 import { wrapBubblewrap } from './nested-bubblewrap.ts';
@@ -34,12 +35,14 @@ export class CallSandbox {
   /**
    * How to start the client: confined under `strict`, otherwise as it is.
    *
-   * @throws SwarmError BAD_INPUT when the client's settings cannot be read.
+   * @throws SwarmError BAD_INPUT when the client's settings cannot be read; SANDBOX_UNAVAILABLE.
    */
   async launch(program: string, command: Pick<ClientCommand, 'args' | 'environment'>): Promise<Launch> {
     const { execution, processEnv, session, tempDir } = this.#call;
     const environment = { ...this.#call.environment, ...command.environment };
     if (execution.sandbox?.mode !== 'strict') return { program, args: command.args, environment };
+    const problem = strictClientProblem(this.#client.name, process.platform);
+    if (problem !== undefined) throw new SwarmError('SANDBOX_UNAVAILABLE', problem);
     const { args, isReadOnly } =
       this.#client.name === 'codex'
         ? withoutCodexSandbox(command.args, execution.sandbox)

@@ -21,6 +21,13 @@ export const HOMES: Readonly<Record<string, ClientHome | undefined>> = {
   opencode: openCodeHome,
 };
 
+/** Why the executor `client` cannot run under `strict`; undefined if it can. */
+export function strictClientProblem(client: string, platform: NodeJS.Platform): string | undefined {
+  // Its directory would have to be writable, and the user's own sessions execute what is in it.
+  if (platform !== 'darwin' || HOMES[client] === undefined) return undefined;
+  return `cannot use "sandbox: strict" with ${client} on macOS, where the sandbox cannot give a client a private directory for its login and state; use "sandbox: auto", --executor claude, or Linux`;
+}
+
 interface ClientNeeds {
   readonly client: string;
   readonly access: ClientAccess | undefined;

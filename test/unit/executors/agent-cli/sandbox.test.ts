@@ -4,9 +4,11 @@ import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
 import { claudeCode } from '../../../../src/executors/agent-cli/claude-code/client.ts';
-import { proxyScript } from '../../../../src/executors/agent-cli/claude-code/sandbox.ts';
+import { proxyScript, sandboxOf } from '../../../../src/executors/agent-cli/claude-code/sandbox.ts';
+import { readSandboxSettings } from '../../../../src/executors/agent-cli/claude-code/sandbox-settings.ts';
 import type { AgentClient } from '../../../../src/executors/agent-cli/client.ts';
 import { codex } from '../../../../src/executors/agent-cli/codex/client.ts';
+import { permissionProfile } from '../../../../src/executors/agent-cli/codex/sandbox.ts';
 import { isSandboxFailure } from '../../../../src/executors/agent-cli/sandbox-failure.ts';
 import type { Execution } from '../../../../src/executors/port.ts';
 import type { SandboxPolicy } from '../../../../src/sandbox/policy.ts';
@@ -148,6 +150,23 @@ describe('Claude Code', () => {
     expect([sandbox.excludedCommands, decide('docker ps')]).toEqual([undefined, {}]);
   });
 
+  test.each([
+    { platform: 'darwin', sandbox: {}, opened: ['allowLocalBinding', 'enableWeakerNetworkIsolation'] },
+    {
+      platform: 'darwin',
+      sandbox: { network: { allowLocalBinding: false } },
+      opened: ['enableWeakerNetworkIsolation'],
+    },
+    { platform: 'darwin', sandbox: { enableWeakerNetworkIsolation: false }, opened: ['allowLocalBinding'] },
+    { platform: 'darwin', sandbox: { enabled: true }, opened: [] },
+    { platform: 'linux', sandbox: {}, opened: [] },
+  ] as const)('on $platform with $sandbox sets $opened', async ({ opened, platform, sandbox }) => {
+    const { environment, execution } = setUp({ files: user({ sandbox }) });
+    const own = await readSandboxSettings(execution, environment);
+    const settings = sandboxOf(execution.sandbox ?? expect.unreachable(), execution, own, platform);
+    expect(JSON.stringify(settings).match(/allowLocalBinding|enableWeakerNetworkIsolation/g) ?? []).toEqual(opened);
+  });
+
   test('makes the worktree read-only for an agent that may not edit', async () => {
     const { sandbox, top } = await settingsOf({ tools: 'Read, Bash(git status)' });
     expect(sandbox.filesystem.denyWrite).toEqual([`${top}/tree`]);
@@ -242,7 +261,7 @@ describe('Codex', () => {
     expect(flags).toEqual([]);
     expect(profile).toEqual({
       filesystem: { ':root': 'read', ...writable, [`${top}/home/.ssh`]: 'deny' },
-      network: { enabled: true, domains: { 'registry.example': 'allow' } },
+      network: { enabled: true, allow_local_binding: true, domains: { 'registry.example': 'allow' } },
     });
   });
 
@@ -254,6 +273,25 @@ describe('Codex', () => {
     { why: 'an untrusted project', files: user({ approval_policy: 'untrusted' }), flags: [] },
   ])('gets no profile with $why', async ({ flags, ...given }) => {
     expect(await profileOf(given)).toMatchObject({ flags, profile: undefined });
+  });
+
+  test.each([
+    { platform: 'linux', host: '127.0.0.1:4873', mayBind: false },
+    { platform: 'darwin', host: '127.0.0.1:4873', mayBind: true },
+    { platform: 'darwin', host: '10.1.2.3', mayBind: false },
+  ] as const)('on $platform keeps $host reachable', ({ host, mayBind, platform }) => {
+    const { execution, top } = setUp({ policy: { hosts: [host] } });
+    const limits = { offline: undefined, forbidsLocalBinding: false, writable: [], hasAllowRules: false };
+    const { notices, overrides } = permissionProfile(execution.sandbox ?? expect.unreachable(), limits, top, platform);
+    expect(overrides.join()).toContain(`allow_local_binding=${mayBind}`);
+    expect(notices).toHaveLength(mayBind ? 0 : 1);
+  });
+
+  test('gets no local binding if the user forbids it', async () => {
+    const { profile } = await profileOf({
+      files: user({ features: { network_proxy: { allow_local_binding: false } } }),
+    });
+    expect(profile.network.allow_local_binding).toBe(false);
   });
 
   test.each<NonNullable<Given['files']>>([

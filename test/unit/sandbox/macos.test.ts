@@ -1,0 +1,58 @@
+/** What differs on macOS, decided on any platform. */
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { strictClientProblem } from '../../../src/executors/agent-cli/confinement/client-policy.ts';
+import { withSandboxCause } from '../../../src/sandbox/blocked.ts';
+import { credentialPaths } from '../../../src/sandbox/credentials.ts';
+import type { SandboxPolicy } from '../../../src/sandbox/policy.ts';
+import { userRegistries } from '../../../src/sandbox/registries.ts';
+import { runtimeConfig } from '../../../src/sandbox/runtime-config.ts';
+import { writeFiles } from '../../support/executors/agent-cli/files.ts';
+import { ownFolder } from '../../support/shell/playground.ts';
+
+const POLICY: SandboxPolicy = {
+  mode: 'strict',
+  unasked: true,
+  writable: ['/state/tree', '/cache'],
+  readOnly: [],
+  unreadable: ['/state', '/cache/token'],
+  hosts: [],
+};
+
+test('a writable path inside a hidden one is readable', () => {
+  expect(runtimeConfig(POLICY, 'darwin').filesystem.allowRead).toEqual(['/state/tree']);
+  expect(runtimeConfig(POLICY, 'linux').filesystem.allowRead).toEqual([]);
+});
+
+test('only auto opens the service that verifies certificates', () => {
+  expect(runtimeConfig({ ...POLICY, mode: 'auto' }, 'darwin').enableWeakerNetworkIsolation).toBe(true);
+  expect(runtimeConfig(POLICY, 'darwin').enableWeakerNetworkIsolation).toBe(false);
+});
+
+test.each([
+  { output: 'touch: /a: Operation not permitted', cause: /writes only to the working tree/ },
+  { output: 'tls: failed to verify certificate: x509: OSStatus -26276', cause: /go mod download/ },
+])('the sandbox is named as the cause of "$output"', ({ cause, output }) => {
+  expect(withSandboxCause('failed', output, 'darwin')).toMatch(cause);
+  expect(withSandboxCause('failed', output, 'linux')).toBe('failed');
+});
+
+test('strict refuses the clients that need a directory, but not a custom agent', () => {
+  expect(strictClientProblem('codex', 'darwin')).toMatch(/codex on macOS.*sandbox: auto/);
+  expect(strictClientProblem('exec:agent', 'darwin')).toBeUndefined();
+  expect(strictClientProblem('codex', 'linux')).toBeUndefined();
+});
+
+test("pnpm's registries are found in Library/Preferences", () => {
+  const HOME = ownFolder();
+  writeFiles(join(HOME, 'Library/Preferences/pnpm'), {
+    rc: 'registry=https://a.test',
+    'auth.ini': '@s:registry=https://b.test',
+    'config.yaml': 'registry: https://c.test',
+  });
+  expect(userRegistries({ HOME }, 'darwin')).toEqual(expect.arrayContaining(['a.test', 'b.test', 'c.test']));
+});
+
+test.each(['Google/Chrome', 'Firefox'])('the profiles of %s are hidden', (name) => {
+  expect(credentialPaths({ HOME: '/me' }, [], 'darwin')).toContain(`/me/Library/Application Support/${name}`);
+});
