@@ -1,12 +1,14 @@
 /** Finds the runs and tasks of a project by the names that users give them. */
+
+import { resolve } from 'node:path';
 import { hasCode, ifSwarmError } from '../protocol/errors.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import { expectRunning } from '../swarm/client/client.ts';
 import { chooseScope, findRun, type Scope } from '../swarm/client/run-scope.ts';
 import { type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
-import { findSwarmOrJoined, isUp, runFolders } from '../swarm/data-dir/discovery.ts';
+import { findSwarmOrJoined, isUp, realPathOf, runFolders } from '../swarm/data-dir/discovery.ts';
 import { isResumable } from '../swarm/data-dir/run-folder.ts';
-import type { RunJson } from '../tasks/run/run.ts';
+import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import { bareId, qualifiedId, splitTaskId } from '../tasks/task/task-id.ts';
 import type { StartContext } from './host/detach.ts';
@@ -71,6 +73,13 @@ export class Project {
     const entries = await new Catalog({ ...this.context, warn: () => undefined }).runs().catch(ifSwarmError);
     const runs = (entries ?? []).map(({ run }) => run).filter(({ state }) => state === 'interrupted');
     return runs.filter(({ id }) => tasks?.some(({ runId }) => runId === id) ?? true);
+  }
+
+  /** The newest run that was started from the task file at `path`, and has not ended. Resuming it reads the file again. */
+  async unfinishedRunOf(path: string): Promise<RunJson | undefined> {
+    const taskFile = realPathOf(resolve(this.context.cwd, path));
+    const records = (await this.runs()).map(({ record }) => record);
+    return records.find(({ file, state }) => !hasEnded(state) && file !== null && realPathOf(file) === taskFile);
   }
 
   /** `name`: an id, a key or the start of an id. @throws SwarmError UNKNOWN_RUN with the candidates. */

@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
+import { SwarmError } from '../../protocol/errors.ts';
 import { type EffectiveConfig, effectiveConfig, type Setting } from '../../runs/config/effective.ts';
 import { PROJECT_FILE_NAME } from '../../task-file/project-keys.ts';
 import { printable, warn } from '../exit.ts';
-import { jsonOption, type PlaceOptions } from '../options.ts';
+import { jsonOption, type PlaceOptions, parseExecutor } from '../options.ts';
+import type { InitFlags } from '../plan/project-init.ts';
 import { valueText } from '../project-trust.ts';
 import { printResult } from '../reach.ts';
 
@@ -10,17 +12,40 @@ const HELP = `
 A value comes from the first of: the task, a flag, the task file,
 ${PROJECT_FILE_NAME}, detection. Only "plan" detects setup and verify.
 
+--init detects the project's commands, has a read-only planner propose the rest,
+and tries them in a clean checkout once you confirm them. An existing file is
+tried, and never overwritten. The exit code is 0 only if the commands pass.
+
 Examples:
+  raft-manager config --init
+  raft-manager config --init --setup "npm ci" --verify "npm run check"
   raft-manager config
   raft-manager config plan.yaml --json`;
 
-/** Shows the settings of the project. */
+/** Shows the settings of the project, or creates its file. */
 export function defineConfig(command: Command): void {
   command
     .argument('[file]', 'also apply the top level of this task file')
+    .option('--init', `find and try the checks of the project, and write ${PROJECT_FILE_NAME}`)
+    .option('--setup <command>', 'with --init: command that prepares each worktree; "" for none')
+    .option('--verify <command>', 'with --init: command that must pass before work is merged')
+    .option(
+      '--executor <executor>',
+      'with --init: executor of the planner (default: the installed client)',
+      parseExecutor,
+    )
+    .option('--yes', 'with --init: accept the given and detected commands, and use no planner')
     .addOption(jsonOption())
     .addHelpText('after', HELP)
-    .action(showConfig);
+    .action(async (file: string | undefined, flags: InitFlags & { readonly init?: true }) => {
+      if (flags.init) {
+        if (file !== undefined) throw new SwarmError('BAD_INPUT', `--init writes ${PROJECT_FILE_NAME}; omit the file`);
+        return (await import('../plan/project-init.ts')).initCommand(flags);
+      }
+      const unused = ['setup', 'verify', 'executor', 'yes'].find((name) => name in flags);
+      if (unused !== undefined) throw new SwarmError('BAD_INPUT', `--${unused} needs --init`);
+      return showConfig(file, flags);
+    });
 }
 
 async function showConfig(file: string | undefined, options: PlaceOptions): Promise<void> {

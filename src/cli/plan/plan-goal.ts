@@ -17,6 +17,7 @@ import { draftPlan } from '../../runs/planning/draft.ts';
 import type { GoalPlan, GoalRequest, PlanningKeys, SavedPlan } from '../../runs/planning/goal-plan.ts';
 import { readPlan } from '../../runs/planning/read-plan.ts';
 import { checkPlanPath, savePlan } from '../../runs/planning/save.ts';
+import { Project } from '../../runs/project.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { checkHardBudget } from '../../swarm/hosting/bootstrap.ts';
@@ -42,6 +43,7 @@ import {
 import { type CheckedPlan, confirmPlan } from './dialogue.ts';
 import { editFile } from './editor.ts';
 import { planningProgress } from './progress.ts';
+import { askForChecks } from './project-checks.ts';
 import { runSettings } from './run-overview.ts';
 
 export interface PlanFlags extends RunFlags, Omit<PlanOptions, 'into'> {
@@ -70,8 +72,10 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
   await askToTrustProject();
   checkHardBudget({ ...(await loadProjectFile(context))?.keys, ...flags, hardBudget: flags.hardBudget === true });
   const overwrite = await mayOverwrite(invocation);
+  const checks = hasTerminal(flags) && !flags.yes ? await askForChecks(flags, context).catch(reportInterrupt) : {};
+  if (checks === undefined) return;
   const into = await targetOf(invocation);
-  const keys = pickFields(keysOf('plan'), present({ ...flags, into }));
+  const keys = pickFields(keysOf('plan'), present({ ...flags, ...checks, into }));
   if (flags.run) await rehearse(keys, invocation);
   const request = present({ goal, from: flags.from, ...keys });
   const plan = await draft(request, invocation).catch(reportInterrupt);
@@ -120,7 +124,13 @@ async function mayOverwrite({ context, flags }: Invocation): Promise<boolean> {
   if (source?.ino === existing.ino && source.dev === existing.dev) {
     throw new SwarmError('BAD_INPUT', `--out would overwrite the specification ${from}; specify another file`);
   }
-  if (force || (hasTerminal(flags) && (await confirm(`${plain(path)} exists. Overwrite it?`)))) return true;
+  if (force) return true;
+  const run = await new Project(context).unfinishedRunOf(path);
+  if (run !== undefined) {
+    const remedy = `use --out to specify another file, or end that run first: ${ownCommand()} runs cancel ${run.id}`;
+    throw new SwarmError('BAD_INPUT', `${path} already exists, and the unfinished run ${run.id} uses it; ${remedy}`);
+  }
+  if (hasTerminal(flags) && (await confirm(`${plain(path)} exists. Replace it?`))) return true;
   throw new SwarmError(
     'BAD_INPUT',
     `${path} already exists; use --force to overwrite it, or --out to specify another file`,

@@ -8,13 +8,13 @@ import { cut } from '../view/table.ts';
 const MAX_LINE_CHARS = 1_000;
 const DEFAULT_COLUMNS = 120;
 
-export function planningProgress(): (event: PlanningEvent) => void {
+export function planningProgress(noun = 'plan'): (event: PlanningEvent) => void {
   let partial = '';
   return (event) => {
     const lines = event.type === 'output' ? `${partial}${event.text}`.split('\n') : [];
     partial = (lines.pop() ?? '').slice(0, MAX_LINE_CHARS);
     if (event.type === 'warning') return warn(plain(event.text));
-    for (const line of event.type === 'output' ? outputLines(lines) : eventLines(event))
+    for (const line of event.type === 'output' ? outputLines(lines) : eventLines(event, noun))
       process.stderr.write(`${line}\n`);
   };
 }
@@ -26,11 +26,11 @@ function outputLines(lines: readonly string[]): readonly string[] {
     .map((line) => cut(`  | ${line}`, process.stderr.columns || DEFAULT_COLUMNS));
 }
 
-function eventLines(event: Extract<PlanningEvent, { type: 'rejected' | 'started' }>): readonly string[] {
+function eventLines(event: Extract<PlanningEvent, { type: 'rejected' | 'started' }>, noun: string): readonly string[] {
   // The choices come early, so that the user can interrupt before a plan with the wrong commands is paid for.
   if (event.type === 'started') return [...choiceLines(event.choices), `planning with ${plain(event.planner)} ...`];
   return [
-    'the plan is invalid; asking the planner to correct it:',
+    `the ${noun} is invalid; asking the planner to correct it:`,
     ...event.errors.map((error) => `  ${plain(error)}`),
   ];
 }

@@ -60,7 +60,7 @@ export function targetSetting(into: string | undefined): Setting {
   return ['into', into ?? 'none; the result stays on its branch until "raft-manager land"'];
 }
 
-export function usageSettings({ usage }: GoalPlan): readonly Setting[] {
+export function usageSettings({ usage }: Pick<GoalPlan, 'usage'>): readonly Setting[] {
   return usage === undefined || isNothing(usage) ? [] : [['planning', costText(usage)]];
 }
 

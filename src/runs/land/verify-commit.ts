@@ -39,7 +39,8 @@ export async function verifyCommit(commit: string, check: Check): Promise<Verdic
   }
 }
 
-async function verifyOnce(parent: string, check: Check): Promise<CheckOutcome> {
+/** @throws the reason of `signal`; a transient SwarmError for an outage; the errors of git. */
+export async function verifyOnce(parent: string, check: Check): Promise<CheckOutcome> {
   const { environment, onOutput, onWait, place, signal, stateDir, verifyJobs } = check;
   const { env, envFrom, id: taskId, worktree } = check.task;
   invariant(worktree !== undefined, 'a merged task has a worktree');

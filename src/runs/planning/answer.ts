@@ -93,7 +93,7 @@ const TOO_LONG = `the answer has more than ${MAX_ANSWER_CHARS} characters; use f
 
 /** The tasks in the structured output, or else in the last JSON object of the message that has the key `tasks`. */
 export function readAnswer({ output, structured }: Pick<ExecutionResult, 'output' | 'structured'>): Answer {
-  const found = structured === undefined ? findPlan(output) : { value: structured };
+  const found = structured === undefined ? findAnswer(output, 'tasks') : { value: structured };
   if (!('value' in found) && isTruncated(output)) return { errors: [TOO_LONG] };
   if ('error' in found) return { errors: [found.error], said: output };
   if (JSON.stringify(found.value).length > MAX_ANSWER_CHARS) return { errors: [TOO_LONG] };
@@ -116,10 +116,13 @@ function describe(issue: z.core.$ZodIssue): readonly string[] {
 /** Bounds the time for a message with many unmatched braces. */
 const MAX_INVALID_OBJECTS = 200;
 
-function findPlan(output: string): { readonly value: unknown } | { readonly error: string } {
-  let found: ReturnType<typeof findPlan> = {
-    error: output.trim() === '' ? 'the answer is empty' : 'the answer contains no JSON object with the key `tasks`',
+/** The last JSON object in a message that has `key`, which is a plain word. */
+export function findAnswer(output: string, key: string): { readonly value: unknown } | { readonly error: string } {
+  let found: ReturnType<typeof findAnswer> = {
+    error:
+      output.trim() === '' ? 'the answer is empty' : `the answer contains no JSON object with the key ${quoted(key)}`,
   };
+  const opening = new RegExp(String.raw`^\{\s*"${key}"\s*:\s*\[\s*\{`);
   const start = /\{\s*"/g;
   for (
     let invalid = 0, match = start.exec(output);
@@ -129,15 +132,14 @@ function findPlan(output: string): { readonly value: unknown } | { readonly erro
     const candidate = objectAt(output, match.index);
     try {
       const value: object = JSON.parse(candidate);
-      if ('tasks' in value) found = { value };
+      if (key in value) found = { value };
       start.lastIndex = match.index + candidate.length;
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
       invalid += 1;
       // A broken correction must not be replaced by a draft before it, but a mention of the format is no correction.
-      const isPlan =
-        /^\{\s*"tasks"\s*:\s*\[\s*\{/.test(candidate) || (!('value' in found) && candidate.includes('"tasks"'));
-      if (isPlan) found = { error: `the answer is not valid JSON: ${error.message}` };
+      const isAnswer = opening.test(candidate) || (!('value' in found) && candidate.includes(`"${key}"`));
+      if (isAnswer) found = { error: `the answer is not valid JSON: ${error.message}` };
     }
   }
   return found;

@@ -1,10 +1,12 @@
 /** Turns a goal into the text of a task file, or revises one. Nothing stays on disk, and no swarm is started. */
 
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
 import { PLAN_AGENT } from '../../agents/places.ts';
 import { loadConsulted, readOnly } from '../../attempt/reviewer/agent.ts';
 import type { ConsultedAgent } from '../../attempt/reviewer/consultation.ts';
+import type { ExecutionResult } from '../../executors/port.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { checkBranchName } from '../../git/branches.ts';
 import type { Worktree } from '../../git/place.ts';
@@ -17,27 +19,29 @@ import { withoutFirstUse } from '../../task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
 import { parseTaskFile } from '../../task-file/task-file.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
-import { checkRepository } from '../../worktree/open/check.ts';
+import { checkRepository, findRepository } from '../../worktree/open/check.ts';
 import { checkDirectory, enterDirectory } from '../../worktree/open/directory.ts';
 import { withPlanningCheckout } from '../../worktree/open/planning-checkout.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
 import { directoryOf } from '../submit/task-directories.ts';
-import type { AnsweredTask } from './answer.ts';
+import { type AnsweredTask, PLAN_SCHEMA, readAnswer } from './answer.ts';
 import { checkLocalSettings, removeClientFiles } from './client-files.ts';
 import type { Choice } from './detect/choice.ts';
 import { detectClient } from './detect/client.ts';
 import { detectCommands } from './detect/commands.ts';
 import { executorOf, noClient } from './executor-choice.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
-import { planningMessage } from './messages.ts';
+import { PLANNING_RULES, planningMessage } from './messages.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withTasks } from './plan-file.ts';
-import { askPlanner, totalOf } from './planner.ts';
+import { type Assignment, askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
 import { projectChoice, readPlan } from './read-plan.ts';
 import { checkedText, readObjective } from './specification.ts';
 
-const DEFAULT_TIMEOUT_MS = 30 * 60_000;
+export const PLANNER_TIMEOUT_MS = 30 * 60_000;
+
+const ASSIGNMENT: Assignment = { noun: 'plan', rules: PLANNING_RULES, schema: PLAN_SCHEMA };
 
 type Context = Pick<RunContext, 'cwd' | 'environment' | 'project' | 'warn'>;
 
@@ -71,6 +75,16 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
     if (signal.aborted) throw new SwarmError('STOPPED', 'planning was interrupted');
     throw error;
   }
+}
+
+/** Why a new plan would have no `verify`; undefined if it would have one. @throws SwarmError as `draftPlan` */
+export async function whyNoVerify(context: Context): Promise<string | undefined> {
+  const { directory, verify } = (await loadProjectFile(context))?.keys ?? {};
+  if (verify !== undefined) return undefined;
+  const start = directory === undefined ? context.cwd : join(await findRepository(context.cwd), directory);
+  // `draftPlan` reports a missing directory.
+  const choices = existsSync(start) ? await detectCommands(start, context.environment) : [];
+  return choices.find(({ value, what }) => what === 'verify' && value === null)?.reason;
 }
 
 /** A plan without a command inherits that of the project. */
@@ -112,9 +126,9 @@ async function plan(planning: Planning): Promise<GoalPlan> {
 }
 
 /** The executor of the tasks. One that the user names must work before the planner is paid for. */
-async function chooseClient(
-  { environment, executor, projectKeys }: Planning,
-  current: GoalPlan | undefined,
+export async function chooseClient(
+  { environment, executor, projectKeys }: Pick<Planning, 'environment' | 'executor' | 'projectKeys'>,
+  current?: GoalPlan,
 ): Promise<Choice> {
   if (executor === undefined)
     return (
@@ -141,13 +155,14 @@ async function openExecutor(name: string, environment: Context['environment']): 
 
 interface PlannerSource {
   readonly client: Choice;
-  readonly current: GoalPlan | undefined;
-  readonly directory: string | undefined;
+  readonly current?: GoalPlan | undefined;
+  readonly directory?: string | undefined;
   readonly repository: string;
 }
 
-async function choosePlanner(
-  { environment, model, planner, projectKeys }: Planning,
+/** The read-only planner. @throws SwarmError BAD_INPUT if its executor is not available; HOOK_DENIED. */
+export async function choosePlanner(
+  { environment, model, planner, projectKeys }: Pick<Planning, 'environment' | 'model' | 'planner' | 'projectKeys'>,
   { client, current, directory = '', repository }: PlannerSource,
 ): Promise<ConsultedAgent> {
   const name = planner ?? current?.planner ?? executorOf(client);
@@ -173,13 +188,9 @@ async function newDraft(
   planning: Planning,
   { client, directory, goal, repository, specification }: NewPlan,
 ): Promise<PlanDraft> {
-  const commands = (await detectCommands(join(repository, directory ?? ''), planning.environment)).map(
-    (found): Choice => {
-      const given = found.what === 'client' ? undefined : planning[found.what];
-      if (given === undefined) return projectChoice(found.what, planning.projectKeys) ?? found;
-      return { what: found.what, value: given.trim() || null, reason: 'as requested' };
-    },
-  );
+  const detected = await detectCommands(join(repository, directory ?? ''), planning.environment);
+  const defaults = detected.map((found) => projectChoice(found.what, planning.projectKeys) ?? found);
+  const commands = withRequestedCommands(defaults, planning);
   for (const { leftOut, value } of commands) {
     if (leftOut === undefined || value === null) continue;
     planning.warn(`verify leaves out ${leftOut.join(', ')}. Set verify, or run: raft-manager config --init`);
@@ -187,6 +198,19 @@ async function newDraft(
   const choices = [client, ...commands];
   const text = emptyPlan({ ...planning, name: planning.out, goal, directory, choices });
   return { text, choices, ...present({ specification }) };
+}
+
+/** Replaces the commands that the request names. An empty one means none. */
+export function withRequestedCommands(
+  choices: readonly Choice[],
+  request: Pick<GoalRequest, 'setup' | 'verify'>,
+): readonly Choice[] {
+  return choices.map((choice) => {
+    const command = choice.what === 'client' ? undefined : request[choice.what];
+    return command === undefined
+      ? choice
+      : { what: choice.what, value: command.trim() || null, reason: 'as requested' };
+  });
 }
 
 /** Stands in for the tasks while the settings of a new plan are checked. */
@@ -202,7 +226,7 @@ interface Consulted {
 
 async function consult(planning: Planning, { agent, checkout, directory, start }: Consulted): Promise<PlanDraft> {
   const cwd = enterDirectory(checkout, directory);
-  const { environment, onEvent, out, revise, signal, timeoutMs = DEFAULT_TIMEOUT_MS, warn } = planning;
+  const { environment, onEvent, out, revise, signal, timeoutMs = PLANNER_TIMEOUT_MS, warn } = planning;
   const model = revise === undefined ? planning.model : undefined;
   const settings =
     revise === undefined
@@ -224,14 +248,16 @@ async function consult(planning: Planning, { agent, checkout, directory, start }
     removed: planner === 'claude' ? [] : await removeClientFiles(checkout, cwd),
     ...(revise && { revision: { tasks: plannedTasks(start.text), text: revise.text } }),
   });
-  const accept = (tasks: readonly AnsweredTask[]): { plan: ChangedPlan } | { errors: readonly string[] } => {
-    const changed = withTasks(start.text, tasks, model);
+  const accept = (result: ExecutionResult): CheckedAnswer<ChangedPlan> => {
+    const answer = readAnswer(result);
+    if ('errors' in answer) return answer;
+    const changed = withTasks(start.text, answer.tasks, model);
     const checked = validate(planning, changed.text);
     return 'errors' in checked ? checked : { plan: changed };
   };
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
   const conversation = { agent, checkout, confinement, cwd, environment, message, timeoutMs, signal, accept, onEvent };
-  const { plan: changed, usage: used } = await askPlanner(conversation);
+  const { plan: changed, usage: used } = await askPlanner({ ...ASSIGNMENT, ...conversation });
   for (const { id, keys } of changed.dropped)
     warn(`the revision removed task ${id}, and with it your ${keys.join(', ')}`);
   const usage = totalOf(start.usage, used);

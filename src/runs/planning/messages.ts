@@ -82,6 +82,6 @@ function revisionLines({ tasks, text }: NonNullable<PlanningBrief['revision']>):
 }
 
 /** Asks for a corrected answer. */
-export function rejectionMessage(errors: readonly string[]): string {
-  return `Your answer was rejected. Correct these errors, and answer again with the whole plan as one JSON object.\n\nerrors: ${asData(errors)}`;
+export function rejectionMessage(noun: string, errors: readonly string[]): string {
+  return `Your answer was rejected. Correct these errors, and answer again with the whole ${noun} as one JSON object.\n\nerrors: ${asData(errors)}`;
 }

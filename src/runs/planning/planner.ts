@@ -1,4 +1,4 @@
-/** The conversation with a planner, until it gives a valid plan. */
+/** The conversation with a planner, until it gives a valid answer. */
 import { type ConsultedAgent, consultationOf } from '../../attempt/reviewer/consultation.ts';
 import { outlastingOutages } from '../../executors/model-outage.ts';
 import type { Execution, ExecutionResult, SavedTurn } from '../../executors/port.ts';
@@ -16,9 +16,8 @@ import { planningMark } from '../../worktree/open/planning-checkout.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import { type Confinement, guardSubmodules } from '../../worktree/steps/confinement.ts';
 import { taskEnvironment } from '../../worktree/steps/task-environment.ts';
-import { type AnsweredTask, PLAN_SCHEMA, readAnswer } from './answer.ts';
 import type { PlanningEvent } from './goal-plan.ts';
-import { PLANNING_RULES, rejectionMessage } from './messages.ts';
+import { rejectionMessage } from './messages.ts';
 
 /** The first answer, and two corrections. */
 const MAX_CALLS = 3;
@@ -26,7 +25,20 @@ const MAX_CALLS = 3;
 /** Of the planner's own words in an error message. */
 const MAX_QUOTED_CHARS = 1_000;
 
-export interface Conversation<Plan> {
+/** What a planner is asked for. */
+export interface Assignment {
+  /** Names the answer in messages. */
+  readonly noun: 'plan' | 'proposal';
+  readonly rules: readonly string[];
+  readonly schema: NonNullable<Execution['answerSchema']>;
+}
+
+/** `said`: the message of a planner that gave no answer. */
+export type CheckedAnswer<Plan> =
+  | { readonly plan: Plan }
+  | { readonly errors: readonly string[]; readonly said?: string };
+
+export interface Conversation<Plan> extends Assignment {
   readonly agent: ConsultedAgent;
   readonly checkout: Worktree;
   readonly cwd: string;
@@ -36,8 +48,8 @@ export interface Conversation<Plan> {
   readonly timeoutMs: Millis;
   readonly signal: AbortSignal;
   readonly confinement: Confinement | undefined;
-  /** Makes a plan of well-formed tasks, or says what is wrong with them. */
-  accept(tasks: readonly AnsweredTask[]): { readonly plan: Plan } | { readonly errors: readonly string[] };
+  /** Reads an answer, or says what is wrong with it. */
+  accept(result: ExecutionResult): CheckedAnswer<Plan>;
   onEvent(event: PlanningEvent): void;
 }
 
@@ -50,7 +62,7 @@ export interface Conversation<Plan> {
 export async function askPlanner<Plan>(
   conversation: Conversation<Plan>,
 ): Promise<{ readonly plan: Plan; readonly usage: Usage | undefined }> {
-  const { accept, agent, checkout, confinement, onEvent, signal, timeoutMs } = conversation;
+  const { accept, agent, checkout, confinement, noun, onEvent, signal, timeoutMs } = conversation;
   // There is no run yet that could be resumed, and a user waits for the plan.
   const executor = outlastingOutages(agent.executor, {
     limitMs: timeoutMs,
@@ -67,14 +79,13 @@ export async function askPlanner<Plan>(
     if (result.outcome !== 'completed') {
       throw new SwarmError('PLANNING_FAILED', failureOf(result, conversation), present({ usage }));
     }
-    const answer = readAnswer(result);
-    const checked = 'tasks' in answer ? accept(answer.tasks) : answer;
+    const checked = accept(result);
     if ('plan' in checked) return { plan: checked.plan, usage };
     const errors = checked.errors.map(plain);
     // The first refusal has the reason; later ones refer to it.
-    said = answer.said === undefined ? '' : said || answer.said.trim();
+    said = checked.said === undefined ? '' : said || checked.said.trim();
     if (state.attempt === MAX_CALLS) {
-      const message = `the planner gave no valid plan in ${MAX_CALLS} attempts: ${errors.join('; ')}${quote('It said', said)}`;
+      const message = `the planner gave no valid ${noun} in ${MAX_CALLS} attempts: ${errors.join('; ')}${quote('It said', said)}`;
       throw new SwarmError('PLANNING_FAILED', message, { errors, ...present({ usage }) });
     }
     onEvent({ type: 'rejected', errors });
@@ -99,16 +110,28 @@ interface CallState {
 }
 
 function executionOf(
-  { agent, checkout, confinement, cwd, environment, message, onEvent, signal }: Conversation<unknown>,
+  {
+    agent,
+    checkout,
+    confinement,
+    cwd,
+    environment,
+    message,
+    noun,
+    onEvent,
+    rules,
+    schema,
+    signal,
+  }: Conversation<unknown>,
   { attempt, errors, saved, timeoutMs, usage: spent = NO_USAGE }: CallState,
 ): Execution {
-  const followUp = errors.length === 0 ? undefined : rejectionMessage(errors);
+  const followUp = errors.length === 0 ? undefined : rejectionMessage(noun, errors);
   // An executor that cannot continue its conversation starts again with this.
   const whole = followUp === undefined ? message : `${message}\n\n${followUp}`;
   const env = { ...planningMark(checkout.place), RAFT_PLAN_ATTEMPT: String(attempt) };
   const variables = taskEnvironment({ env }, environment, checkout);
   return {
-    ...consultationOf(agent, { checkout, cwd, variables, rules: PLANNING_RULES, message: whole, schema: PLAN_SCHEMA }),
+    ...consultationOf(agent, { checkout, cwd, variables, rules, message: whole, schema }),
     ...present({ followUp, sandbox: confinement?.policyIn(checkout.path) }),
     taskId: 'plan',
     title: 'Plan',
@@ -129,10 +152,11 @@ function executionOf(
   };
 }
 
-function failureOf(result: ExecutionResult, { agent, timeoutMs }: Conversation<unknown>): string {
+function failureOf(result: ExecutionResult, { agent, noun, timeoutMs }: Conversation<unknown>): string {
   const { code, hold, outcome, output, reason = outcome } = result;
   if (outcome === 'timed-out') {
-    return `the planner did not finish within ${Math.ceil(timeoutMs / 1000)} s; narrow the goal, or plan one part at a time`;
+    const advice = noun === 'plan' ? '; narrow the goal, or plan one part at a time' : '';
+    return `the planner did not finish within ${Math.ceil(timeoutMs / 1000)} s${advice}`;
   }
   // The executors' remedies are written for workers.
   const cause = plain(withoutWorkerSteps(hold?.reason ?? reason));

@@ -17,20 +17,30 @@ interface Request extends Pick<RunPlace, 'repository' | 'root'> {
   warn(text: string): void;
 }
 
+/** Calls `use` with a checkout of `commit` that has the files of a task's new worktree, and removes it afterwards. */
+export function withPlanningCheckout<T>(request: Request, use: (checkout: Worktree) => Promise<T>): Promise<T> {
+  const { signal } = request;
+  return withDisposablePlace(request, async (place) => {
+    const checkout = await inTurn(() => openCheckout(place, { signal }));
+    try {
+      await Promise.all([copyLocalInstructions(checkout, signal), recordMiseTrust(checkout, signal)]);
+      return await use(checkout);
+    } finally {
+      checkout.release();
+    }
+  });
+}
+
 /**
- * Calls `use` with a checkout of `commit` that has the files of a task's new worktree, and removes it afterwards, together
- * with the checkouts and planners that killed callers have left.
+ * Calls `use` with a place for checkouts that belong to no run, and removes them afterwards, together with the checkouts
+ * and planners that killed callers have left.
  */
-export async function withPlanningCheckout<T>(request: Request, use: (checkout: Worktree) => Promise<T>): Promise<T> {
-  const { commit, repository, root, signal } = request;
+export async function withDisposablePlace<T>(request: Request, use: (place: RunPlace) => Promise<T>): Promise<T> {
+  const { commit, repository, root } = request;
   const run = `plan-${process.pid}-${randomBytes(4).toString('hex')}+`;
-  let checkout: Worktree | undefined;
   try {
-    checkout = await inTurn(() => openCheckout({ repository, root, run, head: commit }, { signal }));
-    await Promise.all([copyLocalInstructions(checkout, signal), recordMiseTrust(checkout, signal)]);
-    return await use(checkout);
+    return await use({ repository, root, run, head: commit });
   } finally {
-    checkout?.release();
     await inTurn(() => removeCheckouts(run, request));
   }
 }

@@ -1,0 +1,107 @@
+/** Writes a first `raft-manager.yaml`. It is not allowed yet, so it can hold a proposal until the user decides. */
+import { type Environment, lackingVariable } from '../../hooks/environment.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { rmSync, writeFileSync } from '../../shell/files.ts';
+import { PROJECT_FILE_NAME } from '../../task-file/project-keys.ts';
+import type { Usage } from '../../tasks/task/usage.ts';
+import { checkRepository } from '../../worktree/open/check.ts';
+import { isInsideTask } from '../act/own-work.ts';
+import {
+  findProjectFile,
+  locateProjectFile,
+  type ProjectFile,
+  projectFilePath,
+  readProjectFile,
+} from '../config/project-file.ts';
+import type { RunContext } from '../context.ts';
+import type { Choice } from '../planning/detect/choice.ts';
+import { detectCommands } from '../planning/detect/commands.ts';
+import { withRequestedCommands } from '../planning/draft.ts';
+import type { GoalRequest } from '../planning/goal-plan.ts';
+import { type ProjectSettings, projectFileText } from './file-text.ts';
+import { type PlannerOptions, type Proposal, proposeChecks } from './proposal.ts';
+
+export interface InitRequest
+  extends PlannerOptions,
+    Pick<GoalRequest, 'sandbox' | 'sandboxHosts' | 'setup' | 'verify' | 'worktrees'> {
+  /** The user accepts the detected commands unseen. That cannot confirm a proposal, so no planner is asked. */
+  readonly yes?: boolean;
+}
+
+export interface ProjectDraft extends Pick<ProjectSettings, 'choices' | 'notes'> {
+  readonly path: string;
+  /** `accepted`: the request has given or accepted every command. `suggested`: the user has yet to confirm them. */
+  readonly origin: 'existing' | 'accepted' | 'suggested';
+  /** Of the planner. */
+  readonly usage?: Usage;
+}
+
+/**
+ * Creates the project file for the whole repository, unless it exists. Runs none of its commands. If the planner is
+ * missing or fails, the file has the detected commands, and a warning says why.
+ *
+ * @throws SwarmError BAD_INPUT without a commit, or if commands are given for an existing file; OWN_WORK; the reason of `signal`.
+ */
+export async function draftProjectFile(request: InitRequest, context: RunContext): Promise<ProjectDraft> {
+  const { cwd, environment, warn } = context;
+  const { sandbox, sandboxHosts, setup, signal, verify, worktrees, yes } = request;
+  if (isInsideTask(environment)) {
+    throw new SwarmError('OWN_WORK', `a task cannot set up ${PROJECT_FILE_NAME}; leave that to the user`);
+  }
+  const repository = await checkRepository(cwd, { worktrees });
+  // Locating accepts an invalid file, which the user can then edit. Finding rejects a misnamed one.
+  const existing = locateProjectFile(context) ?? (await findProjectFile(context))?.path;
+  if (existing !== undefined) {
+    if ((setup ?? verify) === undefined) return { path: existing, origin: 'existing', choices: [], notes: [] };
+    throw new SwarmError('BAD_INPUT', `${existing} already exists; edit its commands, or delete it to start again`);
+  }
+  const choices = withRequestedCommands(await detectCommands(repository.repository, environment), request);
+  const keys = sandbox === 'strict' ? present({ sandbox, sandboxHosts }) : {};
+  const isAccepted = yes || (setup !== undefined && verify !== undefined);
+  const answer = isAccepted
+    ? undefined
+    : await proposeChecks({ ...request, ...repository, choices, projectKeys: keys }, context).catch(
+        (error: unknown) => {
+          if (signal.aborted || !(error instanceof SwarmError)) throw error;
+          warn(`using only detection, which does not read the project's CI: ${error.message}`);
+          return undefined;
+        },
+      );
+  signal.throwIfAborted();
+  const detected = { choices, keys, notes: [] };
+  const settings = answer === undefined ? detected : withProposal(detected, answer.plan, environment);
+  const content = { choices: withRequestedCommands(settings.choices, request), notes: settings.notes };
+  const path = projectFilePath(cwd);
+  writeFileSync(path, projectFileText({ ...settings, ...content }), { flag: 'wx' });
+  return { path, origin: isAccepted ? 'accepted' : 'suggested', ...content, ...present({ usage: answer?.usage }) };
+}
+
+function withProposal(detected: ProjectSettings, proposal: Proposal, environment: Environment): ProjectSettings {
+  const choices = detected.choices.map((choice): Choice => {
+    if (choice.what === 'client') return choice;
+    const { command, source } = proposal[choice.what];
+    if (command === '' || command === choice.value) return choice;
+    return { what: choice.what, value: command, reason: `proposed by the planner from ${source}` };
+  });
+  // A variable that cannot be passed would stop every run.
+  const names = [...new Set(proposal.envFrom)];
+  const envFrom = names.filter((name) => lackingVariable(environment, [name]) === undefined);
+  const variableNotes = names
+    .filter((name) => !envFrom.includes(name))
+    .map((name) => `The checks may need ${name} in envFrom, but it is not set here, or cannot be passed.`);
+  const keys = { ...(envFrom.length > 0 && { envFrom }), ...detected.keys };
+  return { choices, keys, notes: [...proposal.notes, ...variableNotes] };
+}
+
+/** The file as it is now. @throws SwarmError as `readProjectFile`; BAD_INPUT for a task file. */
+export async function readDraft({ path }: ProjectDraft): Promise<ProjectFile> {
+  const file = await readProjectFile(path);
+  if (file === undefined) throw new SwarmError('BAD_INPUT', `${path} has \`tasks\`, and so is a task file; rename it`);
+  return file;
+}
+
+/** Removes the file, unless it existed before. */
+export function discardDraft({ origin, path }: ProjectDraft): void {
+  if (origin !== 'existing') rmSync(path, { force: true });
+}

@@ -1,0 +1,38 @@
+/** The commented text of a new `raft-manager.yaml`. */
+import { plain } from '../../shell/plain-text.ts';
+import { writeKeys } from '../../task-file/fields.ts';
+import { PROJECT_KEYS, type ProjectKeys } from '../../task-file/project-keys.ts';
+import type { Choice } from '../planning/detect/choice.ts';
+import { editableYaml, textNode, yamlText } from '../planning/yaml-text.ts';
+
+export interface ProjectSettings {
+  /** `setup` and `verify`, with their sources. */
+  readonly choices: readonly Choice[];
+  /** The other settings. */
+  readonly keys: ProjectKeys;
+  /** What the commands need or leave out. May be the words of a model. */
+  readonly notes: readonly string[];
+}
+
+export function projectFileText({ choices, keys, notes }: ProjectSettings): string {
+  const sections = [
+    ['# Defaults for every run in this repository. "raft-manager config" shows all settings.'],
+    ...choices.map(commandLines),
+    notes.map((note) => `# Note: ${plain(note)}`),
+    [
+      '# Variables that tasks take from your shell. Only their names are stored.',
+      ...(keys.envFrom === undefined ? ['# envFrom: [DATABASE_URL]'] : []),
+      ...Object.entries(writeKeys(PROJECT_KEYS, keys)).map(([key, value]) => `${key}: ${JSON.stringify(value)}`),
+    ],
+    ['# The number of concurrent agents, and the budget of one run.', '# agents: 4', '# budgetUsd: 20'],
+  ];
+  return sections.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join('\n')}\n`)).join('\n');
+}
+
+function commandLines({ reason, value, what }: Choice): readonly string[] {
+  const purpose = what === 'setup' ? '# Prepares each new worktree.' : '# Must pass before work is merged.';
+  if (value === null) return [purpose, `# None: ${plain(reason)}`, `# ${what}: COMMAND`];
+  const document = editableYaml('');
+  document.set(what, textNode(value));
+  return [purpose, `# Source: ${plain(reason)}`, yamlText(document).trimEnd()];
+}
