@@ -8,22 +8,26 @@ import { cut } from '../view/table.ts';
 const MAX_LINE_CHARS = 1_000;
 const DEFAULT_COLUMNS = 120;
 
-export function planningProgress(noun = 'plan'): (event: PlanningEvent) => void {
+/** `noun` names the planner's answer. Output is cut to `columns`. */
+export function planningProgress({
+  noun = 'plan',
+  columns = process.stderr.columns || DEFAULT_COLUMNS,
+} = {}): (event: PlanningEvent) => void {
   let partial = '';
   return (event) => {
     const lines = event.type === 'output' ? `${partial}${event.text}`.split('\n') : [];
     partial = (lines.pop() ?? '').slice(0, MAX_LINE_CHARS);
     if (event.type === 'warning') return warn(plain(event.text));
-    for (const line of event.type === 'output' ? outputLines(lines) : eventLines(event, noun))
+    for (const line of event.type === 'output' ? outputLines(lines, columns) : eventLines(event, noun))
       process.stderr.write(`${line}\n`);
   };
 }
 
-function outputLines(lines: readonly string[]): readonly string[] {
+function outputLines(lines: readonly string[], columns: number): readonly string[] {
   return lines
     .map((line) => plain(line.slice(0, MAX_LINE_CHARS)).trim())
     .filter((line) => line !== '')
-    .map((line) => cut(`  | ${line}`, process.stderr.columns || DEFAULT_COLUMNS));
+    .map((line) => cut(`  | ${line}`, columns));
 }
 
 function eventLines(event: Extract<PlanningEvent, { type: 'rejected' | 'started' }>, noun: string): readonly string[] {

@@ -58,7 +58,7 @@ export async function initProject(
   flags: InitFlags,
   context: RunContext,
 ): Promise<(ProjectDraft & Outcome) | undefined> {
-  const onEvent = planningProgress('proposal');
+  const onEvent = planningProgress({ noun: 'proposal' });
   const draft = await unlessInterrupted((signal) => draftProjectFile({ ...flags, onEvent, signal }, context));
   if (draft === undefined) return undefined;
   print([...settingLines(usageSettings(draft)), ...draft.notes.map((note) => `note: ${note}`)]);
@@ -163,7 +163,7 @@ async function show(draft: ProjectDraft): Promise<ProjectFile> {
 
 async function runTrial(file: ProjectFile, { context, flags: { worktrees } }: Invocation): Promise<Trial | null> {
   print(['trying the commands in a clean checkout of HEAD ...']);
-  const progress = planningProgress();
+  const progress = planningProgress({ columns: Number.POSITIVE_INFINITY });
   const onOutput = (text: string): void => progress({ type: 'output', text });
   const trial = await unlessInterrupted((signal) => tryAndAllow(file, { onOutput, signal, worktrees }, context));
   onOutput('\n');

@@ -1,18 +1,27 @@
 import { spawn } from 'node:child_process';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { plannedProject } from '../../support/cli/planned-project.ts';
 import { watchProcess } from '../../support/process/command.ts';
 import { eventually, MAIN } from '../../support/process/harness.ts';
-import { write } from '../../support/worktree/repository.ts';
+import { read, write } from '../../support/worktree/repository.ts';
 
 /** First adds a misspelled key, and then corrects it. */
 const EDITOR = `if grep -q '^histroy' "$1"; then sed -i 's/^histroy/history/' "$1"; else echo 'histroy: linear' >> "$1"; fi`;
 
-function openTerminal(flags: string, client?: NodeJS.ProcessEnv) {
+const OFFER = /There is no raft-manager\.yaml/;
+
+type Planned = ReturnType<typeof plannedProject>;
+
+function openTerminal(
+  flags: string,
+  { client, prepare }: { client?: NodeJS.ProcessEnv; prepare?(planned: Planned): void } = {},
+) {
   const planned = plannedProject({ NODE: process.execPath, MAIN, TERM: 'xterm', ...client });
   const { executor, planner, project, repository } = planned;
   write(repository.top, { 'plan.yaml': 'mine' });
   const env = { ...project.env, PLANNER: planner, AGENT: executor, VISUAL: `sh ${project.write('editor.sh', EDITOR)}` };
+  prepare?.(planned);
   const executorFlag = client === undefined ? '--executor "$AGENT"' : '';
   const command = `stty cols 200 rows 40; exec "$NODE" "$MAIN" plan "Write files" --planner "$PLANNER" ${executorFlag} --run ${flags}`;
   const terminal = spawn('script', ['-qfec', command, '/dev/null'], { cwd: repository.top, env });
@@ -33,7 +42,8 @@ function openTerminal(flags: string, client?: NodeJS.ProcessEnv) {
 
 test('a plan is edited, corrected, revised and run', async () => {
   const { answer, plan, planText, repository } = openTerminal('--agents 1 --no-review');
-  await answer(/Overwrite it\?/, 'y\r');
+  await answer(/Replace it\?/, 'y\r');
+  await answer(OFFER, 'n\r');
   await answer(/into +main[\s\S]*Run this plan\?/, 'e\r');
   await answer(/plan\.yaml:\d+:1: .*histroy[\s\S]*cannot run as it is/, 'e\r');
   await answer(/Write second[\s\S]*Run this plan\?/, 'v\r');
@@ -46,6 +56,7 @@ test('a plan is edited, corrected, revised and run', async () => {
 
 test('Ctrl-C at the question keeps the plan, and says how to run it', async () => {
   const { answer, plan, planText, repository, screen } = openTerminal('--force --retries 0');
+  await answer(OFFER, '\r');
   await answer(/Run this plan\?/, '\u0003');
   expect(await plan.ended).toMatchObject({ exitCode: 1 });
   expect(screen()).toContain('raft-manager run plan.yaml --retries 0');
@@ -54,8 +65,76 @@ test('Ctrl-C at the question keeps the plan, and says how to run it', async () =
 });
 
 test('the detected client is shown, and is not a warning', async () => {
-  const { answer, plan, screen } = openTerminal('--force --no-review', { RAFT_MANAGER_CLAUDE: 'true' });
+  const { answer, plan, screen } = openTerminal('--force --no-review --verify true', {
+    client: { RAFT_MANAGER_CLAUDE: 'true' },
+  });
   await answer(/3 x claude-code[\s\S]*Run this plan\?/, 'q\r');
   await plan.ended;
   expect(screen()).not.toContain('using claude-code');
+});
+
+/** The planner answers with a plan and a proposal, whose command counts its runs and fails. The editor corrects it. */
+function proposeChecks({ project }: Planned): void {
+  const verify = { command: `echo ran >> '${project.write('trials', '')}'; exit 7`, source: 'ci.yml' };
+  const proposal = { setup: { command: '', source: '' }, verify, envFrom: [], notes: [] };
+  project.write('plan.json', `${project.read('plan.json')}\n${JSON.stringify(proposal)}`);
+  project.write('editor.sh', `sed -i 's/exit 7/exit 0/' "$1"`);
+}
+
+test('a proposal runs only as it was shown and confirmed, is corrected, and applies to the plan', async () => {
+  const { answer, plan, planText, project, repository } = openTerminal('--force', { prepare: proposeChecks });
+  await answer(OFFER, 'y\r');
+  await answer(/planner from ci\.yml[\s\S]*exit 7[\s\S]*Use these settings/, '');
+  write(repository.top, { 'raft-manager.yaml': `${read(join(repository.top, 'raft-manager.yaml'))}agents: 2\n` });
+  await answer(/^/, 't\r');
+  await answer(/has changed[\s\S]*agents: 2[\s\S]*Use these settings/, 't\r');
+  await answer(/trial failed[\s\S]*llow anyway/, 'e\r');
+  await answer(/exit 0[\s\S]*Use these settings/, 't\r');
+  await answer(/is allowed[\s\S]*exit 0[\s\S]*Run this plan\?/, 'q\r');
+  await plan.ended;
+  expect(project.read('trials')).toBe('ran\nran\n');
+  expect(planText()).not.toContain('verify');
+});
+
+test('after a discarded proposal, a project without tests is asked for a command', async () => {
+  const prepare = (planned: Planned): void => {
+    proposeChecks(planned);
+    planned.repository.commit({ 'package.json': '{}' });
+  };
+  const { answer, plan, planText, project } = openTerminal('--force', { prepare });
+  await answer(OFFER, 'y\r');
+  await answer(/Use these settings/, 'd\r');
+  await answer(/Which command tests/, 'test -f first.txt\r');
+  await answer(/Run this plan\?/, 'q\r');
+  await plan.ended;
+  expect(planText()).toContain('verify: test -f first.txt');
+  expect(project.read('trials')).toBe('');
+});
+
+test('without a terminal, config --init runs given commands, but no proposal, even with --yes', async () => {
+  const planned = plannedProject();
+  const { planner, plannerCalls, project, repository } = planned;
+  proposeChecks(planned);
+  const init = async (...flags: readonly string[]) => {
+    const args = ['config', '--init', '--json', '--executor', planner, ...flags];
+    const { exitCode, stdout } = await project.run(args, { cwd: repository.top });
+    return { exitCode, ...JSON.parse(stdout) };
+  };
+  expect(await init('--yes', '--verify', 'false')).toMatchObject({ exitCode: 1, state: 'discarded' });
+  expect(await init()).toMatchObject({ exitCode: 1, state: 'not-allowed', trial: null });
+  expect(await init('--yes')).toMatchObject({ exitCode: 1, state: 'not-allowed', trial: null });
+  repository.git('clean', '-f', 'raft-manager.yaml');
+  expect(await init('--setup', '', '--verify', 'true')).toMatchObject({ exitCode: 0, state: 'allowed' });
+  expect([plannerCalls(), project.read('trials')]).toEqual([1, '']);
+});
+
+test('the task file of an unfinished run is not offered for replacement', async () => {
+  const { plan, project, repository } = plannedProject();
+  const run = (...args: readonly string[]) => project.run(args, { cwd: repository.top });
+  write(repository.top, { 'plan.yaml': 'tasks: [{id: wait, run: sleep 600}]' });
+  expect(await run('run', 'plan.yaml', '--detach', '--agents', '1')).toMatchObject({ exitCode: 0 });
+  const whileRunning = await plan('Write files');
+  await run('runs', 'cancel');
+  expect(whileRunning).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('the unfinished run plan-') });
+  expect((await plan('Write files')).stderr).toContain('use --force');
 });
