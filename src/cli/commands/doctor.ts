@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { examineProject } from '../../runs/config/readiness.ts';
 import { isSandboxDisabled, sandboxProblem } from '../../sandbox/availability.ts';
-import { plain } from '../../shell/plain-text.ts';
+import { plain, plainLines } from '../../shell/plain-text.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { type Checkup, examine } from '../../swarm/health/doctor.ts';
 import { type Finding, note, type Remark, wrong } from '../../swarm/health/doctor-instance.ts';
@@ -12,7 +13,7 @@ import { nodeRange } from '../own-package.ts';
 import { printResult, tableOptions } from '../reach.ts';
 import { noColours } from '../view/table.ts';
 
-/** Checks a state folder and explains what is wrong with it. */
+/** Checks the project and its state directory, and explains what is wrong. */
 export function defineDoctor(command: Command): void {
   command
     .argument(
@@ -24,12 +25,15 @@ export function defineDoctor(command: Command): void {
     .addHelpText(
       'after',
       `
-Reads every log and snapshot in full. It repairs nothing, and is safe to run
-while the swarm is running.
+Checks git, the client, the sandbox, raft-manager.yaml and the programs of setup
+and verify, without running them. If there is a swarm, it reads every log and
+snapshot in full; with a directory, it checks only that. It repairs nothing, and
+is safe to run while the swarm is running.
 
 Exit codes: 1 problems were found, 2 there is nothing to check.
 
-Example:
+Examples:
+  raft-manager doctor
   raft-manager doctor .raft-manager`,
     )
     .action(executeDoctor);
@@ -42,10 +46,18 @@ async function executeDoctor(dir: string | undefined, options: PlaceOptions & { 
     // The report names each folder that cannot be read.
     expectAccess: () => undefined,
   });
-  const found = await examine(project, { version: process.versions.node, range: nodeRange() });
+  const runtime = { version: process.versions.node, range: nodeRange() };
+  const caller = { cwd: process.cwd(), environment: process.env };
+  const found = dir === undefined ? await examineProject(project, runtime, caller) : await examine(project, runtime);
+  const isDisabled = isSandboxDisabled(process.env);
   // Not an error, because only `sandbox: strict` requires one.
-  const sandbox = isSandboxDisabled(process.env) ? [] : await sandboxRemarks();
-  const checkup = { ...found, findings: [...found.findings, ...sandbox.map((remark) => note(remark))] };
+  const sandbox = isDisabled ? [] : await sandboxRemarks();
+  const sandboxState = isDisabled ? 'disabled' : sandbox.length === 0 ? 'available' : 'not available';
+  const checkup = {
+    ...found,
+    ...(found.uses && { uses: { ...found.uses, sandbox: sandboxState } }),
+    findings: [...found.findings, ...sandbox.map((remark) => note(remark))],
+  };
   const isWell = checkup.findings.every(({ gravity }) => gravity === 'note');
   printResult(options, { well: isWell, ...checkup }, () => checkupLines(checkup));
   process.exitCode = isWell ? EXIT.ok : EXIT.failed;
@@ -71,10 +83,18 @@ function stateOf(dir: string | undefined): string | undefined {
   return existsSync(inside) ? inside : dir;
 }
 
-function checkupLines({ findings, instances, state, swarms }: Checkup): readonly string[] {
+function checkupLines({ findings, instances, state, swarms, uses = {} }: Checkup): readonly string[] {
   const count = (gravity: Finding['gravity']): number => findings.filter((one) => one.gravity === gravity).length;
-  const looked = `${plain(state)}: checked swarms: ${swarms}, instances: ${instances}`;
-  return [...findings.flatMap(told), `${looked}; wrong: ${count('wrong')}, notes: ${count('note')}`];
+  const looked = existsSync(state)
+    ? `${plain(state)}: checked swarms: ${swarms}, instances: ${instances}`
+    : 'no runs yet';
+  const facts = Object.entries(uses).map(([name, value]) => `${name.padEnd(12)}${plain(value)}`);
+  return [
+    ...facts,
+    ...(facts.length === 0 ? [] : ['']),
+    ...findings.flatMap(told),
+    `${looked}; wrong: ${count('wrong')}, notes: ${count('note')}`,
+  ];
 }
 
 function told({ about, advice, gravity, instance, path, what }: Finding): readonly string[] {
@@ -83,5 +103,5 @@ function told({ about, advice, gravity, instance, path, what }: Finding): readon
   const who = instance === null ? '' : ` ${instance}`;
   // Most messages name the path already.
   const where = path === null || what.includes(path) ? '' : `${path}: `;
-  return [`${head} ${about}${who}: ${plain(`${where}${what}`)}`, `      ${plain(advice)}`];
+  return [`${head} ${about}${who}: ${plain(`${where}${what}`)}`, ...plainLines(advice).map((line) => `      ${line}`)];
 }

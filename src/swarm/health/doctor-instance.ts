@@ -34,6 +34,11 @@ export interface Finding {
 /** Part of the contract of `doctor --json`: add, never rename. */
 type Topic =
   | 'node-version'
+  | 'git'
+  | 'client'
+  | 'project-file'
+  | 'commands'
+  | 'variables'
   | 'sandbox'
   | 'disk-space'
   | 'read-only'

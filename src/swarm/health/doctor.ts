@@ -23,6 +23,8 @@ export interface Checkup {
   readonly swarms: number;
   readonly instances: number;
   readonly findings: readonly Finding[];
+  /** What a run would use, such as its `client`. Absent if no repository was checked. */
+  readonly uses?: Readonly<Record<string, string>>;
 }
 
 /**
@@ -33,7 +35,7 @@ export interface Checkup {
 export async function examine(project: ProjectFolder, runtime: Runtime): Promise<Checkup> {
   const place = project.named ?? project.state;
   if (!existsSync(place)) {
-    const message = `${place}: no such directory; specify another one, or start a swarm with "raft-manager up"`;
+    const message = `${place}: no such directory; specify another one, change to a git repository, or start a swarm with "raft-manager up"`;
     throw new SwarmError('BAD_INPUT', `${message}. To check only the sandbox, run "raft-manager doctor --sandbox"`);
   }
   const isBusy = (folder: string): boolean => holderOf(folder) !== undefined;

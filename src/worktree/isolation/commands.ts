@@ -19,11 +19,16 @@ interface Commands {
 const PROGRAM = /(?:^|[;&|(])\s*(?:\w+=\S*\s+)*(?:(?:\.|source|exec)\s+)?((?:"[^"]*"|'[^']*'|[^\s;&|()"'])+)/gm;
 const EDITABLE_INSTALL = /\binstall\b[^;&|\n]*\s(?:-e|--editable)\b/;
 
+/** The matches of `PROGRAM`, with their quotes. */
+export function programsIn(script: string): readonly string[] {
+  return [...script.matchAll(PROGRAM)].map(([, word = '']) => word);
+}
+
 /** The cause and its fix, to follow "task ID"; undefined if there is none. Scripts that the commands call are not read. */
 export async function whyNotIsolated(commands: Commands, checkouts: readonly string[]): Promise<string | undefined> {
   const { environment, setup = '', verify = '' } = commands;
   if (checkouts.length === 0) return undefined;
-  const programs = [...`${setup}\n${verify}`.matchAll(PROGRAM)].map(([, word = '']) =>
+  const programs = programsIn(`${setup}\n${verify}`).map((word) =>
     word.replace(/["']/g, '').replace(/^(?:~|\$HOME|\$\{HOME\})(?=\/)/, () => environment.HOME ?? ''),
   );
   const prefix = programs.map((program) => sharedPrefix(program, commands, checkouts)).find(Boolean);

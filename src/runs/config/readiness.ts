@@ -1,0 +1,150 @@
+/** Checks whether a run could start in a repository. Changes nothing, and runs nothing from the repository. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { loginAdvice } from '../../executors/agent-cli/login-status.ts';
+import { checkExecutor, createExecutor } from '../../executors/registry.ts';
+import { lackingVariable } from '../../hooks/environment.ts';
+import { ifSwarmError, messageOf } from '../../protocol/errors.ts';
+import { workingTreesAround } from '../../shell/state-layout.ts';
+import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { type Checkup, checkRuntime, examine, type Runtime } from '../../swarm/health/doctor.ts';
+import { type Finding, note, wrong } from '../../swarm/health/doctor-instance.ts';
+import { PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
+import { withoutSecret } from '../../views/secrets.ts';
+import { whyNotIsolated } from '../../worktree/isolation/commands.ts';
+import { checkoutsOf } from '../../worktree/isolation/other-checkouts.ts';
+import { checkWorktrees } from '../../worktree/open/check.ts';
+import { requireConfinement } from '../../worktree/steps/confinement.ts';
+import type { RunContext } from '../context.ts';
+import type { Choice } from '../planning/detect/choice.ts';
+import { detectClient } from '../planning/detect/client.ts';
+import { detectCommands } from '../planning/detect/commands.ts';
+import { executorOf } from '../planning/executor-choice.ts';
+import { missingPrograms } from './missing-programs.ts';
+import { findProjectFile, whyNotAllowed } from './project-file.ts';
+
+/** As in `Checkup`. */
+interface Readiness {
+  readonly uses: Record<string, string>;
+  readonly findings: Finding[];
+}
+
+type Caller = Pick<RunContext, 'cwd' | 'environment'>;
+/** The checks add to its `uses` and `findings`. */
+type Inspection = Caller & Readiness;
+
+const SET_COMMANDS = `set the commands in ${PROJECT_FILE_NAME}, which "raft-manager config --init" creates`;
+
+/**
+ * Checks the repository around the caller and the state directory, whichever exist.
+ *
+ * @throws SwarmError BAD_INPUT if there is neither, or the user has named a state directory that is missing.
+ */
+export async function examineProject(project: ProjectFolder, runtime: Runtime, caller: Caller): Promise<Checkup> {
+  if (workingTreesAround(caller.cwd).length === 0) return examine(project, runtime);
+  const isNew = !caller.environment.RAFT_MANAGER_DIR && !existsSync(project.state);
+  const checkup = isNew
+    ? { state: project.state, swarms: 0, instances: 0, findings: checkRuntime(runtime) }
+    : await examine(project, runtime);
+  const { findings, uses } = await checkReadiness(caller);
+  // A swarm may run only scripts, or get its settings from flags, so guesses must not fail its health check.
+  const isBinding = isNew || uses.settings !== undefined || findings.some(({ about }) => about === 'project-file');
+  const graded = findings.map((finding): Finding => (isBinding ? finding : { ...finding, gravity: 'note' }));
+  return { ...checkup, uses, findings: [...checkup.findings, ...graded] };
+}
+
+/** A project file that is not allowed is a finding, and its values are checked as if it were. */
+async function checkReadiness(caller: Caller): Promise<Readiness> {
+  const readiness: Readiness = { uses: {}, findings: [] };
+  const inspection = { ...caller, ...readiness };
+  // The errors of a run's own checks include their fix.
+  const asFinding =
+    (about: Finding['about']) =>
+    (error: unknown): undefined => {
+      ifSwarmError(error);
+      readiness.findings.push(wrong({ about, path: null, what: 'a run cannot start', advice: messageOf(error) }));
+    };
+  // `checkRepository` would also try git's filters, which may be scripts of the repository.
+  const { repository } = (await checkWorktrees(caller.cwd, { base: 'HEAD' }).catch(asFinding('git'))) ?? {};
+  if (repository !== undefined) readiness.uses.repository = repository;
+  const keys = await checkProjectFile(inspection).catch(asFinding('project-file'));
+  // The other checks would examine settings that an invalid file replaces.
+  if (keys === undefined) return readiness;
+  await checkClient(inspection, keys).catch(asFinding('client'));
+  if (keys.sandbox === 'strict') await requireConfinement(caller.environment, repository).catch(asFinding('sandbox'));
+  if (repository !== undefined) await checkCommands(inspection, keys, repository).catch(asFinding('commands'));
+  return readiness;
+}
+
+async function checkProjectFile({ findings, uses, ...caller }: Inspection): Promise<ProjectKeys> {
+  const file = await findProjectFile(caller);
+  if (file === undefined) return {};
+  const { keys, path, warnings } = file;
+  const about = 'project-file';
+  uses.settings = path;
+  const advice = whyNotAllowed(file);
+  if (advice !== undefined) findings.push(wrong({ about, path, what: 'not allowed', advice }));
+  for (const what of warnings) findings.push(note({ about, path, what, advice: 'edit the file' }));
+  for (const name of keys.envFrom ?? []) {
+    const isUnset = caller.environment[name] === undefined;
+    const fix = isUnset ? `export ${name}, or remove it from envFrom` : lackingVariable(caller.environment, [name]);
+    if (fix !== undefined)
+      findings.push(wrong({ about: 'variables', path, what: `tasks cannot get ${name}`, advice: fix }));
+  }
+  return keys;
+}
+
+async function checkClient({ environment, findings, uses }: Inspection, keys: ProjectKeys): Promise<void> {
+  const topic = { about: 'client', path: null } as const;
+  const detected = await detectClient(environment);
+  const executor = keys.executor ?? executorOf(detected);
+  if (executor === undefined) {
+    const advice = `install a client and log in, or set executor in ${PROJECT_FILE_NAME}`;
+    findings.push(wrong({ ...topic, what: detected.reason, advice }));
+    return;
+  }
+  uses.client = `${executor} (${keys.executor === undefined ? detected.reason : PROJECT_FILE_NAME})`;
+  await checkExecutor(await createExecutor(executor), environment);
+  const advice = await loginAdvice(executor, environment);
+  // Codex may be configured for a provider that needs no login.
+  const finding = executor === 'codex' ? note : wrong;
+  if (advice !== undefined) findings.push(finding({ ...topic, what: `${executor} is not logged in`, advice }));
+}
+
+/** Those of the project file, and otherwise those that `plan` would detect. */
+async function chooseCommands(
+  { cwd, environment, findings, uses }: Inspection,
+  keys: ProjectKeys,
+): Promise<Record<'setup' | 'verify', string | undefined>> {
+  const [setup, verify] = await detectCommands(cwd, environment);
+  const choose = (key: 'setup' | 'verify', detected: Choice | undefined): string | undefined => {
+    const command = keys[key] ?? detected?.value ?? undefined;
+    const source = keys[key] === undefined ? detected?.reason : PROJECT_FILE_NAME;
+    uses[key] = `${withoutSecret(key, command || 'none')} (${source})`;
+    return command;
+  };
+  const untested = verify?.value === null ? 'this project' : verify?.leftOut?.join(', ');
+  if (keys.verify === undefined && untested !== undefined) {
+    findings.push(
+      note({ about: 'commands', path: null, what: `no test command was found for ${untested}`, advice: SET_COMMANDS }),
+    );
+  }
+  return { setup: choose('setup', setup), verify: choose('verify', verify) };
+}
+
+async function checkCommands(inspection: Inspection, keys: ProjectKeys, repository: string): Promise<void> {
+  const { findings } = inspection;
+  const topic = { about: 'commands', path: null } as const;
+  const commands = await chooseCommands(inspection, keys);
+  const cwd = keys.directory === undefined ? inspection.cwd : join(repository, keys.directory);
+  const environment = { ...inspection.environment, ...keys.env };
+  const script = `${commands.setup ?? ''}\n${commands.verify ?? ''}`;
+  for (const { isFirst, name } of await missingPrograms(script, { cwd, path: environment.PATH })) {
+    const advice = `install it${isFirst ? '' : ' unless an earlier command does'}, or ${SET_COMMANDS}`;
+    findings.push((isFirst ? wrong : note)({ ...topic, what: `${name} was not found`, advice }));
+  }
+  const problem = await whyNotIsolated({ ...commands, environment }, checkoutsOf(repository));
+  if (problem !== undefined)
+    findings.push(wrong({ ...topic, what: 'they depend on your checkout', advice: `a task ${problem}` }));
+}
