@@ -35,6 +35,8 @@ export interface TaskLease {
   note(text: string): Promise<void>;
   /** Shows output to watchers. */
   showProgress(text: string): void;
+  /** Sends that output without the usual delay. */
+  flushProgress(): Promise<void>;
 }
 
 /** The process in which an attempt runs. */

@@ -52,6 +52,12 @@ export class ProgressFeed {
     this.#schedule();
   }
 
+  /** Sends what is pending now, so that it precedes the caller's next command. */
+  async sendPending(): Promise<void> {
+    await this.#sending;
+    await this.#send(this.#pending.take(), LAST_PROGRESS_TIMEOUT_MS);
+  }
+
   /** Sends the rest, unless it is part of the recorded output. */
   async close({ signal, output }: WorkEnd): Promise<void> {
     this.#closed = true;

@@ -1,4 +1,4 @@
-import { clip, oneLine } from '../protocol/text.ts';
+import { clip, escapeRegExp, oneLine } from '../protocol/text.ts';
 
 /** Maximum length of a progress line, in UTF-16 code units. */
 const MAX_CALL_CHARS = 160;
@@ -24,4 +24,11 @@ export function callLine({ name, input }: { readonly name: string; readonly inpu
   const [summary] = SUMMARY_KEYS.map((key) => fields[key]).filter((value) => typeof value === 'string');
   const line = summary === undefined ? `→ ${name}` : `→ ${name}: ${oneLine(summary)}`;
   return line.length <= MAX_CALL_CHARS ? line : `${clip(line, MAX_CALL_CHARS - 1)}…`;
+}
+
+/** Makes the paths in the call lines of `text` relative to `directory`, in which the agent works. */
+export function withRelativeCalls(text: string, directory: string): string {
+  return text.replace(/^→ .*/gm, (line) =>
+    line.replace(new RegExp(String.raw`(?<=[\s"'=])${escapeRegExp(directory)}/(?=[^\s"'/])`, 'g'), ''),
+  );
 }

@@ -20,6 +20,8 @@ export interface CheckOptions extends Pick<Step, 'confinement'> {
   readonly environment: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
   onOutput(text: string): void;
+  /** Receives what `setup` prints. `onOutput` gets only a line that names the command. */
+  onSetupOutput?(text: string): void;
 }
 
 export interface CleanCheck extends CheckOptions {
@@ -40,8 +42,10 @@ export async function checkSetup(
 ): Promise<Failure | undefined> {
   const missing = missingDirectory(worktree, { ...options, code: 'SETUP_FAILED', command });
   if (missing !== undefined) return missing;
+  const onOutput = (text: string): void => options.onSetupOutput?.(text);
+  const onStart = (): void => options.onOutput(`setup: ${firstLine(command)}\n`);
   const result = await guardSharedState(worktree, 'command', () =>
-    runSetup(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS }),
+    runSetup(worktree, { ...options, command, onOutput, timeoutMs: STEP_TIMEOUT_MS }, onStart),
   );
   options.signal.throwIfAborted();
   return failureOf(result, { code: 'SETUP_FAILED', command });

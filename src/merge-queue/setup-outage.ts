@@ -31,17 +31,20 @@ export function setupKeyOf(task: Parameters<typeof checkKey>[0]): string {
   return sha256Of(checkKey({ ...task, worktree: { ...task.worktree, verify: '', testReport: '' } }));
 }
 
-/** `checkClean`, which throws as `ruleOutOutage` does. */
-export function checkCleanUnlessOutage(
+/** `checkClean`, which throws as `ruleOutOutage` does, and shows the output of a `setup` that has failed. */
+export async function checkCleanUnlessOutage(
   checkout: Worktree,
   check: Parameters<typeof checkClean>[1] & Pick<SetupCheck, 'setupKey'>,
 ): Promise<CheckOutcome> {
   const { commit, setup, signal } = check;
   if (setup === undefined) return checkClean(checkout, check);
-  return ruleOutOutage(checkout, { ...check, setup }, async (round) => {
+  const outcome = await ruleOutOutage(checkout, { ...check, setup }, async (round) => {
     if (round === 'repeated') await makeClean(checkout, commit, { signal });
     return checkClean(checkout, check);
   });
+  const output = setupFailureOf(outcome)?.output.trimEnd();
+  if (output) check.onOutput(`${output}\n`);
+  return outcome;
 }
 
 /**

@@ -132,6 +132,10 @@ export class RemoteLease implements TaskLease {
     await this.#log.execute({ kind: 'note', ...this.claim, text });
   }
 
+  flushProgress(): Promise<void> {
+    return this.#feed.sendPending();
+  }
+
   showProgress(text: string): void {
     this.#feed.add(text);
     this.#claimant.onOutput?.(text);

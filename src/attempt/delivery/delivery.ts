@@ -319,6 +319,8 @@ export class Delivery {
     const files = await requestedFiles(this.#attempt, requested);
     const request = { ...requested, ...files, ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }) };
     const result = { ...reportOfRound(round), hooks: [...host.hooks], work: round.work, requested: request };
+    // Watchers should read the verdict before the work is queued.
+    if (this.#attempt.reviewer !== undefined) await lease.flushProgress();
     const merge = () => merger.merge(worktree.place, { ...result, commentsUpTo: lease.commentsUpTo });
     const errorOf = (verdict: MergeVerdict) => ({
       error: verdict.kind === 'merged' ? undefined : verdict.rejection.reason,

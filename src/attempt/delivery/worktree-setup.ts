@@ -15,11 +15,18 @@ import { despiteOutages } from './outages.ts';
 /** `fresh`: it was just checked out, and has neither conflicts nor an agent's files. */
 export type WorktreeState = 'fresh' | 'used';
 
-/** Runs `setup` if the worktree needs it, waits out outages, and returns any other failure. */
+/** Runs `setup` if the worktree needs it, waits out outages, and returns any other failure. Watchers see its output only then. */
 export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Promise<Failure | undefined> {
-  const { confinement, environment, measure, report: onOutput, setupKey, signal, spec, worktree } = attempt;
+  const { confinement, environment, host, lease, measure, report, setupKey, signal, spec, worktree } = attempt;
   const { directory, setup } = spec;
   if (setup === undefined) return undefined;
+  const shown = new Set<string>();
+  // Each try during an outage would repeat the same lines.
+  const onOutput = (text: string): void => {
+    if (!shown.has(text)) report(text);
+    shown.add(text);
+  };
+  const onSetupOutput = (text: string): void => host.transcript?.record({ type: 'check', text });
   const step = { confinement, environment, onOutput, signal, ...present({ directory }) };
   const check = { ...step, setup, setupKey, commit: state === 'fresh' ? await cleanCommitOf(attempt) : undefined };
   let leftovers: readonly string[] = [];
@@ -30,7 +37,7 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
     let failure: Failure | undefined;
     let hasPassed = false;
     try {
-      failure = await checkSetup(worktree, setup, step);
+      failure = await checkSetup(worktree, setup, { ...step, onSetupOutput });
       hasPassed = failure === undefined;
     } finally {
       // Now, because a user may add files during the wait. A full disk throws.
@@ -40,7 +47,10 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
   };
   const untilDecided = async (): Promise<Failure | undefined> => {
     const outcome = await despiteOutages(attempt, () => ruleOutOutage(worktree, check, run));
-    return outcome.kind === 'failed' ? outcome.failure : undefined;
+    if (outcome.kind !== 'failed') return undefined;
+    const output = outcome.failure.output.trimEnd();
+    if (output !== '') lease.showProgress(`${output}\n`);
+    return outcome.failure;
   };
   return measure('setup', untilDecided, (failure) => ({ error: failure?.reason }));
 }

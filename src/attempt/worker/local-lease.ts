@@ -94,6 +94,10 @@ export class LocalLease implements TaskLease {
     return this.tools.note(text);
   }
 
+  flushProgress(): Promise<void> {
+    return this.#feed.sendPending();
+  }
+
   showProgress(text: string): void {
     this.#feed.add(text);
   }

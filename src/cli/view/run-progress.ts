@@ -1,12 +1,14 @@
 import { present } from '../../protocol/present.ts';
 import { countStates, sumUsage } from '../../runs/host/report.ts';
 import { type Leadership, NO_LEADERSHIP, observeLeader } from '../../runs/read/leadership.ts';
+import { relativeTo } from '../../runs/read/relative-paths.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { accountNames, type Hold, holdLines, holdWords } from '../../swarm/client/account-holds.ts';
 import type { Notice } from '../../swarm/port.ts';
 import type { TaskEvent } from '../../tasks/machine/change.ts';
 import { waitsForSubmission } from '../../tasks/task/submission-gate.ts';
 import type { TaskJson, TaskState } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
 import type { Usage } from '../../tasks/task/usage.ts';
 import { isMerging } from '../../views/queue-text.ts';
 import { type Batched, batched, type PhaseDetail, type PhaseEvent, PhaseEvents } from './phase-events.ts';
@@ -130,7 +132,9 @@ export class RunProgress {
     const phases = this.#phaseEvents.take(notice.tasks, this.#tasks);
     for (const task of notice.tasks) this.#tasks.set(task.id, task);
     const output = this.#onOutput(notice.events.filter((event) => event.type === 'output'));
-    const events = [...notice.events.flatMap((event) => this.#eventsOf(event)), ...phases, ...output];
+    const events = [...notice.events.flatMap((event) => this.#eventsOf(event)), ...phases, ...output].map((event) =>
+      event.type === 'output' ? this.#withRelativePaths(event) : event,
+    );
     const printed = events.filter((event) => event.type === 'output');
     this.#output = [...this.#output, ...printed].slice(-KEPT_LINES);
     return events;
@@ -184,6 +188,18 @@ export class RunProgress {
       elapsedMs: now - this.#startedAt,
       phase: this.#phase,
     };
+  }
+
+  #withRelativePaths<Line extends OutputLine>(line: Line): Line {
+    if (!line.text.includes('/')) return line;
+    const { branch, runId } = this.#tasks.get(line.taskId) ?? {};
+    const run = runId ?? branch?.split('/')[1];
+    if (run === undefined) return line;
+    const text = relativeTo({ run, taskId: bareId(line.taskId), repository: process.cwd(), mayShareCheckout: false })(
+      line.text,
+    );
+    // The output of `pwd` would say nothing.
+    return text === '.' ? line : { ...line, text };
   }
 
   #onRole({ status }: Extract<Notice, { readonly type: 'role' }>): readonly ProgressEvent[] {

@@ -10,6 +10,7 @@ import { endMarked } from '../../shell/processes.ts';
 import { type ProgramResult, runProgram } from '../../shell/program.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../tasks/task/usage.ts';
 import { type Ending, endingOf, mayContinue } from '../agent-result.ts';
+import { withRelativeCalls } from '../call-line.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
 import { type Activity, type ExecutionResult, SUSPENDED, WORK_VARIABLE } from '../port.ts';
 import { activityOf, retryIn } from './activity.ts';
@@ -261,8 +262,10 @@ export class SessionRun {
 
   #report(text: string): void {
     if (text === '') return;
-    this.#progress.add(text);
-    this.#options.call.execution.onOutput?.(text);
+    const { execution } = this.#options.call;
+    const shown = withRelativeCalls(text, execution.cwd);
+    this.#progress.add(shown);
+    execution.onOutput?.(shown);
   }
 
   #endOf(run: ProgramResult, ending: Ending | undefined): SessionEnd {

@@ -5,6 +5,7 @@ import { OutputTail } from '../../shell/output.ts';
 import { isBound } from '../../tasks/task/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import { endingOf } from '../agent-result.ts';
+import { withRelativeCalls } from '../call-line.ts';
 import type { DenialReport, Denials } from '../denials.ts';
 import { withoutDelivered } from '../inbox.ts';
 import { type Execution, type ExecutionResult, type Executor, WORK_VARIABLE } from '../port.ts';
@@ -180,8 +181,9 @@ class Attempt {
 
   #report(text: string): void {
     if (this.#signal.aborted) return;
-    this.#progress.add(text);
-    this.#execution.onOutput?.(text);
+    const shown = withRelativeCalls(text, this.#execution.cwd);
+    this.#progress.add(shown);
+    this.#execution.onOutput?.(shown);
   }
 
   #resultOf(end: LoopEnd): AttemptEnd {

@@ -122,13 +122,14 @@ export const DEPENDENCY_PATHSPECS: readonly string[] = DEPENDENCIES.map((name) =
  * it before each use: also after a merge, the packages of others may be missing. Its daemons keep running until
  * `endDaemons`, after which it is needed again.
  */
-export async function runSetup(worktree: Worktree, step: Step): Promise<StepResult> {
+export async function runSetup(worktree: Worktree, step: Step, onStart?: () => void): Promise<StepResult> {
   const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...DEPENDENCY_PATHSPECS], {
     signal: step.signal,
   });
   const prepared = sha256Of(`${step.command}\0${stdout}`);
   const { needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
   if (earlier === prepared && (!needsDaemons || (await hasDaemons(worktree)))) return NOT_NEEDED;
+  onStart?.();
   await endDaemons(worktree);
   // A setup that fails or is killed may have removed what the earlier one installed.
   if (earlier !== undefined) await changeRecord(worktree.record, { prepared: undefined });
