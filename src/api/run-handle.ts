@@ -159,8 +159,8 @@ export class RunHandle implements Run {
   async land(options: Options<'land'> = {}): Promise<RunLanding> {
     checkOptions('land', options);
     const target = { ...options, pr: options.pr === true || undefined };
-    const { into, pullRequest = null } = await landEndedRun(await this.#run(), target);
-    return { into, pullRequest };
+    const { into, pullRequest = null, setup } = await landEndedRun(await this.#run(), target);
+    return { into, pullRequest, ...present({ setup }) };
   }
 
   async revert(taskId: string, options: { readonly signal?: AbortSignal } = {}): Promise<RunRevert> {

@@ -119,6 +119,8 @@ export interface RunLanding {
   readonly into: string | null;
   /** The URL of the pull request. */
   readonly pullRequest: string | null;
+  /** The script that the user should run at the top of their checkout, if the landing has changed dependency files. */
+  readonly setup?: string;
 }
 
 /** A revert that is merged. */

@@ -3,6 +3,7 @@ import { present } from '../protocol/present.ts';
 import { oneLine, shortened } from '../protocol/text.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import { hasOpenTasks } from '../tasks/task/task.ts';
+import { isResultEmpty, remainingBranch } from '../views/run-result.ts';
 import { costOf } from './cards.ts';
 import type { Card, RunAction, RunEntry } from './wire.ts';
 
@@ -37,7 +38,8 @@ export function chooseRun({ isServing, runs }: Listing, previous?: Pick<Listing,
 const MAX_GOAL_CHARS = 200;
 
 export function entryOf(run: RunJson, goal: string | undefined, title?: string | null): RunEntry {
-  const { branch, counts, createdAt, endedAt, id, into, result, state, usage } = run;
+  const { counts, createdAt, endedAt, id, into, result, state, usage } = run;
+  const branch = isResultEmpty(run) ? null : run.branch;
   return {
     ...{ id, state, into, branch, result, createdAt, endedAt, ...costOf(usage) },
     // The cards show the outages of tasks, whose start and end do not refresh this list.
@@ -68,8 +70,9 @@ export function defaultEntryOf({ isServing }: Pick<Listing, 'isServing'>, cards:
   };
 }
 
-function actionsOf({ branch, counts, result, state }: RunJson): readonly RunAction[] {
+function actionsOf(run: RunJson): readonly RunAction[] {
+  const { counts, state } = run;
   if (state === 'running') return ['cancel'];
   if (!hasEnded(state)) return ['resume', 'cancel'];
-  return branch !== null && counts.completed > 0 && (result?.into ?? null) === null ? ['land'] : [];
+  return remainingBranch(run) !== null && counts.completed > 0 ? ['land'] : [];
 }

@@ -83,6 +83,7 @@ export interface Card {
   /** True if `costUsd` is a lower bound because the price of some models is unknown. */
   readonly costIsPartial: boolean;
   readonly tokens: number;
+  /** Null once the task is completed, as its branch is then deleted. */
   readonly branch: string | null;
   /** The actions that are currently available to the user. */
   readonly choices: readonly Choice[];
@@ -125,6 +126,7 @@ export interface RunEntry extends Cost {
     readonly into: string | null;
     readonly pullRequest: string | null;
     readonly error: string | null;
+    readonly setup?: string;
   } | null;
 }
 

@@ -9,6 +9,7 @@ import { costText, isNothing } from '../tasks/task/usage.ts';
 import { evidenceLines } from '../views/evidence-text.ts';
 import { interruptionLines, runCountsText, shownQueue } from '../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../views/queue-text.ts';
+import { remainingBranch, setupLines } from '../views/run-result.ts';
 import { queueRow, queueText } from './queue-view.ts';
 import type { Answer } from './tool.ts';
 
@@ -71,7 +72,8 @@ export function withInterruptions<Data>({ data, text }: Answer<Data>, runs: read
   return { data: { ...data, interruptions }, text: [text, ...interruptions].join('\n') };
 }
 
-function rowOf({ branch, counts, file, id, reason, result, state, usage }: RunJson) {
+function rowOf(run: RunJson) {
+  const { counts, file, id, reason, result, state, usage } = run;
   const cost = isNothing(usage) ? null : costText(usage);
   return {
     run: id,
@@ -80,7 +82,7 @@ function rowOf({ branch, counts, file, id, reason, result, state, usage }: RunJs
     file,
     counts: runCountsText({ counts, state }),
     cost,
-    branch,
+    branch: remainingBranch(run),
     result,
   };
 }
@@ -127,6 +129,8 @@ function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: 
   const { budget, paused, state } = run;
   const wait = `Call run_status with run "${run.id}" and after ${cursor} to wait for the next event.`;
   const review = `Call task_review with taskId "${pending}" and one of its choices, or ask the user.`;
+  if (run.result?.setup !== undefined)
+    return `Report the results, and tell the user: ${asData(setupLines(run.result).join('\n'))}`;
   if (state === 'cancelled') return 'Report that the run was cancelled.';
   if (state === 'finished') return afterFinish(run);
   if (paused !== null) return `Tell the user that the run is paused (${asData(paused)}); only the user can resume it.`;
@@ -136,8 +140,10 @@ function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: 
   return `Call run_update with run "${run.id}" and action "resume" to continue it.`;
 }
 
-function afterFinish({ branch, id, result }: RunJson): string {
-  if (branch === null || (result?.into ?? result?.pullRequest) != null) return 'Report the results.';
+function afterFinish(run: RunJson): string {
+  const { id, result } = run;
+  const branch = remainingBranch(run);
+  if (branch === null || result?.pullRequest != null) return 'Report the results.';
   const land = `If the user wants it merged, call run_land with run "${id}".`;
   const failure = result?.error == null ? '' : ` It did not land: ${asData(result.error)}.`;
   return `The result is on the branch ${branch}.${failure} ${land}`;

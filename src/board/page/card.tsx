@@ -103,7 +103,7 @@ export function Facts({ card, children, isReverted }: FactsProps): JSX.Element {
     <span class="facts">
       <StatusLabel status={isReverted ? REVERTED : statusOf(card, isDelayed ? now.value : now.peek())} />
       <Time card={card} />
-      {priority !== 'medium' && <span data-priority={priority}>{priority}</span>}
+      {priority !== 'medium' && column !== 'done' && <span data-priority={priority}>{priority}</span>}
       {attempt > 1 && <span>attempt {attempt}</span>}
       {agent !== null && column !== 'ready' && <bdi>{visible(agent)}</bdi>}
       {children}

@@ -349,10 +349,15 @@ export async function tell(card: Card, body: Message): Promise<string | undefine
   return (await post<ToldCard>(card, '/tell', body, 'Sent to the agent'))?.arrival;
 }
 
+/** Whether the task may still be scheduled. */
+export function hasPriority({ column }: Card): boolean {
+  return column !== 'done' && !['finished', 'cancelled'].includes(currentRun.value?.state ?? '');
+}
+
 /** Raises the priority by one level if `by` is 1, and lowers it if `by` is -1. */
 export function raise(card: Card, by: 1 | -1): void {
   const priority = PRIORITIES[PRIORITIES.indexOf(card.priority) - by];
-  if (priority !== undefined) void revise(card, priority);
+  if (priority !== undefined && hasPriority(card)) void revise(card, priority);
 }
 
 export function revise(card: Card, priority: Priority): Promise<boolean> {

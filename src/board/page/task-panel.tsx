@@ -16,7 +16,20 @@ import { focusSelected } from './keys.ts';
 import { Messages, Reply } from './messages.tsx';
 import { OutputView } from './output.tsx';
 import { type FetchState, useFetch } from './requests.ts';
-import { cards, close, isLoaded, now, open, opened, revise, runName, taskPath, VIEWS, type View } from './state.ts';
+import {
+  cards,
+  close,
+  hasPriority,
+  isLoaded,
+  now,
+  open,
+  opened,
+  revise,
+  runName,
+  taskPath,
+  VIEWS,
+  type View,
+} from './state.ts';
 
 const VIEW_NAMES: Readonly<Record<View, string>> = {
   about: 'Task',
@@ -194,17 +207,19 @@ function Record({ card, task }: { card: Card; task: OpenedTask }): JSX.Element {
       <Row name="ID">
         <Copyable text={card.id} />
       </Row>
-      <Row name="Priority">
-        <select
-          aria-label="Priority"
-          value={card.priority}
-          onChange={({ currentTarget }) => void revise(card, currentTarget.value as Priority)}
-        >
-          {PRIORITIES.map((one) => (
-            <option key={one}>{one}</option>
-          ))}
-        </select>
-      </Row>
+      {hasPriority(card) && (
+        <Row name="Priority">
+          <select
+            aria-label="Priority"
+            value={card.priority}
+            onChange={({ currentTarget }) => void revise(card, currentTarget.value as Priority)}
+          >
+            {PRIORITIES.map((one) => (
+              <option key={one}>{one}</option>
+            ))}
+          </select>
+        </Row>
+      )}
       {card.waitsFor.length > 0 && (
         <Row name="Waiting for">
           {card.waitsFor.map((one) => (
@@ -222,6 +237,11 @@ function Record({ card, task }: { card: Card; task: OpenedTask }): JSX.Element {
       {task.files.length > 0 && (
         <Row name="Expected files">
           <code class="text">{visible(task.files.join('\n'))}</code>
+        </Row>
+      )}
+      {task.isMerged && task.commit !== null && (
+        <Row name="Commit">
+          <Copyable text={task.commit.slice(0, 12)} />
         </Row>
       )}
       {card.branch !== null && (

@@ -41,7 +41,7 @@ export function inspectCommands(): Command[] {
 const COLUMNS: readonly Column<TaskJson>[] = [
   { title: 'TASK', value: ({ id }) => id, least: 12 },
   { title: 'STATE', value: stateAndPhase },
-  { title: 'PRIORITY', value: ({ priority }) => priority },
+  { title: 'PRIORITY', value: ({ priority, state }) => (state === 'completed' ? '-' : priority) },
   { title: 'AGENT', value: ({ agent }) => agent ?? '-', least: 8 },
   { title: 'FENCE', value: ({ fence }) => String(fence ?? '-'), align: 'right' },
   { title: 'ATTEMPTS', value: ({ attempts }) => String(attempts), align: 'right' },

@@ -8,14 +8,16 @@ import { finalState } from '../../runs/host/report.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { hasEnded, type RunJson, type RunState } from '../../tasks/run/run.ts';
-import { costText, tokensOf } from '../../tasks/task/usage.ts';
+import { tokensOf } from '../../tasks/task/usage.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../views/history.ts';
 import { resumeArguments, runCountsText, shownQueue } from '../../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../../views/queue-text.ts';
+import { isResultEmpty, remainingBranch, setupLines } from '../../views/run-result.ts';
+import { costCell } from './costs.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { queueLines } from './queue.ts';
 import { limitsText, usageWords } from './status.ts';
-import { type Column, type Style, type TableOptions, table } from './table.ts';
+import { type Column, cut, type Style, type TableOptions, table } from './table.ts';
 import { section } from './task-record.ts';
 
 export interface RunViewOptions extends TableOptions {
@@ -39,7 +41,7 @@ export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<Run
     { title: 'RUN', value: ({ id }) => id },
     { title: 'STATE', value: ({ state }) => state, style: ({ state }) => STYLES[state] },
     { title: 'DONE', value: ({ counts }) => `${counts.completed}/${totalOf(counts)}`, align: 'right' },
-    { title: 'COST', value: (run) => (isUsed(run) ? costText(run.usage) : '-'), align: 'right' },
+    { title: 'COST', value: (run) => (isUsed(run) ? costCell(run.usage) : '-'), align: 'right' },
     { title: 'AGE', value: ({ createdAt }) => durationText(Math.max(1_000, now - createdAt)), align: 'right' },
     { title: 'RESULT', value: (run) => run.reason ?? resultText(run), least: 12 },
   ];
@@ -51,12 +53,14 @@ function totalOf(counts: RunJson['counts']): number {
 }
 
 function isUsed({ usage }: RunJson): boolean {
-  return tokensOf(usage) + usage.costMicros > 0;
+  return usage.turns + tokensOf(usage) + usage.costMicros > 0;
 }
 
-function resultText({ branch, result, state }: RunJson): string {
+function resultText(run: RunJson): string {
+  const { branch, result, state } = run;
   if (result?.into != null) return `merged into ${result.into}`;
   if (result?.pullRequest != null) return result.pullRequest;
+  if (isResultEmpty(run)) return 'no changes';
   return branch !== null && hasEnded(state) ? 'not landed' : '-';
 }
 
@@ -69,6 +73,7 @@ export function historyLines({ run, tasks }: RunHistory, options: RunViewOptions
   const hasWork = tasks.some(({ merged }) => merged);
   return [
     ...facts,
+    ...setupLines(run.result),
     ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
     ...section('evidence', evidenceSummaryLines(tasks)),
     ...(isQueueNotable(queue) ? queueLines(queue) : []),
@@ -77,7 +82,8 @@ export function historyLines({ run, tasks }: RunHistory, options: RunViewOptions
 }
 
 function factsOf(run: RunJson, now: number): readonly (readonly [string, string | null])[] {
-  const { base, branch, budget, counts, createdAt, file, id, into, paused, result, state, usage } = run;
+  const branch = remainingBranch(run);
+  const { base, budget, counts, createdAt, file, id, into, paused, result, state, usage } = run;
   const limits = limitsText(budget);
   const outcome = result?.error ?? resultText(run);
   return [
@@ -90,6 +96,7 @@ function factsOf(run: RunJson, now: number): readonly (readonly [string, string 
     ['usage', isUsed(run) ? usageWords(usage) : null],
     ['budget', limits === '' ? null : `${limits}${budget.exhausted === null ? '' : ', exhausted'}`],
     ['branch', branch === null || base === null ? null : `${branch}, from ${base.slice(0, 12)}`],
+    ['base', branch === null ? (base?.slice(0, 12) ?? null) : null],
     ['into', result?.into == null ? into : null],
     ['result', outcome === '-' ? null : outcome],
   ];
@@ -97,9 +104,12 @@ function factsOf(run: RunJson, now: number): readonly (readonly [string, string 
 
 /** Empty if its host died, at an unknown time. */
 function runningTime({ createdAt, endedAt, state }: RunJson, now: number): string {
-  if (endedAt !== null) return `, stopped after ${elapsed(endedAt - createdAt)}`;
+  if (endedAt !== null) return `, ${hasEnded(state) ? state : 'stopped'} after ${elapsed(endedAt - createdAt)}`;
   return state === 'running' ? `, running for ${elapsed(now - createdAt)}` : '';
 }
+
+/** Also in a pipe, where the table has no width to fit. `task show` has the whole text. */
+const MAX_SUMMARY_COLUMNS = 72;
 
 function taskColumns({ branch, state: runState }: RunJson): readonly Column<TaskHistoryJson>[] {
   const git: readonly Column<TaskHistoryJson>[] = [
@@ -115,8 +125,12 @@ function taskColumns({ branch, state: runState }: RunJson): readonly Column<Task
         runState === 'running' || task.state === 'queued' ? stateAndPhase(task) : finalState(task.state),
     },
     ...(branch === null ? [] : git),
-    { title: 'COST', value: ({ usage }) => (usage === null ? '-' : costText(usage)), align: 'right' },
-    { title: 'SUMMARY', value: ({ summary }) => summary, least: 12 },
+    { title: 'COST', value: ({ usage }) => (usage === null ? '-' : costCell(usage)), align: 'right' },
+    {
+      title: 'SUMMARY',
+      value: ({ state, summary }) => (state === 'completed' ? cut(summary, MAX_SUMMARY_COLUMNS) : summary),
+      least: 12,
+    },
   ];
 }
 

@@ -44,7 +44,7 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY, f
     ['title', task.title],
     ...(task.source === null ? [] : [['source', task.source] as const]),
     ['state', stateWords(task, Date.now())],
-    ['priority', task.priority],
+    ['priority', task.state === 'completed' ? '-' : task.priority],
     ['requires', task.requires.join(' ') || '-'],
     ['depends on', task.dependsOn.join(' ') || '-'],
     ...(task.files === undefined ? [] : [['files', task.files.join(' ')] as const]),
@@ -61,7 +61,7 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY, f
     ['ended', timeText(task.endedAt)],
   ];
   return [
-    ...facts.map(([name, value]) => `${name.padEnd(11)}${plain(value)}`),
+    ...facts.filter(([, value]) => value !== '-').map(([name, value]) => `${name.padEnd(11)}${plain(value)}`),
     ...workLines(task),
     ...section('evidence', labelledLines(evidenceLines(task))),
     ...section('attempts', attemptLines(task)),
@@ -106,10 +106,19 @@ function attemptLines({ history = [], interrupted }: TaskDetail): readonly strin
   });
 }
 
-/** Facts of a task in a worktree. */
-function mergeFacts({ branch, merged, verified, worktree }: TaskDetail): readonly (readonly [string, string])[] {
+/** Facts of a task in a worktree. The branch of a completed task is deleted. */
+function mergeFacts({
+  branch,
+  commit,
+  merged,
+  state,
+  verified,
+  worktree,
+}: TaskDetail): readonly (readonly [string, string])[] {
   if (worktree === null || branch === null) return [];
   const proof = verified ? ', verified' : '';
+  if (state === 'completed')
+    return merged && commit !== null ? [['commit', `${commit.slice(0, 12)} (merged${proof})`]] : [];
   return [['branch', `${branch} (${merged ? 'merged' : 'not merged'}${proof})`]];
 }
 

@@ -137,7 +137,10 @@ function endOf(report: RunReport): RunEnd {
   const missedTarget = run.into !== null && landing?.into === null && landing.pullRequest === undefined;
   const suffix = missedTarget || landing?.record?.error !== undefined ? ', not landed' : '';
   const stop = run.reason === undefined ? '' : `; resume with "raft-manager runs resume ${run.id}"; ${run.reason}`;
-  return { state: run.state, summary: `${summaryOf(report)}${suffix}${stop}` };
+  // A command may contain a secret, which must not reach a webhook.
+  const setup =
+    landing?.setup === undefined ? '' : `; your checkout needs setup, see "raft-manager runs show ${run.id}"`;
+  return { state: run.state, summary: `${summaryOf(report)}${suffix}${setup}${stop}` };
 }
 
 /** For the last command of a run that has failed, possibly because its swarm is gone. */

@@ -9,6 +9,7 @@ import { type RunWorktrees, removeIfOnlyLock, runFolderOf } from '../../swarm/da
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { qualifiedId } from '../../tasks/task/task-id.ts';
+import { setupLines } from '../../views/run-result.ts';
 import { hasTaskCommits } from '../../worktree/result/base-commits.ts';
 import { hasLandedIn } from '../../worktree/result/later-base.ts';
 import { checkOutsideRun } from '../act/own-work.ts';
@@ -102,7 +103,9 @@ async function landWithAgent(ended: NamedRun, options: LandOptions): Promise<Lan
   }
   // The target now contains the result, which remains to be recorded.
   const { landing: landed } = await attempt({ ...options, into: run.result.into });
-  return { ...landed, lines: [`run ${run.id} reconciled the result with ${run.result.into}`, ...landed.lines] };
+  const lines = [`run ${run.id} reconciled the result with ${run.result.into}`, ...landed.lines];
+  if (landed.setup !== undefined) return { ...landed, lines };
+  return { ...landed, ...present({ setup: run.result.setup }), lines: [...lines, ...setupLines(run.result)] };
 }
 
 async function withStore<T>(run: NamedRun, use: (store: RunStore) => Promise<T>): Promise<T> {

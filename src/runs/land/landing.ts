@@ -15,6 +15,7 @@ import { isFinal } from '../../tasks/run/completion.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { archiveText } from '../../views/archived-files.ts';
+import { setupLines } from '../../views/run-result.ts';
 import { listArchives, type TaskArchive } from '../../worktree/cleanup/archive.ts';
 import { type Cleaned, cleanWorktrees } from '../../worktree/cleanup/clean-up.ts';
 import { divideResult, lackedText } from '../../worktree/result/base-commits.ts';
@@ -30,6 +31,7 @@ import { type HeldResult, type ResultOptions, withResult } from './held-result.t
 import { fetchBase, landCommand, localBranch, type NamedCommit } from './landing-base.ts';
 import { type Blocker, filesText, isMismatch, type Mismatch } from './landing-blocker.ts';
 import { isLandingTask, planLandingTask, whyNoMoreTasks } from './landing-task.ts';
+import { neededSetup } from './needed-setup.ts';
 import { bringUpToDate, landInto, prepareProposal } from './result-update.ts';
 import { readResultWork } from './result-work.ts';
 import type { RunStore } from './run-store.ts';
@@ -44,6 +46,8 @@ export interface Landing {
   readonly verified?: false;
   /** The URL of the pull request. */
   readonly pullRequest?: string;
+  /** See `RunJson.result`. */
+  readonly setup?: string;
   /** What happened to the git state that all worktrees share. Absent if nothing did. */
   readonly sharedGitState?: readonly string[];
   /** The archives of the ignored files that agents wrote. Absent if there are none. */
@@ -184,9 +188,13 @@ export class Lander {
       return { ...notLanded(), ...opened, lines: [`${merged} into ${result}`, ...opened.lines] };
     }
     if (count > 0 && into !== undefined && pullRequest === undefined && delivery === 'all') {
+      const previousTip = await tipOf(worktrees, into);
       const isKnown = this.#known?.commits === (await this.#commits(into));
       this.#outcome = isKnown ? this.#known?.blocker : await this.#attempt(signal, (held) => landInto(held, into));
-      if (this.#outcome === undefined) return { result, into, lines: [`${merged} into ${into}`], record: { into } };
+      if (this.#outcome === undefined) {
+        const record = { into, ...present({ setup: await this.#neededSetup(into, previousTip).catch(ifSwarmError) }) };
+        return { result, ...record, lines: [`${merged} into ${into}`, ...setupLines(record)], record };
+      }
       const { advice, reason, ...rest } = await this.#explain(this.#outcome);
       const error = `${into} was not updated: ${reason}`;
       return { ...notLanded(`${merged} into ${result}, but ${error}`, ...advice), record: { error }, ...rest };
@@ -200,6 +208,17 @@ export class Lander {
       return { ...notLanded(`${merged} into ${result}, but ${error}`, advice), record: { error } };
     }
     return notLanded(...(await this.#undeliveredLines(`${merged} into ${result}`, delivery)));
+  }
+
+  async #neededSetup(into: string, previousTip: string | undefined): Promise<string | undefined> {
+    const { run, store, worktrees } = this.#options;
+    const tip = await tipOf(worktrees, into);
+    // The target may be new, or have the result already, as after a crash.
+    const hasMoved = previousTip !== undefined && previousTip !== tip;
+    const [from, to] = hasMoved ? [previousTip, tip] : [run.base, (await store.queue())?.head];
+    return from === null || to === undefined
+      ? undefined
+      : neededSetup({ from, repository: worktrees.repository, to }, store);
   }
 
   /** For a run that has no target, or was stopped or cancelled before it could deliver. */

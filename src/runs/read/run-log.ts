@@ -9,6 +9,7 @@ import type { QueueCommandFields, QueueFence } from '../../tasks/commands/queue-
 import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../../tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
 import type { Usage } from '../../tasks/task/usage.ts';
 
 type Fields<Kind extends keyof QueueCommandFields> = Omit<QueueCommandFields[Kind], keyof QueueFence>;
@@ -77,6 +78,10 @@ export function liveLog(client: TaskClient, options?: ExecuteOptions): RunLog {
           decideLanding: (fields) => execute({ kind: 'decide-landing', ...hold.fence, ...fields }),
         }),
       ),
-    recordResult: (runId, result) => execute({ kind: 'land-run', runId, result }),
+    async recordResult(runId, { setup, ...result }) {
+      const keepsSetup =
+        setup !== undefined && (await client.query({ kind: 'overview' }, options)).level >= UNATTENDED_LEVEL;
+      await execute({ kind: 'land-run', runId, result: keepsSetup ? { ...result, setup } : result });
+    },
   };
 }

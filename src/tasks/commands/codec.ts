@@ -131,7 +131,7 @@ const runPlan = record<command.RunPlan>(
   { settings: text },
   { file: text, base: text, into: text, leaseMs: positive, sharesBudget: truth },
 );
-const runResult = record<command.RunResult>({}, { into: text, pullRequest: text, error: text });
+const runResult = record<command.RunResult>({}, { into: text, pullRequest: text, error: text, setup: text });
 
 const queueFence = { queue: text, fence: positive };
 const requestId = { taskId: text, index: positive };

@@ -135,6 +135,8 @@ export interface RunResult {
   readonly into?: string;
   /** The URL of the pull request. */
   readonly pullRequest?: string;
+  /** See `RunJson.result`. Since level 7. */
+  readonly setup?: string;
   /** Why the result did not land. */
   readonly error?: string;
 }

@@ -111,6 +111,8 @@ function usesUnattendedFields(command: TaskCommand): boolean {
       return 'hardBudget' in command;
     case 'report-phase':
       return command.phase === 'review';
+    case 'land-run':
+      return 'setup' in command.result;
     default:
       return false;
   }

@@ -201,6 +201,7 @@ const runResult = z.strictObject({
   into: line.exactOptional(),
   pullRequest: line.exactOptional(),
   error: output.exactOptional(),
+  setup: output.exactOptional(),
 });
 
 const fencedQueue = { queue: id, fence: index };

@@ -56,6 +56,8 @@ export interface RunJson {
     readonly into: string | null;
     readonly pullRequest: string | null;
     readonly error: string | null;
+    /** The script that the user should run at the top of their checkout, if the landing has changed dependency files. */
+    readonly setup?: string;
   } | null;
   /** Wall clock in ms. */
   readonly createdAt: number;
@@ -161,8 +163,8 @@ export function outageAmong(tasks: readonly TaskRecord[]): string | undefined {
   return tasks.find(({ phase, reason }) => !isSettled(phase.state) && isOutageReason(reason))?.reason;
 }
 
-export function resultJson({ error, into, pullRequest }: RunResult): RunJson['result'] {
-  return { into: into ?? null, pullRequest: pullRequest ?? null, error: error ?? null };
+export function resultJson({ error, into, pullRequest, setup }: RunResult): RunJson['result'] {
+  return { into: into ?? null, pullRequest: pullRequest ?? null, error: error ?? null, ...present({ setup }) };
 }
 
 function settledIndexOf(tasks: readonly TaskRecord[]): number {

@@ -44,7 +44,7 @@ test("a run is shown with each task's summary, changes, commit, cost and verify 
     'run       release',
     'state     finished',
     'file      /plans/release.yaml',
-    'started   1970-01-01T00:00:10.000Z, stopped after 12s',
+    'started   1970-01-01T00:00:10.000Z, finished after 12s',
     'tasks     1 completed',
     'usage     2 turns, 100 tokens, $1.50',
     'branch    raft/release/result, from cccccccccccc',

@@ -1,0 +1,21 @@
+/** What the surfaces say about the result of a run. */
+
+import { plain } from '../shell/plain-text.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+
+/** Whether the run has finished without changes, so that it has nothing to land. */
+export function isResultEmpty({ base, queue, state }: RunJson): boolean {
+  return state === 'finished' && queue?.head === base;
+}
+
+/** The result branch; null once it is deleted, because it has landed or is empty. */
+export function remainingBranch(run: RunJson): string | null {
+  return run.result?.into != null || isResultEmpty(run) ? null : run.branch;
+}
+
+/** Asks the user to run `setup` after a landing that needs it; otherwise empty. */
+export function setupLines(result: { readonly into: string | null; readonly setup?: string } | null): string[] {
+  if (result?.setup === undefined) return [];
+  const heading = `dependency files changed; run setup at the top of your checkout of ${result.into}:`;
+  return [heading, ...result.setup.split('\n').map((line) => `  ${line}`)].map(plain);
+}
