@@ -3,7 +3,7 @@ import type { TaskEvent } from '../tasks/machine/change.ts';
 import { MERGE } from '../tasks/machine/glob.ts';
 import { choicesOf, type Choice as Decided, waitsForPerson } from '../tasks/task/decision.ts';
 import { isFinished, type TaskJson } from '../tasks/task/task.ts';
-import { isUnmetered, tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/task/usage.ts';
+import { tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/task/usage.ts';
 import type { Diffstat } from '../tasks/task/worktree.ts';
 import { isMerging } from '../views/queue-text.ts';
 import { activityText } from './activity.ts';
@@ -96,7 +96,7 @@ export function cardOf(task: CachedTask, context: CardContext): Card {
     startedAt: task.startedAt,
     endedAt: isRunning ? null : task.endedAt,
     ...costOf(task.usage),
-    branch: task.state === 'completed' ? null : task.branch,
+    branch: task.branch,
     choices: choicesFor(task),
     changes,
   };
@@ -118,7 +118,7 @@ export function costOf(usage: Usage | null): Pick<Card, 'costUsd' | 'costIsParti
   const { costMicros, unpricedTokens = 0 } = withUnpriced(usage);
   return {
     costUsd: costMicros === 0 ? null : usdOf(costMicros),
-    costIsPartial: unpricedTokens > 0 || isUnmetered(usage),
+    costIsPartial: unpricedTokens > 0,
     tokens: tokensOf(usage),
   };
 }

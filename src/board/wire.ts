@@ -83,7 +83,6 @@ export interface Card {
   /** True if `costUsd` is a lower bound because the price of some models is unknown. */
   readonly costIsPartial: boolean;
   readonly tokens: number;
-  /** Null once the task is completed, as its branch is then deleted. */
   readonly branch: string | null;
   /** The actions that are currently available to the user. */
   readonly choices: readonly Choice[];
@@ -119,7 +118,7 @@ export interface RunEntry extends Cost {
   /** The number of its tasks, and of the completed ones. */
   readonly total: number;
   readonly completed: number;
-  /** The result branch, which is deleted once it has landed; null for the default run and without worktrees. */
+  /** The result branch, which is deleted once it has landed; null for the default run, without worktrees or without changes. */
   readonly branch: string | null;
   /** The outcome of the latest attempt to land; null if there was none. `pullRequest` is a URL. */
   readonly result: {

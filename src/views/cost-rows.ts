@@ -1,7 +1,7 @@
 /** Groups and sums model usage. */
 import { dayOf } from '../shell/local-time.ts';
 import type { Spending } from '../tasks/run/spending.ts';
-import { addUsage, isUnmetered, NO_USAGE, tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/task/usage.ts';
+import { addUsage, NO_USAGE, tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/task/usage.ts';
 
 /** The usage of one swarm. */
 export interface SwarmCosts {
@@ -57,8 +57,8 @@ export function totalOf(costs: readonly SwarmCosts[]): Usage {
   return costs.flatMap(({ spending }) => spending).reduce((sum, { usage }) => addUsage(sum, usage), NO_USAGE);
 }
 
-/** In US dollars; null if the price of any part is unknown. */
+/** In US dollars; null if nothing was reported, or the price of any part is unknown. */
 export function costUsdOf(usage: Usage): number | null {
   const { costMicros, unpricedTokens } = withUnpriced(usage);
-  return unpricedTokens === undefined && !isUnmetered(usage) ? usdOf(costMicros) : null;
+  return unpricedTokens === undefined && costMicros > 0 ? usdOf(costMicros) : null;
 }

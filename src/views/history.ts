@@ -3,7 +3,6 @@ import { counted, oneLine, shortened } from '../protocol/text.ts';
 import { plainLines } from '../shell/plain-text.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
-import { isUnmetered } from '../tasks/task/usage.ts';
 import type { Diffstat } from '../tasks/task/worktree.ts';
 import { costUsdOf } from './cost-rows.ts';
 
@@ -11,7 +10,7 @@ import { costUsdOf } from './cost-rows.ts';
 export interface TaskHistoryJson extends TaskJson {
   /**
    * One printable line of at most 300 characters: the start of the agent's summary or final message, or the last line that
-   * a command or an `exec:` agent printed. For a task that is not completed, the reason for its state. May be empty.
+   * a command printed. For a task that is not completed, the reason for its state. May be empty.
    */
   readonly summary: string;
   /** Of the changes up to `commit`; null without a commit, or if an earlier release made it. */
@@ -39,9 +38,7 @@ export function describeRun({
   readonly run: RunJson;
   readonly tasks: readonly TaskJson[];
 }): RunHistory {
-  const usages = tasks.flatMap(({ usage }) => usage ?? []);
-  const isMetered = usages.length > 0 && !usages.some(isUnmetered);
-  return { run, tasks: tasks.map(describeTask), costUsd: isMetered ? costUsdOf(run.usage) : null };
+  return { run, tasks: tasks.map(describeTask), costUsd: costUsdOf(run.usage) };
 }
 
 export function describeTask(task: TaskJson): TaskHistoryJson {
@@ -60,9 +57,8 @@ export function diffstatText({ files, insertions, deletions }: Diffstat): string
   return `${counted(files, 'file')} +${insertions} -${deletions}`;
 }
 
-function summaryOf({ isPrompt, output, reason, result, state, usage }: TaskJson): string {
+function summaryOf({ isPrompt, output, reason, result, state }: TaskJson): string {
   const lines = plainLines(state === 'completed' ? result?.summary || output : reason);
-  const isRawOutput = isPrompt !== true || (!result?.summary && usage !== null && isUnmetered(usage));
-  const text = state === 'completed' && isRawOutput ? (lines.at(-1) ?? '') : lines.join(' ');
+  const text = state === 'completed' && isPrompt !== true ? (lines.at(-1) ?? '') : lines.join(' ');
   return shortened(oneLine(text), MAX_SUMMARY_CHARS);
 }

@@ -135,7 +135,7 @@ function Spending({ budget }: { budget: Budget }): JSX.Element {
     <>
       {(costUsd ?? maxCostUsd) !== null && (
         <Figure name="Cost">
-          <b>{costUsd !== null ? cost(budget) : tokens > 0 || budget.costIsPartial ? 'unknown' : dollars(0)}</b>
+          <b>{costUsd !== null ? cost(budget) : tokens > 0 ? 'unknown' : dollars(0)}</b>
           {maxCostUsd === null ? maxTokens === null && ', no budget' : ` of ${dollars(maxCostUsd)}`}
           {maxCostUsd !== null && meter(costUsd ?? 0, maxCostUsd)}
         </Figure>

@@ -244,7 +244,7 @@ function Record({ card, task }: { card: Card; task: OpenedTask }): JSX.Element {
           <Copyable text={task.commit.slice(0, 12)} />
         </Row>
       )}
-      {card.branch !== null && (
+      {card.branch !== null && card.state !== 'completed' && (
         <Row name="Branch">
           <Copyable text={card.branch} />
         </Row>

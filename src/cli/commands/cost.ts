@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import { readProjectCosts } from '../../runs/read/costs.ts';
+import { isNothing } from '../../tasks/task/usage.ts';
 import {
   type CostRow,
   costRows,
@@ -51,7 +52,7 @@ async function showCosts(options: CostOptions): Promise<void> {
   const groups = by === undefined ? GROUPINGS : [by];
   const rows = new Map(groups.map((one) => [one, costRows(costs, one)]));
   const json = Object.fromEntries([...rows].map(([one, list]) => [`${one}s`, list.map((row) => rowJson(one, row))]));
-  printResult(options, { total: { costUsd: costUsdOf(usage), usage }, ...json }, () => {
+  printResult(options, { total: { costUsd: isNothing(usage) ? 0 : costUsdOf(usage), usage }, ...json }, () => {
     if (costs.every(({ spending }) => spending.length === 0)) return ['no model usage recorded'];
     const tables = [...rows].flatMap(([one, list]) => [...tableOf(one, list, by === one), '']);
     return [...tables, `total: ${usageWords(usage)}`];

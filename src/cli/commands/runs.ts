@@ -148,7 +148,7 @@ async function landRun(
   if (name === undefined && !options.json) printLine(`landing run ${run.id}`);
   const interrupts = new Interrupts();
   try {
-    const { into, lines, pullRequest, result } = await landEndedRun(run, {
+    const { into, lines, pullRequest, result, setup } = await landEndedRun(run, {
       into: options.into,
       pr: options.pr,
       // It is true unless the flag is given, which must not override the setting of the run.
@@ -160,7 +160,7 @@ async function landRun(
         if (event.type === 'warning') warn(event.text);
       },
     });
-    printResult(options, { run: run.id, result, into, pullRequest: pullRequest ?? null }, () =>
+    printResult(options, { run: run.id, result, into, pullRequest: pullRequest ?? null, setup }, () =>
       lines.flatMap((line) => plainLines(line)),
     );
   } finally {

@@ -7,6 +7,7 @@ import { plain } from '../../shell/plain-text.ts';
 import { allCompleted } from '../../tasks/run/completion.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import { interruptionLines } from '../../views/interruption.ts';
+import { setupLines } from '../../views/run-result.ts';
 import { EXIT, warn } from '../exit.ts';
 import { warnOfInterruptions } from '../interrupted-runs.ts';
 import type { RunChoice } from '../options.ts';
@@ -66,7 +67,7 @@ export async function watchRun(name: string | undefined, options: RunChoice): Pr
   const isUnreported = (task: TaskJson): boolean => ['parked', 'failed'].includes(task.state) && !reported.has(task.id);
   for (const task of isLive ? tasks.filter(isUnreported) : tasks) printEnd(task, options);
   const { result, state } = stopped.record;
-  if (!options.json) printLine(`run ${run.id}: ${state}`);
+  if (!options.json) printLine([`run ${run.id}: ${state}`, ...setupLines(result)].join('\n'));
   if (result?.error != null) warn(plain(result.error));
   if (state === 'needs-review' && !options.json) warn(`to continue, run "${ownCommand()} review --run ${run.id}"`);
   if (!options.json) for (const line of interruptionLines([stopped.record], ownCommand())) warn(line);

@@ -5,10 +5,10 @@ import { durationText, elapsed } from '../../protocol/duration.ts';
 import { counted } from '../../protocol/text.ts';
 import type { RunPreview } from '../../runs/host/plan.ts';
 import { finalState } from '../../runs/host/report.ts';
-import { plain } from '../../shell/plain-text.ts';
+import { lastPlainLine, plain } from '../../shell/plain-text.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { hasEnded, type RunJson, type RunState } from '../../tasks/run/run.ts';
-import { tokensOf } from '../../tasks/task/usage.ts';
+import { isNothing } from '../../tasks/task/usage.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../views/history.ts';
 import { resumeArguments, runCountsText, shownQueue } from '../../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../../views/queue-text.ts';
@@ -53,7 +53,7 @@ function totalOf(counts: RunJson['counts']): number {
 }
 
 function isUsed({ usage }: RunJson): boolean {
-  return usage.turns + tokensOf(usage) + usage.costMicros > 0;
+  return !isNothing(usage);
 }
 
 function resultText(run: RunJson): string {
@@ -111,6 +111,13 @@ function runningTime({ createdAt, endedAt, state }: RunJson, now: number): strin
 /** Also in a pipe, where the table has no width to fit. `task show` has the whole text. */
 const MAX_SUMMARY_COLUMNS = 72;
 
+function summaryCell({ output, result, state, summary, usage }: TaskHistoryJson): string {
+  if (state !== 'completed') return summary;
+  // An `exec:` agent has no final message apart from all that it printed.
+  const isRawOutput = !result?.summary && (usage === null || isNothing(usage));
+  return cut(isRawOutput ? lastPlainLine(output) : summary, MAX_SUMMARY_COLUMNS);
+}
+
 function taskColumns({ branch, state: runState }: RunJson): readonly Column<TaskHistoryJson>[] {
   const git: readonly Column<TaskHistoryJson>[] = [
     { title: 'VERIFY', value: ({ verify }) => verify ?? '-' },
@@ -126,11 +133,7 @@ function taskColumns({ branch, state: runState }: RunJson): readonly Column<Task
     },
     ...(branch === null ? [] : git),
     { title: 'COST', value: ({ usage }) => (usage === null ? '-' : costCell(usage)), align: 'right' },
-    {
-      title: 'SUMMARY',
-      value: ({ state, summary }) => (state === 'completed' ? cut(summary, MAX_SUMMARY_COLUMNS) : summary),
-      least: 12,
-    },
+    { title: 'SUMMARY', value: summaryCell, least: 12 },
   ];
 }
 

@@ -9,7 +9,7 @@ import type { Overview } from '../../swarm/port.ts';
 import type { QueueJson } from '../../tasks/queue/queue-view.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import { countsText, type TaskJson } from '../../tasks/task/task.ts';
-import { costText, isUnmetered, microsOf, tokensOf, type Usage, usdText } from '../../tasks/task/usage.ts';
+import { costText, isNothing, microsOf, tokensOf, type Usage, usdText } from '../../tasks/task/usage.ts';
 import { isQueueIdle, queueProblems, queueSummary, stateAndPhase } from '../../views/queue-text.ts';
 import { type Column, type TableOptions, table } from './table.ts';
 
@@ -245,7 +245,7 @@ export function stateWords(
 /** Formats usage: `3 turns, 12034 tokens, $0.1200`. An unknown cost is reported as such. */
 export function usageWords(usage: Usage): string {
   const turns = usage.turns === 1 ? '1 turn' : `${usage.turns} turns`;
-  return [turns, ...(isUnmetered(usage) ? [] : [`${tokensOf(usage)} tokens`]), costText(usage)].join(', ');
+  return isNothing(usage) ? 'not reported' : `${turns}, ${tokensOf(usage)} tokens, ${costText(usage)}`;
 }
 
 /** Formats the task counts with their total: `3 tasks: 2 completed, 1 ready`. */

@@ -117,16 +117,11 @@ export function withUnpriced(usage: Usage): Usage {
   return usage.costMicros > 0 || tokens === 0 ? usage : { ...usage, unpricedTokens: tokens };
 }
 
-/** Whether an agent has worked without reporting tokens or a cost, as with `exec:`. */
-export function isUnmetered(usage: Usage): boolean {
-  return usage.turns > 0 && isNothing(usage);
-}
-
-/** `$1.50`, `at least $1.50` or `cost unknown`. */
+/** `$1.50`, `at least $1.50` or `cost unknown`. An agent that reports nothing, as with `exec:`, is not free. */
 export function costText(usage: Usage): string {
   const { costMicros, unpricedTokens = 0 } = withUnpriced(usage);
-  if (unpricedTokens === 0 && !isUnmetered(usage)) return usdText(costMicros);
-  return costMicros === 0 ? 'cost unknown' : `at least ${usdText(costMicros)}`;
+  if (costMicros === 0) return 'cost unknown';
+  return unpricedTokens === 0 ? usdText(costMicros) : `at least ${usdText(costMicros)}`;
 }
 
 /** Always creates the fields in the same order, because that order affects hashes. */

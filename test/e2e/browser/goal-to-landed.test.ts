@@ -213,5 +213,8 @@ async function reopenReverted({ card, dialog, page }: Job): Promise<void> {
   await dialog.getByText('Follow-up: Also parse times.').click();
   await card('done', 'parser-follow-up').locator('.face').click();
   await page.locator('.summary').getByText('Reverted').waitFor();
+  await page.getByRole('tab', { name: 'Task' }).click();
+  await page.locator('.record dt', { hasText: 'Commit' }).waitFor();
+  expect(await page.locator('.record dt', { hasText: /Priority|Branch/ }).count()).toBe(0);
   expect(await page.getByRole('button', { name: 'Revert…' }).count()).toBe(0);
 }

@@ -78,7 +78,7 @@ test('a goal is planned, edited, revised and started', async () => {
   await press('Start run');
   const head = page.getByRole('region', { name: 'Run', exact: true });
   await head.getByRole('heading', { name: 'Handle <u>dates</u>' }).waitFor();
-  await head.getByText('of $2.50').waitFor();
+  await head.getByText('$0.00 of $2.50').waitFor();
   // The scripted agent reports no costs, so the budget parks its tasks and the run stops.
   await page.locator('[data-column="needs-you"] [data-task="changelog"]').waitFor();
   await eventually('the end of the run', () => project.processes().every((pid) => pid === board.command.pid));

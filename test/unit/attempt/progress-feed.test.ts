@@ -103,3 +103,12 @@ test.each([
   await first;
   expect(told).toEqual([expected]);
 });
+
+test('sends what is pending on request, and only once', async () => {
+  const { feed, told } = feedOf(raised());
+  feed.add('review: approve\n');
+  await feed.sendPending();
+  expect(told).toHaveLength(1);
+  await feed.close({ signal: new AbortController().signal, output: '' });
+  expect(told).toEqual(['review: approve\n']);
+});

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { historyLines, previewLines, runTable } from '../../../src/cli/view/runs.ts';
+import { runAnswer } from '../../../src/mcp/run-view.ts';
 import { stagesOf } from '../../../src/runs/host/plan.ts';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { noTasks, type TaskJson } from '../../../src/tasks/task/task.ts';
@@ -95,4 +96,19 @@ test('a dry run lists the tasks in the order in which they can start', () => {
     '',
     'plan.yaml is valid (2 tasks); nothing was started',
   ]);
+});
+
+test('an agent that reports nothing has an unknown cost, and one short line of its output', () => {
+  const task = { ...TASK, isPrompt: true, usage: NO_USAGE, output: `reading\n${'done '.repeat(40)}\n` };
+  expect(shown({}, task).at(-1)).toMatch(/^pack {2}completed {2}unknown {2}done.{67}…$/);
+  expect(describeRun({ run: RUN, tasks: [task] })).toMatchObject({ costUsd: null, tasks: [{ costUsd: null }] });
+});
+
+test('a landed run names the setup to run, and not its deleted branch', () => {
+  const run = { ...RUN, ...IN_GIT, result: { ...NO_RESULT, into: 'main', setup: 'npm ci' } };
+  const { data, text } = runAnswer({ run, tasks: [MERGED], cursor: 0 }, []);
+  for (const view of [shown(run, MERGED).join('\n'), text, JSON.stringify(data)]) {
+    expect(view).toMatch(/run setup .* of main:.*npm ci/s);
+    expect(view).not.toContain(IN_GIT.branch);
+  }
 });

@@ -6,7 +6,7 @@ const unknown = { ...NO_USAGE, inputTokens: 10, unpricedTokens: 10 };
 const paid = { ...NO_USAGE, inputTokens: 10, costMicros: 1_500_000 };
 
 test.each([
-  { why: 'of no work', usage: NO_USAGE, text: '$0.00' },
+  { why: 'of an agent that reports nothing', usage: NO_USAGE, text: 'cost unknown' },
   { why: 'with a known price', usage: paid, text: '$1.50' },
   { why: 'with an unknown price', usage: unknown, text: 'cost unknown' },
   { why: 'of the first release with an unknown price', usage: { ...NO_USAGE, inputTokens: 10 }, text: 'cost unknown' },

@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest';
+import { liveLog } from '../../../../src/runs/read/run-log.ts';
+import type { TaskClient } from '../../../../src/swarm/client/run-view.ts';
+import { levelOf } from '../../../../src/tasks/commands/level.ts';
+import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
+
+test.each([6, 7])('a landing that needs setup is recorded with a command of level %i', async (level) => {
+  const levels: number[] = [];
+  const client = {
+    query: async () => ({ level }),
+    execute: async (command: unknown) => levels.push(levelOf(parseCommand(command))),
+  };
+  await liveLog(client as unknown as TaskClient).recordResult('plan', { into: 'main', setup: 'npm ci' });
+  expect(levels).toEqual([level]);
+});
