@@ -5,7 +5,7 @@ import type { RunJson } from '../tasks/run/run.ts';
 
 /** Whether the run has finished without changes, so that it has nothing to land. */
 export function isResultEmpty({ base, queue, state }: RunJson): boolean {
-  return state === 'finished' && queue?.head === base;
+  return state === 'finished' && queue != null && queue.head === base;
 }
 
 /** The result branch; null once it is deleted, because it has landed or is empty. */
