@@ -24,6 +24,7 @@ export async function readTaskPatch({ run, task }: FoundTask, destination: 'term
   const patch = await readPatch(task, await repositoryOf(run));
   const refusal = (cause: string) => new SwarmError('WRONG_STATE', `cannot show the changes of ${task.id}: ${cause}`);
   if (task.worktree === null) throw refusal('it does not use a worktree');
+  if (task.state === 'completed' && task.commit === null) throw refusal('it changed nothing');
   if (patch === undefined) throw refusal(`it is ${task.state}, and has no worktree or commit on this machine`);
   if (destination === 'terminal' || !task.reason.startsWith(HELD_BACK)) return patch;
   const command = `git diff ${patch.base.slice(0, 12)} ${task.commit?.slice(0, 12) ?? 'BRANCH'}`;
