@@ -55,5 +55,6 @@ function keyTable(keys: Keys): string {
 }
 
 function linkTo(path: string): string {
-  return `[${basename(path, '.md').replaceAll('-', ' ')}](${`../${path}`.replace('../reference/', '')})`;
+  const name = path.split('#')[1] ?? basename(path, '.md');
+  return `[${name.replaceAll('-', ' ')}](${`../${path}`.replace('../reference/', '')})`;
 }

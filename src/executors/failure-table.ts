@@ -24,7 +24,7 @@ const oneOf =
   (status: number): boolean =>
     statuses.includes(status);
 
-/** Within each step of `classify` the first matching rule applies. `docs/reference/model-errors.md` has the same table. */
+/** Within each step of `classify` the first matching rule applies. `docs/reference/errors.md` lists the codes. */
 const RULES: readonly Rule[] = [
   { failure: FAILED.MAX_TURNS, type: /^(error_max_turns|FatalTurnLimitedError)$/ },
   { failure: FAILED.BUDGET, type: /^error_max_budget_usd$/ },

@@ -188,7 +188,7 @@ export interface ExecutionResult {
   readonly durationMs: Millis;
   /** Total usage of this call. */
   readonly usage?: Usage;
-  /** Machine-readable error code, such as `RATE_LIMITED` or `BUDGET`. See `docs/reference/model-errors.md`. */
+  /** Machine-readable error code, such as `RATE_LIMITED` or `BUDGET`. See `docs/reference/errors.md`. */
   readonly code?: string;
   /** With `BROKEN_ANSWER`: the service or the network broke the response off, which is an outage. */
   readonly isInterrupted?: true;

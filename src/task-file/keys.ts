@@ -24,7 +24,7 @@ export interface Key {
   readonly description: string;
   readonly default?: string;
   readonly required?: true;
-  /** A page of the manual with details, relative to `docs/`. */
+  /** A page or section of the manual with details, relative to `docs/`. */
   readonly page?: string;
   /** The name of the value once it is read, if that has another unit. */
   readonly field?: keyof TaskSpec | keyof WorktreeSpec | 'outageLimitMs';
@@ -107,7 +107,7 @@ export const FILE_ONLY = {
     type: types.choice(['linear', 'merge']),
     default: '`linear`',
     description: "`linear` makes one commit per task. `merge` keeps each task's commits and adds a merge commit.",
-    page: 'reference/commits.md',
+    page: 'reference/git.md#what-is-committed',
     worktree: 'setting',
     flag: ['--history <style>', 'one commit per task (linear, the default), or merge commits'],
     surfaces: ['api', 'mcpRun'],
@@ -291,7 +291,7 @@ export const SHARED = {
   verify: {
     type: types.WORK,
     description: 'A shell command that must pass in a clean checkout before the work is merged, such as `npm test`.',
-    page: 'reference/proof.md',
+    page: 'guides/checks.md',
     worktree: 'setting',
     aliases: ['test', 'tests', 'check'],
     isFreeText: true,
@@ -304,7 +304,7 @@ export const SHARED = {
     default: '`false`',
     description:
       "The JUnit XML or TAP files that `verify` writes, from the task's directory. With `false`, tests are counted from its output.",
-    page: 'reference/test-counts.md',
+    page: 'reference/checks.md#test-counts',
     worktree: 'check',
     aliases: ['junit', 'report'],
     isFreeText: true,
@@ -316,7 +316,7 @@ export const SHARED = {
     default: '`hold`',
     description:
       '`allow` merges work without approval that skips or removes tests, or fails the earlier versions of tests that it edited.',
-    page: 'reference/earlier-tests.md',
+    page: 'reference/checks.md#earlier-tests',
     worktree: 'check',
     flag: ['--test-changes <policy>', 'allow or hold (the default) work that weakens or removes tests'],
     surfaces: ['api', 'mcpTask'],
@@ -326,7 +326,7 @@ export const SHARED = {
     default: '`hold`',
     description:
       '`allow` merges work without approval that loosens the settings or scripts that `verify` uses, or suppresses checks.',
-    page: 'reference/weakened-checks.md',
+    page: 'reference/checks.md#weakened-checks',
     worktree: 'check',
     flag: ['--check-changes <policy>', 'allow or hold (the default) work that loosens other checks'],
     surfaces: ['api', 'mcpTask'],
@@ -336,7 +336,7 @@ export const SHARED = {
     default: '`false`',
     description:
       'Whether a reviewer agent must approve the work before it is merged. A map also chooses the reviewer, and when it is called.',
-    page: 'guides/reviewer.md',
+    page: 'guides/checks.md#the-reviewer',
     worktree: 'check',
     aliases: ['reviewer'],
     flag: ['--review', 'have a reviewer agent approve the work of each task before it is merged'],
@@ -348,7 +348,7 @@ export const SHARED = {
     type: types.FILE_SIZE,
     default: `\`${limits.DEFAULT_MAX_FILE_BYTES / 2 ** 20}MiB\``,
     description: 'A larger file that the task adds needs approval.',
-    page: 'reference/held-back.md',
+    page: 'reference/checks.md#held-back-content',
     field: 'maxFileBytes',
     worktree: 'setting',
     surfaces: ['api'],

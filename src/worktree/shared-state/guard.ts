@@ -1,6 +1,6 @@
 /**
  * Keeps what all worktrees of a repository share intact: configuration, hooks, lock files, branches, tags and the stash.
- * See docs/reference/shared-git-state.md.
+ * See docs/reference/git.md.
  */
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
