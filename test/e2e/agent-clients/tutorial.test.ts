@@ -95,7 +95,7 @@ test('the commands of docs/tutorial.md print what it shows, and land three commi
   for (const step of steps.slice(0, -1)) await reader.follow(step);
 
   // It exits with 1 because the run needs review.
-  expect(reader.failed).toEqual(['raft-manager task watch --run plan']);
+  expect(reader.failed).toEqual(['raft-manager runs watch']);
   expect(git(top, 'log', '--format=%s').split('\n')).toEqual([
     'Revert "Describe the helpers"',
     'Describe the helpers',
