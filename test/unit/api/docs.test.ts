@@ -34,8 +34,7 @@ describe('docs/reference/api.md', () => {
   });
 
   test('names error codes that exist', () => {
-    const [, table = ''] = /^\| code \| means \|.*\n\|---\|---\|---\|\n((?:\|.*\n)+)/m.exec(PAGE) ?? [];
-    const named = [...table.matchAll(/`([A-Z_]{4,})`/g)].map(([, code]) => code);
+    const named = [...PAGE.matchAll(/`(?!RAFT_)([A-Z_]{4,})`/g)].map(([, code]) => code);
     expect(named).toContain('STALE_FENCE');
     expect(named.filter((code) => !Object.hasOwn(RETRY_SAFETY, code ?? ''))).toEqual([]);
   });
