@@ -54,7 +54,7 @@ export function defineRuns(runs: Command): void {
   withExamples(runs, 'raft-manager runs', 'raft-manager runs show', 'raft-manager runs watch');
 }
 
-/** Defines both 'land' and 'land'. */
+/** Defines both `land` and `runs land`. */
 export function defineLand(command: Command): Command {
   return withReach(command, 'raft-manager land', 'raft-manager land plan-1226-0605 --into main')
     .argument(
