@@ -4,8 +4,8 @@ import { code, fromHelp, page, table } from './markdown.ts';
 
 /** An option that at least this many commands have is described at the top. */
 const COMMON_FROM = 12;
-/** Fewer options that a command shares with an earlier one are described again. */
-const REFERENCE_FROM = 3;
+/** Options that a command shares with an earlier one are described again if that takes fewer characters than this. */
+const REFERENCE_FROM = 60;
 
 const INTRODUCTION = `\`raft-manager COMMAND --help\` prints the same text, with examples. A \`<time>\` is seconds, or a number with
 \`ms\`, \`s\`, \`m\` or \`h\`. See also the [task file](task-file.md), [environment variables](environment.md), and
@@ -123,7 +123,7 @@ function optionRows(command: Command, options: readonly Option[], first: Describ
   };
   const references = [...new Set(options.flatMap((option) => referenceOf(option) ?? []))]
     .map((reference) => ({ reference, shared: options.filter((option) => referenceOf(option) === reference) }))
-    .filter(({ shared }) => shared.length >= REFERENCE_FROM);
+    .filter(({ shared }) => shared.map((option) => rowOf(option, command)[1]).join('').length >= REFERENCE_FROM);
   const rows = options
     .filter((option) => !references.some(({ shared }) => shared.includes(option)))
     .map((option) => rowOf(option, command));

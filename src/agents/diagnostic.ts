@@ -20,7 +20,7 @@ export interface Diagnostic {
  */
 export type Severity = 'error' | 'warning' | 'info';
 
-/** Codes of the diagnostics about agent files. They are public, so never rename one. Remedies: `docs/reference/agent-files.md`. */
+/** Codes of the diagnostics about agent files. They are public, so never rename one. */
 export const SEVERITIES = {
   // The file as bytes and characters
   unreadable: 'error',
