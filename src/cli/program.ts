@@ -62,7 +62,7 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     load: async () => (await import('./commands/board.ts')).defineBoard,
   },
   config: {
-    summary: "show the project's settings, and where each comes from",
+    summary: "show the project's settings; --init finds and saves its checks",
     takes: '[options] [file]',
     load: async () => (await import('./commands/config.ts')).defineConfig,
   },
@@ -72,7 +72,7 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     load: async () => (await import('./commands/hooks.ts')).defineTrust,
   },
   doctor: {
-    summary: 'check the state directory for problems and suggest fixes',
+    summary: 'check git, the client, the sandbox, commands and stored data',
     takes: '[options] [dir]',
     load: async () => (await import('./commands/doctor.ts')).defineDoctor,
   },

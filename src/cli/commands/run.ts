@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { SwarmError } from '../../protocol/errors.ts';
+import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
 import type { PlanOptions } from '../../runs/host/plan.ts';
 import { planRun, previewOf } from '../../runs/host/plan.ts';
 import { planResume } from '../../runs/host/resume.ts';
+import { Project } from '../../runs/project.ts';
 import { DEFAULT_PLAN_FILE } from '../../shell/state-layout.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { warn } from '../exit.ts';
@@ -80,11 +81,22 @@ async function run(file: string | undefined, flags: Flags, command: Command): Pr
   if (!flags.resume) await askToTrustProject();
   if (flags.dryRun) return preview(file ?? defaultFile(), flags);
   const context = await runContext(flags);
+  if (!flags.resume && file === undefined) await warnAboutRepetition(new Project(context));
   if (!flags.resume)
     return startRun(await planRun({ path: file ?? defaultFile() }, flags, context), { context, flags });
   const resumed = await planResume({ file }, flags, context);
   warnAboutIgnoredFlags(command);
   return startRun(resumed, { context, flags });
+}
+
+/** A bare `run` is easily meant as "continue", and would pay for the same tasks again. */
+async function warnAboutRepetition(project: Project): Promise<void> {
+  const earlier = await project.unfinishedRunOf(DEFAULT_PLAN_FILE).catch(ifSwarmError);
+  if (earlier === undefined) return;
+  const command = `raft-manager runs ${earlier.state === 'running' ? 'watch' : 'resume'} ${earlier.id}`;
+  warn(
+    `starting all tasks of ${DEFAULT_PLAN_FILE} again, although it has an unfinished run; for that one, use "${command}"`,
+  );
 }
 
 function warnAboutIgnoredFlags(command: Command): void {

@@ -51,7 +51,8 @@ test('"stop --all" stops every run and the background swarm', async () => {
   project.write('plan.yaml', JSON.stringify({ tasks: [{ id: 'wait', run: 'while sleep 0.05; do :; done' }] }));
   await ok(project, ['up', '--agents', '1']);
   await ok(project, ['run', '--agents', '1', '--detach']);
-  await ok(project, ['run', '--agents', '1', '--detach']);
+  const second = await project.run(['run', '--agents', '1', '--detach']);
+  expect(second).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('it has an unfinished run') });
   expect(await project.run(['stop'])).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('specify one of') });
   expect(await json(project, ['stop', '--all'])).toMatchObject({
     runs: [{ state: 'interrupted' }, { state: 'interrupted' }],
