@@ -103,6 +103,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     'ae3455f58f4959d3180c53d157b9b1feab342ee6191bd2aa87073201318c040e',
     '713d03cedf06d40b062ccd4036abe3c133ac6dfa55dbe8502678474a9e4bcd17',
     '5311c6c9d5bb0673f4ccf05774442c06d0badd9399871772cec3656d723a97e5',
+    'a70fed6de8d6b1cf7d03c9b91ec5459200becfb525197eb0a61a8c50750060dd',
   ],
   'reviewer.md': ['eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7'],
   'security-manager.md': [

@@ -36,9 +36,11 @@ ${goal}
    rely on this conversation, acceptance (criteria that a reviewer can check) and files (the paths or globs that it will
    change). Use dependsOn for tasks that must complete first. If the user wants a task file to review first, run
    "raft-manager plan GOAL" instead, which writes plan.yaml, and pass that as file in the next step.
-3. Call run_start once with the goal and all tasks. Set verify to the project's test command, and setup to the command that
-   prepares a fresh checkout. Unless the user wants no reviewer, set reviewWhen to "findings": a reviewer agent then judges
-   changed tests and checks before the user is asked. The run starts its own agents, and gives each of them the goal.
+3. Call run_start once with the goal and all tasks. If the repository has a raft-manager.yaml, read it first, and omit every
+   key that it sets; only the user may change or trust it. Unless a file has them, set verify to the project's test command,
+   and setup to the command that prepares a fresh checkout. Unless the user wants no reviewer, set reviewWhen to "findings":
+   a reviewer agent then judges changed tests and checks before the user is asked. The run starts its own agents, and
+   gives each of them the goal.
 4. Call run_status with the run and the latest cursor as after, until the run is no longer running. To correct an agent
    while it works, call task_review with action tell, or with interrupt if its running tool must stop. The user can do the
    same with "raft-manager task tell".
