@@ -65,9 +65,11 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
     },
     async submit(tasks, key = randomUUID()) {
       const worktree = reviewedWorktree(machine, task.taskId);
-      const { goal, sandbox, sandboxHosts } = machine.tasks.get(task.taskId)?.spec ?? {};
+      const { env, envFrom, goal, sandbox, sandboxHosts } = machine.tasks.get(task.taskId)?.spec ?? {};
+      // The commands of the worktree need the variables.
+      const inherited = { goal, sandboxHosts, worktree, ...(worktree && { env, envFrom }) };
       const drafts = tasks.map((one) =>
-        present({ ...one, worktree, goal, sandbox: one.sandbox === 'strict' ? one.sandbox : sandbox, sandboxHosts }),
+        present({ ...one, ...inherited, sandbox: one.sandbox === 'strict' ? one.sandbox : sandbox }),
       );
       const given = parseCommand({ kind: 'submit', key, tasks: drafts });
       const command = (runId === undefined ? given : commandInRun(runId, given)) as SubmitCommand;

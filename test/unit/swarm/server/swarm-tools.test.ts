@@ -11,9 +11,10 @@ test.each([
 ])('a task that an agent submits $why', async ({ expected, own }) => {
   const log = new Log();
   log.ok({ kind: 'raise-level', level: 6 });
-  log.submit({ id: 'parent', prompt: 'Split the work.', worktree: own });
+  log.submit({ id: 'parent', prompt: 'Split the work.', worktree: own, envFrom: ['DB'] });
   const session = { execute: async (command: { kind: 'submit' }) => log.ok(command) };
   const options = { machine: log.machine, session, instanceId: 'n1' } as unknown as SwarmToolsOptions;
   await createSwarmTools(options, { taskId: 'parent', fence: 1 }).submit([{ id: 'child', prompt: 'Do a part.' }]);
   expect(log.task('child').spec.worktree).toEqual(expected);
+  expect(log.task('child').spec.envFrom).toEqual(expected && ['DB']);
 });
