@@ -114,6 +114,7 @@ function drafted(plan: GoalPlan, warnings: readonly string[]): DraftedPlan {
     choices,
     stages: plan.stages.map((ids) => ids.flatMap((id) => tasks.get(id) ?? [])),
     into,
+    ...present({ pr: plan.pr }),
     ...costOf(usage ?? null),
     warnings,
   };

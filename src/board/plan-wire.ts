@@ -52,6 +52,8 @@ export interface DraftedPlan extends Required<EditedPlan> {
   readonly stages: readonly (readonly PlannedTask[])[];
   /** The branch that the result lands on; null if it stays on the run's branch. */
   readonly into: string | null;
+  /** The result becomes a pull request instead, with `into` as its base. */
+  readonly pr?: boolean;
   /** The planner's usage, as in `Card`. */
   readonly costUsd: number | null;
   readonly costIsPartial: boolean;

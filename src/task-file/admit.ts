@@ -86,7 +86,7 @@ export function admitTasks(input: TaskInput, besides: Besides = {}): TaskFile {
   if (isInline) refuseInline(problems);
   else {
     checkHostsAllowed(tasks, { given, project }, problems);
-    checkWebhookAllowed(entries?.get('notify'), given, problems);
+    checkWebhookAllowed(entries?.get('notify'), { ...project, ...given }, problems);
     const areAllShared = tasks.length > 0 && tasks.every(({ steps }) => steps === undefined);
     if (entries !== undefined && areAllShared) rejectWorktreeKeys(entries, FILE_KEYS, problems);
     checkGraph(tasks, { known, place }, problems);

@@ -123,7 +123,7 @@ function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
             id="plan-budget"
             inputMode="decimal"
             autocomplete="off"
-            placeholder="no limit"
+            placeholder="optional"
             value={budget}
             onInput={({ currentTarget }) => changeDraft({ budget: currentTarget.value })}
           />

@@ -11,7 +11,7 @@ interface Draft {
   readonly executor: string;
   readonly planner: string;
   readonly model: string;
-  /** In US dollars, as typed; empty for no limit. */
+  /** In US dollars, as typed; empty for that of the plan or the project file, if any. */
   readonly budget: string;
   readonly hardBudget: boolean;
   /** The latest valid plan. */

@@ -7,7 +7,8 @@ import { cost, visible } from './format.ts';
 const NAMES = { client: 'Client', setup: 'Setup', verify: 'Verify' } as const;
 
 export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
-  const { choices, into, stages, warnings } = plan;
+  const { choices, into, pr, stages, warnings } = plan;
+  const landing = into === null ? 'stays on its branch until you land it' : `lands on ${visible(into)}`;
   return (
     <>
       <dl class="evidence">
@@ -22,7 +23,7 @@ export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
         ))}
         <div>
           <dt>Result</dt>
-          <dd>{into === null ? 'stays on its branch until you land it' : `lands on ${visible(into)}`}</dd>
+          <dd>{pr ? `is pushed as a pull request for ${visible(into ?? 'the default branch')}` : landing}</dd>
         </div>
         {cost(plan) !== '' && (
           <div>

@@ -7,6 +7,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { allowProjectFile, readProjectFile } from '../../runs/config/project-file.ts';
 import { type RegistryFile, readRegistryFile } from '../../sandbox/repository-registries.ts';
 import { plainLines } from '../../shell/plain-text.ts';
+import { realPathOf } from '../../swarm/data-dir/discovery.ts';
 import { PROJECT_FILE_NAME } from '../../task-file/project-keys.ts';
 import { EXIT, warn } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
@@ -73,7 +74,8 @@ interface Subject {
 }
 
 async function loadSubject(file: string): Promise<Subject> {
-  if (basename(file) === PROJECT_FILE_NAME) {
+  // A decision applies to the target of a link.
+  if ([file, realPathOf(file)].some((path) => basename(path) === PROJECT_FILE_NAME)) {
     const source = await readProjectFile(resolve(file));
     if (source !== undefined) return { source, lines: ['settings:', ...projectKeyLines(source)], details: {} };
     throw new SwarmError('BAD_INPUT', `${file} has \`tasks\`, so it is a task file, which needs no permission`);

@@ -48,7 +48,9 @@ Examples:
   raft-manager run tasks.yaml --agents 5 --agent-file .claude/agents/builder.md --json`,
     )
     .action(run);
-  const noInto = new Option('--no-into', 'leave the result on its branch, even if a file has `into`').conflicts('into');
+  const noInto = new Option('--no-into', 'leave the result on its branch, even if a file has `into` or `pr`').conflicts(
+    'into',
+  );
   withWorktrees(command).addOption(Object.assign(noInto, { negate: false }));
   for (const option of bootstrapOptions()) command.addOption(option);
 }

@@ -61,7 +61,7 @@ export function defineLand(command: Command): Command {
       '[run]',
       'a finished or cancelled run: its id, or a unique prefix (default: the only finished run that has not landed)',
     )
-    .option('--into <branch>', "branch to land on (default: the run's target, or the current branch)")
+    .option('--into <branch>', "branch to land on (default: the run's pull request or target, or the current branch)")
     .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
     .addOption(prePushOption())
     .option('--with-base', 'also land the commits that the run builds on and the target lacks')
@@ -86,6 +86,7 @@ function resumeCommand(): Command {
     .description('resume a stopped run, and retry its failed and parked tasks')
     .argument('[run]', `${RUN} (default: the latest stopped run)`)
     .option('--pr', 'push the result and open or update a pull request with gh')
+    .option('--no-pr', 'open no pull request, even if a file asks for one')
     .addOption(prePushOption())
     .action(resumeRun);
   withKeyFlags(command, ['outageLimit']);

@@ -87,7 +87,7 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
     ...taskLines(plan, tableOptions()),
     '',
     ...choiceLines(plan.choices),
-    ...settingLines([targetSetting(flags.into === false ? undefined : plan.into), ...usageSettings(plan)]),
+    ...settingLines([targetSetting(flags.into === false ? {} : plan), ...usageSettings(plan)]),
     '',
     savedLine(flags),
   ]);

@@ -22,9 +22,7 @@ export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEn
     ['review', reviewText(run)],
     ['sandbox', await sandboxText(run, environment)],
     ['budget', limits.join(', ') || 'none; --budget-usd sets one'],
-    worktrees?.pullRequest === undefined
-      ? targetSetting(run.into)
-      : ['into', `a pull request for ${run.into ?? 'the default branch'}`],
+    targetSetting({ ...run, pr: worktrees?.pullRequest !== undefined }),
   ];
 }
 

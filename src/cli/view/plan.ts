@@ -56,7 +56,8 @@ export function ownCommandLines({ choices, tasks }: GoalPlan): readonly string[]
   );
 }
 
-export function targetSetting(into: string | undefined): Setting {
+export function targetSetting({ into, pr }: Pick<GoalPlan, 'into' | 'pr'>): Setting {
+  if (pr) return ['into', `a pull request for ${into ?? 'the default branch'}`];
   return ['into', into ?? 'none; the result stays on its branch until "raft-manager land"'];
 }
 

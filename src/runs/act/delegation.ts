@@ -8,11 +8,12 @@ import type { Decision } from '../../tasks/task/decision.ts';
 import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
 import type { UsageLimits } from '../../tasks/task/usage.ts';
 import { loadProjectFile } from '../config/project-file.ts';
-import { checkRunWithin, checkTasksWithin } from '../config/restrictions.ts';
+import { checkLandingWithin, checkRunWithin, checkTasksWithin } from '../config/restrictions.ts';
 import type { RunContext } from '../context.ts';
 import { detachRun, UNATTENDED } from '../host/detach.ts';
 import { type PlannedRun, planRun } from '../host/plan.ts';
 import { planResume } from '../host/resume.ts';
+import { settingsOf } from '../host/settings.ts';
 import { type LandOptions, landEndedRun } from '../land/land-ended.ts';
 import type { Landing } from '../land/landing.ts';
 import { Project } from '../project.ts';
@@ -129,11 +130,12 @@ export class DelegatedRuns {
     return cancelRun(await this.#project.run(name), this.#delegate.names[0]);
   }
 
-  /** @throws SwarmError OWN_WORK if the session worked on a merged task of the run. */
+  /** @throws SwarmError OWN_WORK if the session worked on a merged task of the run; as `checkLandingWithin`. */
   async land(name: string, options: LandOptions): Promise<Landing> {
     const run = await this.#project.run(name);
     const merged = (await run.tasks()).filter((task) => task.merged);
     checkNotWorker('land', merged, this.#delegate.names);
+    checkLandingWithin(settingsOf(this.#context.project, run.record), options);
     return landEndedRun(run, { ...options, beforeAgent: (planned) => this.#withinLimits(planned) });
   }
 

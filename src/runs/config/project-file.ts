@@ -6,10 +6,8 @@ import type { Environment } from '../../hooks/environment.ts';
 import type { HookSource, TrustVerdict } from '../../hooks/trust.ts';
 import { ifBadInput, SwarmError } from '../../protocol/errors.ts';
 import { sha256Of } from '../../shell/digest.ts';
-import { isWithin } from '../../shell/files.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { workingTreesAround } from '../../shell/state-layout.ts';
-import { realPathOf } from '../../swarm/data-dir/discovery.ts';
 import { EXECUTION_KEYS, pickFields } from '../../task-file/fields.ts';
 import type { ProjectContent } from '../../task-file/project-file.ts';
 import { PROJECT_FILE_NAME } from '../../task-file/project-keys.ts';
@@ -92,10 +90,10 @@ export async function readProjectFile(path: string): Promise<ProjectFile | undef
   }
   const { readTaskText } = await import('../../task-file/task-file.ts');
   const text = await readTaskText(path);
-  // Errors would quote the target, and a clone could borrow the trust of another project's file.
-  if (!isWithin(realPathOf(dirname(path)), realPathOf(path))) {
+  // Errors would quote the target, and the link would borrow its trust, which may have been given for another purpose.
+  if (lstatSync(path).isSymbolicLink()) {
     if (/^\s*"?tasks"?:/m.test(text)) return undefined;
-    throw new SwarmError('BAD_INPUT', `${path} links to a file outside the project; replace the link with a copy`);
+    throw new SwarmError('BAD_INPUT', `${path} is a symbolic link; replace it with a copy`);
   }
   const content = (await import('../../task-file/project-file.ts')).parseProjectFile(path, text);
   const source = { path, sha256: sha256Of(text) };

@@ -8,6 +8,7 @@ import { quoted } from '../../task-file/problems.ts';
 import { PROJECT_FILE_NAME, PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '../../task-file/project-keys.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
+import type { RunSettings } from '../host/settings.ts';
 
 type Rules = { readonly [Key in ProjectKey]?: boolean };
 
@@ -22,6 +23,7 @@ function taskRules(keys: ProjectKeys, project: ProjectKeys): Rules {
       (keys.sandboxHosts ?? []).some((host) => !project.sandboxHosts?.includes(host)),
     env: Object.entries(project.env ?? {}).some(([name, value]) => keys.env?.[name] !== value),
     envFrom: (project.envFrom ?? []).some((name) => !keys.envFrom?.includes(name)),
+    retries: exceeds(keys.retries, project.retries),
     timeout: exceeds(keys.timeoutMs, project.timeoutMs),
     maxTurns: exceeds(keys.maxTurns, project.maxTurns),
     ...(keys.workspace === 'worktree' && worktreeRules(keys, project)),
@@ -76,6 +78,17 @@ export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
     pr: project.pr === true && keys.pr === false,
   };
   rejectLoosened(rules, 'the run');
+}
+
+/** @throws SwarmError BAD_INPUT if the project asks for pull requests, and this landing would update a local branch. */
+export function checkLandingWithin(
+  { besides, worktrees }: RunSettings,
+  { into, pr }: { readonly into?: string | undefined; readonly pr?: boolean | undefined },
+): void {
+  const opensPullRequest = pr ?? (into === undefined && worktrees?.pullRequest !== undefined);
+  if (opensPullRequest || !besides.project?.pr) return;
+  const message = `${PROJECT_FILE_NAME} asks for a pull request; set pr, or ask the user to run "raft-manager land --into BRANCH"`;
+  throw new SwarmError('BAD_INPUT', message);
 }
 
 function rejectLoosened(rules: Rules, subject: string): void {

@@ -46,7 +46,7 @@ export function sourcesText(
     [file.origin.name, file.topLevel],
     [PROJECT_FILE_NAME, project],
   ] as const;
-  const replaced = new Set(options.noInto ? ['into'] : []);
+  const replaced = new Set(options.noInto ? ['into', ...(options.pr ? [] : ['pr'])] : []);
   const parts = layers.flatMap(([source, keys]) => {
     const names = Object.keys(writeKeys(PROJECT_KEYS, keys)).filter((name) => !replaced.has(name));
     for (const name of names) if (name !== 'env' && name !== 'envFrom') replaced.add(name);

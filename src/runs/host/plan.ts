@@ -10,7 +10,12 @@ import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import type { Roster } from '../../swarm/data-dir/roster.ts';
 import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
 import { stepsIn } from '../../swarm/hosting/agent-commands.ts';
-import { type BootstrapOptions, planFromOptions, workforceFrom } from '../../swarm/hosting/bootstrap.ts';
+import {
+  type BootstrapOptions,
+  planFromOptions,
+  workerExecutors,
+  workforceFrom,
+} from '../../swarm/hosting/bootstrap.ts';
 import { admitTasks, type TaskFile } from '../../task-file/admit.ts';
 import { pickFields, START_KEYS, taskDefaults } from '../../task-file/fields.ts';
 import { keysForExecutor } from '../../task-file/project-keys.ts';
@@ -140,7 +145,8 @@ async function admitPlan(
   const input = await openTasks(source);
   const keys = await projectKeysForRun(context);
   if (keys === undefined) return { besides, parsed: admitTasks(input, besides) };
-  const project = keysForExecutor(keys, given.executor);
+  const clients = (await workerExecutors(given)).filter((name) => name !== 'command');
+  const project = clients.reduce(keysForExecutor, keys);
   const parsed = admitTasks(input, { ...besides, project });
   inform(sourcesText(parsed, { options: given, project }));
   // The URL of a webhook is a secret, which must stay out of the log.

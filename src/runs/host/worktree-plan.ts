@@ -26,7 +26,7 @@ import type { RunSettings } from './settings.ts';
 export interface WorktreeOptions extends KeyOptions {
   /** The git remote through which instances on several machines share branches. */
   readonly remote?: string;
-  /** Leave the result on its branch, even if a file has `into`. */
+  /** Leave the result on its branch, even if a file has `into` or `pr`. */
   readonly noInto?: boolean;
   /** False skips the user's pre-push hook for the pull request. */
   readonly prePush?: boolean;
@@ -88,9 +88,10 @@ export async function planWorktrees(
   });
   for (const note of notes) warn(note);
   const { prePush, remote } = options;
-  const into = options.noInto ? undefined : (options.into ?? file.into);
+  const delivery = options.noInto ? undefined : file;
+  const { into = delivery?.into, pr = delivery?.pr } = options;
   if (into !== undefined) await checkBranchName({ repository }, into);
-  const pullRequest = (options.pr ?? file.pr) ? await findPullRequestTarget(repository, into) : undefined;
+  const pullRequest = pr ? await findPullRequestTarget(repository, into) : undefined;
   const given = mergeOptionsOf(options);
   const effective = { ...mergeOptionsOf(file), ...given };
   const branch = await currentBranch({ repository });

@@ -67,6 +67,8 @@ export interface GoalPlan {
   /** The client, `setup` and `verify`, as they apply to `text`. */
   readonly choices: readonly Choice[];
   readonly into?: string;
+  /** The result is pushed and opened as a pull request, with `into` as its base. */
+  readonly pr?: boolean;
   /** The whole request, if it is too long to be the goal. A revision needs it. */
   readonly specification?: string;
   /** Of the planner, including earlier revisions. Absent if its executor reports none. */

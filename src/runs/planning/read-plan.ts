@@ -23,7 +23,7 @@ export async function readPlan(
   { cwd, environment, warn }: Pick<RunContext, 'cwd' | 'environment' | 'warn'>,
 ): Promise<GoalPlan> {
   const project = (await loadProjectFile({ cwd, environment }))?.keys ?? {};
-  const { defaults, executor, into, tasks, warnings } = parseTaskFile(name, text, { project });
+  const { defaults, executor, into, pr, tasks, warnings } = parseTaskFile(name, text, { project });
   for (const warning of warnings) warn(warning);
   const choiceOf = (what: Choice['what'], value: string | null): Choice =>
     [...earlier, projectChoice(what, project)].find((one) => one?.what === what && one.value === value) ?? {
@@ -39,7 +39,7 @@ export async function readPlan(
     stages: stagesOf(tasks),
     executor: executorOf(client) ?? null,
     choices: [client, choiceOf('setup', defaults.setup ?? null), choiceOf('verify', defaults.verify ?? null)],
-    ...present({ into, planner, specification, usage }),
+    ...present({ into, planner, pr, specification, usage }),
   };
 }
 

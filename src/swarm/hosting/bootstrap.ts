@@ -95,13 +95,18 @@ export async function planFromOptions(
  * @throws SwarmError BAD_INPUT or HOOK_DENIED, as `planFromOptions`.
  */
 export async function workforceFrom(options: BootstrapOptions): Promise<Workforce> {
+  return createWorkforce(await workerExecutors(options));
+}
+
+/** The executors that the options or their agent files name; otherwise `command`. */
+export async function workerExecutors(options: BootstrapOptions): Promise<readonly ExecutorName[]> {
   const { agentFile = [], executor, worker } = options;
   checkWorkers(options);
-  if (worker !== undefined || executor !== undefined) return createWorkforce(worker ?? [executor ?? 'command']);
+  if (worker !== undefined || executor !== undefined) return worker ?? [executor ?? 'command'];
   const { loadAgentFile } = await import('../../agents/load.ts');
   const definitions = await Promise.all(agentFile.map((path) => loadAgentFile(path)));
   const wanted = await Promise.all(definitions.map(executorIn));
-  return createWorkforce(wanted.length === 0 ? ['command'] : wanted.map((name) => name ?? 'command'));
+  return wanted.length === 0 ? ['command'] : wanted.map((name) => name ?? 'command');
 }
 
 /** @throws SwarmError BAD_INPUT for options that contradict each other. */

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { SwarmClient } from '../../../src/api/swarm-client.ts';
@@ -47,6 +48,8 @@ test('a terminal asks about the file, and a run keeps what it read at its start'
 
 test('every surface gives the tasks of the default run the same settings', async () => {
   const { project, repository } = configuredProject();
+  symlinkSync(NAME, join(repository.top, '.npmrc'));
+  expect((await project.run(['trust', '.npmrc'])).stderr).toContain('is a symbolic link');
   await ok(project, ['trust', NAME]);
   await ok(project, ['up']);
   const board = await startBoard(project, [], { cwd: repository.top });

@@ -53,3 +53,9 @@ test('--sandbox strict keeps the hosts that the user has allowed', () => {
   const { tasks } = admit('sandboxHosts: [db.test]', '', { given: { sandbox: 'strict' } });
   expect(tasks).toMatchObject([{ sandboxHosts: ['db.test'] }]);
 });
+
+test("a task file cannot add a webhook to the project's strict sandbox", () => {
+  const notify = 'notify: http://127.0.0.1:1/';
+  expect(() => admit('sandbox: strict', notify)).toThrow('cannot add a webhook');
+  expect(admit(`sandbox: strict\n${notify}`, '').notify).toBeDefined();
+});

@@ -5,8 +5,10 @@ import { parse } from 'yaml';
 import { openTrustStore } from '../../../../src/executors/trust/hook-policy.ts';
 import { effectiveConfig } from '../../../../src/runs/config/effective.ts';
 import { allowProjectFile, loadProjectFile } from '../../../../src/runs/config/project-file.ts';
+import { checkLandingWithin } from '../../../../src/runs/config/restrictions.ts';
 import { planRun } from '../../../../src/runs/host/plan.ts';
 import { draftPlan } from '../../../../src/runs/planning/draft.ts';
+import { readPlan } from '../../../../src/runs/planning/read-plan.ts';
 import { sha256Of } from '../../../../src/shell/digest.ts';
 import { BOOTSTRAP_DEFAULTS } from '../../../../src/swarm/hosting/bootstrap.ts';
 import { openPlayground, recorded, startSwarm } from '../../../support/claude-code/playground.ts';
@@ -53,7 +55,15 @@ test('a directory without git has a project file, whose trust a link cannot borr
   await writeAllowed(folder, 'agents: 1');
   expect([await agentsIn(folder), await agentsIn(top)]).toEqual([1, undefined]);
   symlinkSync(join(folder, NAME), join(top, NAME));
-  await expect(agentsIn(top)).rejects.toThrow('links to a file outside the project');
+  await expect(agentsIn(top)).rejects.toThrow('is a symbolic link');
+});
+
+test('allowing another file of the repository does not allow the commands in it', async () => {
+  const { top } = new TestRepository();
+  write(top, { '.npmrc': 'verify: make' });
+  symlinkSync('.npmrc', join(top, NAME));
+  await openTrustStore().allow({ path: join(top, '.npmrc'), sha256: sha256Of('verify: make') });
+  await expect(agentsIn(top)).rejects.toThrow('is a symbolic link');
 });
 
 test('settings under the extension .yml are not ignored', async () => {
@@ -124,7 +134,7 @@ test("a session's tasks get the defaults, and its model cannot loosen them", asy
   const tasks = [{ id: 'a', run: 'true' }];
   play.write(NAME, 'timeout: 1m');
   for (const tool of ['run_start', 'task_submit']) expect(await mcp.refusal(tool, { tasks })).toBe('HOOK_DENIED');
-  await writeAllowed(play.folder, 'timeout: 1m\nbudgetUsd: 1');
+  await writeAllowed(play.folder, 'timeout: 1m\nbudgetUsd: 1\nretries: 0');
   play.write('plan.json', JSON.stringify({ budgetUsd: 2, tasks }));
   const longer = [{ run: 'true', timeout: 61 }];
   for (const [tool, input] of [
@@ -132,6 +142,7 @@ test("a session's tasks get the defaults, and its model cannot loosen them", asy
     ['run_start', { file: 'plan.json' }],
     ['run_start', { tasks: longer }],
     ['task_submit', { tasks: longer }],
+    ['task_submit', { tasks: [{ run: 'true', retries: 1 }] }],
   ] as const) {
     expect(JSON.stringify(await mcp.ask(tool, input))).toContain('which only the user may do');
   }
@@ -139,4 +150,28 @@ test("a session's tasks get the defaults, and its model cannot loosen them", asy
   await play.hook(recorded('TaskCreated'));
   const specs = (await client.query({ kind: 'tasks' })).map(({ id }) => client.query({ kind: 'spec', id }));
   expect(await Promise.all(specs)).toMatchObject([{ timeoutMs: 60_000 }, { timeoutMs: 60_000 }]);
+});
+
+test('a plan shows `pr`, --no-into turns it off, and a model cannot land without it', async () => {
+  const bench = new PlanningBench(FILES);
+  await writeAllowed(bench.repository.top, 'pr: true\ninto: main');
+  const source = { name: 'p', text: 'tasks: [{id: a, run: x}]' };
+  expect(await readPlan(source, 'p', bench.context())).toMatchObject({ into: 'main', pr: true });
+  const { into, settings } = await planRun(source, { ...BOOTSTRAP_DEFAULTS, noInto: true }, bench.context());
+  expect([into, settings.worktrees?.pullRequest]).toEqual([undefined, undefined]);
+  for (const options of [{}, { into: 'main' }]) {
+    expect(() => checkLandingWithin(settings, options)).toThrow('asks for a pull request');
+    expect(() => checkLandingWithin(settings, { ...options, pr: true })).not.toThrow();
+  }
+});
+
+test("workers with another executor do not get the project's model", async () => {
+  const bench = new PlanningBench(FILES);
+  await writeAllowed(bench.repository.top, 'executor: "exec: cat"\nmodel: large');
+  const modelWith = async (executor: `exec:${string}`) => {
+    const options = { ...BOOTSTRAP_DEFAULTS, worker: ['command', executor] as const };
+    return (await planRun({ name: 'p', text: 'tasks: [{id: a, prompt: x}]' }, options, bench.context())).tasks[0]
+      ?.model;
+  };
+  expect([await modelWith('exec: cat'), await modelWith('exec: true')]).toEqual(['large', undefined]);
 });
