@@ -29,8 +29,8 @@ export type Verification = Pick<WorktreeSpec, 'verify' | 'directory' | 'testRepo
 const MAX_FINDINGS = 20;
 
 /**
- * Finds the differences between two trees that weaken how the second is verified. The tests in `omitted` paths may not have
- * run on the first, so their counts cannot show a loss.
+ * Finds the differences between two trees that weaken how the second is verified. A change in `omitted` paths makes
+ * further tests run on the second, so that counts cannot show a loss.
  */
 export async function compareChecks(
   comparison: Comparison,
@@ -50,8 +50,9 @@ export async function compareChecks(
   const wasHidden = (await hidingIn(comparison.before, was)) !== undefined;
   const newHiding = wasHidden ? undefined : await hidingIn(comparison.after, is);
   const counted = wasHidden || newHiding !== undefined ? [] : reporting;
+  const isWidened = [...comparison.changed.keys()].some((path) => isOmitted(omitted, path));
   const isCounted = (path: string): boolean =>
-    !isOmitted(omitted, path) && (hasReport || counted.some((step) => countedFiles(step)?.test(path)));
+    !isWidened && (hasReport || counted.some((step) => countedFiles(step)?.test(path)));
   const steps: Steps = {
     was: await withMentioned(comparison.before, was),
     is: await withMentioned(comparison.after, is),

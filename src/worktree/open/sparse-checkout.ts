@@ -15,7 +15,7 @@ import {
   outermostSkipped,
   withoutChanged,
 } from '../../git/omitted-paths.ts';
-import { gitFolder, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
+import { commitOf, gitFolder, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { loadIndex } from '../../git/temporary-index.ts';
 import { cp, makeTemporaryFolder, rm } from '../../shell/files.ts';
 import { gitFolderOf, gitSettings, runGit } from '../../shell/git.ts';
@@ -56,16 +56,25 @@ export async function widenCheckout(worktree: Worktree): Promise<void> {
   replaceFile(patternFile(gitDir), ALL_FILES + exclusions.join(''));
 }
 
-/** Of `omitted`, what no unpublished commit changes, and what no command has checked out or written to. */
+/** Of `omitted`, what none of `commitsToVerify` changes, and what no command has checked out or written to. */
 async function unneededPaths(worktree: Worktree, omitted: OmittedPaths): Promise<OmittedPaths> {
   if (omitted.size === 0) return omitted;
-  const unpublished = ['rev-list', '--ignore-missing', 'HEAD', '--not', '--exclude=*/raft/*', '--remotes', '--'];
-  const commits = (await gitIn(worktree, unpublished)).stdout.match(/\w+/g) ?? [];
-  const changes = await new Objects(worktree.place, undefined).changesOf(commits);
+  const changes = await new Objects(worktree.place, undefined).changesOf(await commitsToVerify(worktree));
   const unchanged = withoutChanged(omitted, [...changes.values()].flat());
   const entries = await listIndex(worktree.path);
   if (entries.length === 0) return unchanged;
   return outermostSkipped(entries, (path) => isOmitted(unchanged, path) && !existsSync(join(worktree.path, path)));
+}
+
+/** The unpushed commits of `HEAD`, and the pushed ones that they merge, unless the user's or a default branch has them. */
+async function commitsToVerify(worktree: Worktree): Promise<readonly string[]> {
+  const list = async (...selection: readonly string[]): Promise<readonly string[]> =>
+    (await gitIn(worktree, ['rev-list', '--ignore-missing', 'HEAD', ...selection, '--'])).stdout.match(/\w+/g) ?? [];
+  const unpushed = ['--not', '--exclude=*/raft/*', '--remotes'];
+  const oldest = (await list('--first-parent', ...unpushed)).at(-1);
+  if (oldest === undefined) return [];
+  const userHead = (await commitOf(worktree.place, 'HEAD')) ?? `${oldest}^`;
+  return [...(await list(...unpushed)), ...(await list('--not', `${oldest}^`, userHead, '--remotes=*/HEAD'))];
 }
 
 /** Rebuilds the lost index of a worktree from `HEAD`. Omitted files that it lacks do not count as deleted. */

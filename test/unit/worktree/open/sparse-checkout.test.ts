@@ -106,6 +106,7 @@ async function partialClone() {
     'web/package.json': '{}',
     'web/.gitattributes': '* text\n',
     '[id] */f': 'f',
+    'lib/a.test.js': "test('a', () => {});\n",
     'shop/test/c.test.js': "test('c', () => {});\n",
   });
   const clone = join(origin.folder, 'clone');
@@ -150,6 +151,30 @@ test('a change outside a sparse partial clone is committed, and verified with it
   await makeClean(checkout, commit);
   for (const { release } of [checkout, worktree]) release();
   expect(missingIn(checkout.path)).toEqual(['web/e']);
+});
+
+test('a pushed branch that a task has merged is verified with the directories that it changes', async () => {
+  const { git, origin, place } = await partialClone();
+  origin.git('checkout', '--quiet', '-b', 'feature');
+  const feature = origin.commit({ 'shop/c': 'broken' });
+  origin.git('checkout', '--quiet', 'main');
+  git('fetch', '--quiet');
+  const checkout = await openCheckout(place);
+  await makeClean(checkout, git('commit-tree', '-m', 'task', '-p', 'main', '-p', feature, `${feature}^{tree}`));
+  expect(missingIn(checkout.path)).toEqual(['web/e']);
+  // As the base of a run, it is not the work of a task.
+  await makeClean(checkout, git('commit-tree', '-m', 'task', '-p', feature, `${feature}^{tree}`));
+  checkout.release();
+  expect(missingIn(checkout.path)).toEqual(OUTSIDE);
+});
+
+test('the tests of a directory that a task brings into a sparse partial clone do not make up for removed ones', async () => {
+  const worktree = await openWorktree((await partialClone()).place, 't');
+  write(worktree.path, { 'lib/a.test.js': '', 'shop/new': 'new' });
+  const commit = await committed(worktree);
+  const findings = await findWeakenedChecks(worktree, { commit, spec: { verify: 'node --test' } });
+  worktree.release();
+  expect(findings).toMatchObject([{ about: 'tests' }]);
 });
 
 test('the files that a merged base has outside a sparse partial clone are not downloaded', async () => {
