@@ -1,12 +1,13 @@
 /** Gives a worktree its own copy of the files that it shares with a package cache or another checkout. */
 import { isUtf8 } from 'node:buffer';
-import { constants, type Dirent, existsSync, lstatSync, statSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { constants, type Dirent, existsSync, lstatSync, readlinkSync, statSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { ifCode, orElse } from '../../protocol/errors.ts';
 import { canonical, entriesIn, readSettings } from '../../sandbox/paths.ts';
 import { cp, isWithin, rename, rm, symlink } from '../../shell/files.ts';
+import { shellWord } from '../../shell/processes.ts';
 import { isDependencyPath } from '../commit/dependency-folders.ts';
 import { draftOf, replaceFile } from '../shared-state/store.ts';
 import { checkoutPattern, counterpartOf, type Redirection, redirectionTo } from './other-checkouts.ts';
@@ -66,9 +67,16 @@ async function unshareLink(worktree: Worktree, link: string, since: number): Pro
   const redirection = redirectionTo(worktree);
   const { top } = redirection;
   const counterpart = counterpartOf(redirection, link);
-  if (counterpart === undefined || lstatSync(link).ctimeMs < since) return;
+  // Wherever it is, the user's environment may import their checkout, and would receive what `setup` installs.
+  const isIncludedEnvironment = since === 0 && existsSync(join(link, 'pyvenv.cfg')) && !isWithin(top, canonical(link));
+  if ((counterpart === undefined && !isIncludedEnvironment) || lstatSync(link).ctimeMs < since) return;
   const tracked = await gitIn(worktree, ['--literal-pathspecs', 'ls-files', '--', relative(top, link)]);
   if (tracked.stdout !== '') return;
+  if (counterpart === undefined) {
+    const checkouts = [canonical(link), resolve(dirname(link), readlinkSync(link))];
+    await replaceWithCopy(link);
+    return relocateEnvironment({ checkouts, top: link }, link);
+  }
   if (existsSync(counterpart) && isWithin(top, canonical(counterpart))) {
     await rm(link);
     return symlink(relative(dirname(link), canonical(counterpart)) || '.', link);
@@ -87,6 +95,14 @@ function relocateEnvironment({ checkouts, top }: Redirection, prefix: string): v
     const bytes = readSettings(file);
     const text = bytes !== undefined && isUtf8(bytes) ? bytes.toString() : '';
     const relocated = text.replace(checkoutPattern(checkouts), () => top);
-    if (relocated !== text) replaceFile(file, relocated, { mode: statSync(file).mode });
+    if (relocated !== text) replaceFile(file, withQuotedInterpreter(relocated), { mode: statSync(file).mode });
   }
+}
+
+/** A `#!` line cannot have a path with a space. The replacement is a command for sh, and a string for Python. */
+function withQuotedInterpreter(script: string): string {
+  return script.replace(
+    /^#!(.* .*\/bin\/python[\d.]*)\n/,
+    (_, python) => `#!/bin/sh\n'''exec' ${shellWord(python)} "$0" "$@" #'''\n`,
+  );
 }

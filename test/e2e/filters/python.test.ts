@@ -73,6 +73,15 @@ test('an environment that .worktreeinclude copies replaces the active one', asyn
   expect(await verify('command -v shop; shop')).toBe(`${path}/.venv/bin/shop\n${path}/src/shop.py`);
 });
 
+test("an included link to an environment elsewhere neither imports the user's checkout nor changes that environment", async () => {
+  const { repository, user } = await installed({ prefix: '../venv' });
+  user('ln -s "$(dirname "$PWD")/venv" .venv; printf ".venv\\n" >.worktreeinclude');
+  const { path, verify } = await openTask(repository);
+  expect(await verify('.venv/bin/shop')).toBe(`${path}/src/shop.py`);
+  expect(await verify(`${CREATE} .venv && .venv/bin/${INSTALL} . && .venv/bin/shop`)).toContain(`${path}/.venv/lib`);
+  expect(user('shop')).toBe(`${repository.top}/src/shop.py`);
+});
+
 test('a run refuses an environment by its path, and rejects broken work with the active one', async () => {
   const { repository, user, variables } = await installed();
   const { folder, top } = repository;
