@@ -222,6 +222,9 @@ async function runTool(lock: LockFile, step: ToolStep): Promise<LockFailure | un
   const [, ...args] = tool.command;
   const before = new Set(await untracked(worktree));
   try {
+    const cache = tool.needsMutex && (await start(lock, ['-s', 'cache', 'dir'], step)).stdout.trim();
+    // The same lock as that of a detected `setup`.
+    if (cache) args.push('--mutex', `file:${cache}/.mutex`);
     const { end, output } = await withScratch((folder) => {
       const confinement = step.confinement && withWritable(step.confinement, folder);
       const all = tool.scratchOption === undefined ? args : [...args, tool.scratchOption, folder];

@@ -6,6 +6,8 @@ export interface LockTool {
   readonly command: readonly [program: string, ...args: string[]];
   /** Option that gets a temporary directory, for a tool that cannot write its lock file without installing. */
   readonly scratchOption?: string;
+  /** Concurrent installs corrupt its cache, unless they pass `--mutex`. */
+  readonly needsMutex?: true;
   readonly environment?: Readonly<Record<string, string>>;
   /** Matches the output of `--version`, for a program whose versions write different formats. */
   readonly version?: RegExp;
@@ -66,7 +68,8 @@ const YARN_PLUGINS = ['.yarnrc.yml', '^[^#]*plugins["\' ]*:'] as const;
 const YARN_CLASSIC: LockTool = {
   command: ['yarn', 'install', '--ignore-scripts', '--ignore-engines', '--non-interactive', '--no-bin-links'],
   scratchOption: '--modules-folder',
-  environment: { ...COREPACK, YARN_IGNORE_PATH: '1' },
+  needsMutex: true,
+  environment: { ...COREPACK, FORCE_COLOR: '0', YARN_IGNORE_PATH: '1' },
   version: /^1\./,
   manifest: 'package.json',
   inputs: /(?:^|\/)(?:package\.json|\.yarnrc|\.npmrc)$/,

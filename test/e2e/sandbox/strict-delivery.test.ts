@@ -60,7 +60,7 @@ test('the tool that regenerates a lock file is confined', async () => {
   const tools = join(new WorktreeSwarm().repository.folder, 'bin');
   const outside = join(tools, 'outside');
   // Yarn 1 gets a directory to install into as its last argument.
-  const script = `touch ${outside}; [ $1 = --version ] && exec echo 1.22.0; touch "\${!#}/a" && echo regenerated >yarn.lock`;
+  const script = `touch ${outside}; [ $1 = --version ] && exec echo 1.22.0; [ $2 = cache ] && exit; touch "\${!#}/a" && echo regenerated >yarn.lock`;
   write(tools, { yarn: `#!/bin/bash\n${script}\n` });
   chmodSync(join(tools, 'yarn'), 0o755);
   const swarm = new WorktreeSwarm({ agents: 2, files, environment: { PATH: `${tools}:${PATH}` } });

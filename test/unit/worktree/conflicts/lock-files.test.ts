@@ -261,3 +261,16 @@ test.each([
 ])('isLockFile($path) is $is', ({ is, path }) => {
   expect(isLockFile(path)).toBe(is);
 });
+
+test('Yarn 1 takes the lock in its cache that a detected setup takes', async () => {
+  const { run, step, top, worktree } = await bothChanged('yarn.lock');
+  const bin = join(step.environment.HOME, 'bin');
+  write(bin, {
+    yarn: '#!/bin/sh\ncase $* in --version) echo 1.22.0 ;; *"cache dir") echo /a cache ;; *) echo "$*" >yarn.lock ;; esac\n',
+  });
+  await run('chmod +x ~/bin/yarn');
+  const withYarn = { ...step, environment: { PATH: `${bin}:${process.env.PATH}` } };
+  await deferLockConflicts(worktree, ['yarn.lock'], withYarn);
+  await regenerateLockFiles(worktree, withYarn);
+  expect(read(top, 'yarn.lock')).toContain('--mutex file:/a cache/.mutex ');
+});
