@@ -21,15 +21,18 @@ export function redactionsFor(environment: Readonly<Record<string, string>>): Re
 }
 
 function replacementsOf([, user = '', password = '']: RegExpMatchArray): readonly (readonly [string, string])[] {
+  if (user + password === '') return [];
   // A user without a password is a token.
-  const secret = password || user;
-  const contexts = password === '' ? ['//***@', '//***:@'] : [':***@'];
-  const decoded = percentDecode(secret);
-  const forms = [secret, decoded, encodeURIComponent(decoded), JSON.stringify(secret).slice(1, -1)];
-  return [
-    ...forms.flatMap((form) => contexts.map((context) => [context.split('***').join(form), context] as const)),
-    [`Basic ${Buffer.from(percentDecode(`${user}:${password}`)).toString('base64')}`, 'Basic ***'],
-  ];
+  const inUrls = spellingsOf(user).flatMap((name): (readonly [string, string])[] =>
+    password === ''
+      ? ['@', ':@'].map((end) => [`//${name}${end}`, `//***${end}`])
+      : spellingsOf(password).map((secret) => [`${name}:${secret}@`, `${name}:***@`]),
+  );
+  return [...inUrls, [`Basic ${Buffer.from(percentDecode(`${user}:${password}`)).toString('base64')}`, 'Basic ***']];
+}
+
+function spellingsOf(text: string): readonly string[] {
+  return [text, percentDecode(text), encodeURIComponent(percentDecode(text)), JSON.stringify(text).slice(1, -1)];
 }
 
 /** Redacts one stream, in which a password can be split between chunks. */
@@ -44,7 +47,7 @@ export class Redactor {
   /** Returns the text that can be shown now. An end that may be the start of a secret waits for the next call. */
   write(chunk: string): string {
     let text = this.#pending + chunk;
-    for (const [secret, replacement] of this.#redactions) text = text.replaceAll(secret, replacement);
+    for (const [secret, replacement] of this.#redactions) text = text.replaceAll(secret, () => replacement);
     let end = text.length;
     for (const secret of this.#redactions.keys()) {
       for (let at = Math.max(0, text.length - secret.length + 1); at < end; at += 1) {

@@ -11,6 +11,9 @@ test.each([
   { why: 'encoded', url: 'http://a:p@$&@h', text: 'a:p%40%24%26@h', shown: 'a:***@h' },
   { why: 'in JSON', url: 'http://a:p"w@h', text: '"a:p\\"w@h"', shown: '"a:***@h"' },
   { why: 'a header', url: 'http://ann:pw@h', text: 'Basic YW5uOnB3', shown: 'Basic ***' },
+  { why: 'an encoded user', url: 'http://d\\a:p$@h', text: 'd%5Ca:p$@h', shown: 'd%5Ca:***@h' },
+  { why: 'a short password in code', url: 'http://ann:a@h', text: '"npm:a@1"', shown: '"npm:a@1"' },
+  { why: 'an empty login', url: 'http://:@h', text: '//@flow', shown: '//@flow' },
   { why: 'the same word elsewhere', url: 'http://a:true@h', text: '"ok":true', shown: '"ok":true' },
 ])('redacts wherever the stream is split: $why', ({ shown, text, url }) => {
   for (let at = 0; at <= text.length; at += 1) {
