@@ -41,7 +41,8 @@ const LOCATIONS = anyOf(
 /** Java takes its proxy and certificates from options, among which others load code or hold passwords. */
 const JAVA_OPTIONS = anyOf('JAVA_TOOL_OPTIONS|(JAVA|MAVEN|GRADLE|SBT)_OPTS');
 const JAVA_PROXY = /(?<!\S)-Dhttps?\.(?:proxyHost|proxyPort|nonProxyHosts)=(?:"[^"]*"|'[^']*'|\S)*/g;
-const JAVA_TRUST = /(?<!\S)-Djavax\.net\.ssl\.trustStore(?:Type)?=(?:"[^"]*"|'[^']*'|\S)*/g;
+/** Without its password, a PKCS #12 store trusts nothing. The default one is no secret. */
+const JAVA_TRUST = /(?<!\S)-Djavax\.net\.ssl\.trustStore(?:(?:Type)?=(?:"[^"]*"|'[^']*'|\S)*|Password=changeit(?!\S))/g;
 
 /** The part of the user's environment that locates tools. Its only secrets are passwords in URLs. */
 export function toolVariables(from: Partial<Variables>): Variables {

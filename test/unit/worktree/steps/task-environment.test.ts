@@ -24,6 +24,11 @@ test('a task gets what locates tools, and no token, installation target or test 
   });
 });
 
+test("of a trust store's passwords, only Java's public default is passed", () => {
+  const kept = { MAVEN_OPTS: '-Djavax.net.ssl.trustStorePassword=changeit' };
+  expect(toolVariables({ ...kept, JAVA_OPTS: `${kept.MAVEN_OPTS}2` })).toEqual(kept);
+});
+
 test("the settings that npx exports are not the user's", () => {
   const kept = valuesOf('NPM_CONFIG_CAFILE');
   expect(toolVariables({ ...kept, ...valuesOf('npm_execpath npm_config_registry') })).toEqual(kept);
