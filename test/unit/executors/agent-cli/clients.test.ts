@@ -172,4 +172,12 @@ describe('permissions', () => {
   ])('$name of the user reaches the client', ({ client, name }) => {
     expect(name).toMatch(client.client.variables);
   });
+
+  test.each([
+    { client: CODEX, login: 'CODEX_ACCESS_TOKEN', other: 'CODEX_GITHUB_PERSONAL_ACCESS_TOKEN' },
+    { client: GEMINI, login: 'GEMINI_API_KEY', other: 'GEMINI_API_SECRET' },
+    { client: OPENCODE, login: 'OPENCODE_API_KEY', other: 'OPENCODE_DEPLOY_KEY' },
+  ])('$login reaches the client, and $other does not', ({ client, login, other }) => {
+    expect([login, other].filter((name) => client.client.variables.test(name))).toEqual([login]);
+  });
 });
