@@ -64,7 +64,7 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
       return Promise.all([here(), ...others.map(elsewhere)]);
     },
     async submit(tasks, key = randomUUID()) {
-      const worktree = reviewedWorktree(machine, task.taskId);
+      const worktree = checkedWorktree(machine, task.taskId);
       const { env, envFrom, goal, sandbox, sandboxHosts } = machine.tasks.get(task.taskId)?.spec ?? {};
       // The commands of the worktree need the variables.
       const inherited = { goal, sandboxHosts, worktree, ...(worktree && { env, envFrom }) };
@@ -112,15 +112,16 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
 }
 
 /**
- * The worktree for the tasks that task `id` submits, if it or another task of its run has a reviewer. They would otherwise
- * work in the shared checkout, where no reviewer sees their changes. Waivers are not passed on.
+ * The worktree for the tasks that task `id` submits, if it has `verify` or any task of its run has a reviewer. They would
+ * otherwise work in the shared checkout, where nothing checks their changes. Waivers are not passed on.
  */
-function reviewedWorktree({ tasks }: TaskMachine, id: string): WorktreeSpec | undefined {
+function checkedWorktree({ tasks }: TaskMachine, id: string): WorktreeSpec | undefined {
   const { run } = splitTaskId(id);
   const others = run === undefined ? [] : [...tasks.values()].filter(({ spec }) => splitTaskId(spec.id).run === run);
   const reviewed = [tasks.get(id), ...others].find((record) => record?.spec.worktree?.review !== undefined);
-  if (reviewed?.spec.worktree === undefined) return undefined;
-  const { reverts: _reverts, ...worktree } = reviewed.spec.worktree;
+  const checked = (reviewed ?? tasks.get(id))?.spec.worktree;
+  if (checked === undefined || (checked.review ?? checked.verify) === undefined) return undefined;
+  const { reverts: _reverts, ...worktree } = checked;
   return withRunChecks(worktree, {});
 }
 

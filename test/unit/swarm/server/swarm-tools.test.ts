@@ -7,7 +7,12 @@ const REVIEWED = { ...PLACE, review: { model: 'opus' } };
 
 test.each([
   { why: 'has its reviewer, but not its waivers', own: { ...REVIEWED, testChanges: 'allow' }, expected: REVIEWED },
-  { why: 'works in the shared checkout if there is no reviewer', own: PLACE, expected: undefined },
+  { why: 'is verified like its parent', own: PLACE, expected: PLACE },
+  {
+    why: 'works in the shared checkout if there is no check',
+    own: { run: PLACE.run, base: PLACE.base },
+    expected: undefined,
+  },
 ])('a task that an agent submits $why', async ({ expected, own }) => {
   const log = new Log();
   log.ok({ kind: 'raise-level', level: 6 });
