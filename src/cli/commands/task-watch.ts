@@ -5,6 +5,7 @@ import type { RunChange } from '../../runs/read/watch.ts';
 import type { Run } from '../../runs/run.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { allCompleted } from '../../tasks/run/completion.ts';
+import { awaitsLanding, type RunJson } from '../../tasks/run/run.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import { interruptionLines } from '../../views/interruption.ts';
 import { setupLines } from '../../views/run-result.ts';
@@ -69,9 +70,14 @@ export async function watchRun(name: string | undefined, options: RunChoice): Pr
   const { result, state } = stopped.record;
   if (!options.json) printLine([`run ${run.id}: ${state}`, ...setupLines(result)].join('\n'));
   if (result?.error != null) warn(plain(result.error));
-  if (state === 'needs-review' && !options.json) warn(`to continue, run "${ownCommand()} review --run ${run.id}"`);
-  if (!options.json) for (const line of interruptionLines([stopped.record], ownCommand())) warn(line);
+  if (!options.json) for (const line of nextSteps(stopped.record)) warn(line);
   if (state !== 'finished' || !allCompleted(tasks)) process.exitCode = EXIT.failed;
+}
+
+function nextSteps(run: RunJson): readonly string[] {
+  if (run.state === 'needs-review') return [`to continue, run "${ownCommand()} review --run ${run.id}"`];
+  if (awaitsLanding(run)) return [`to land it, run "${ownCommand()} land ${run.id}"`];
+  return interruptionLines([run], ownCommand());
 }
 
 function print(event: ProgressEvent, options: RunChoice): void {

@@ -115,7 +115,8 @@ export class ReviewQueue {
       matches.push(...(await run.tasks()).filter(({ id }) => id === name || run.fullId(id) === name));
     }
     const [task, ...others] = matches;
-    if (task === undefined || others.length > 0) return '';
+    if (task === undefined) return ': no such task was found in the unfinished runs';
+    if (others.length > 0) return '';
     return `: it is ${task.state}${task.state === 'blocked' ? ` (${task.reason})` : ''}`;
   }
 

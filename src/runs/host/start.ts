@@ -134,7 +134,7 @@ export async function queueTasks(client: TaskClient, run: PlannedRun, options: Q
     await client.execute({ kind: 'revise', task }, PATIENT);
     warn(`${task.id} was updated from the task file`);
   }
-  if (review === undefined) return retryFailed(client);
+  if (review === undefined) return retryFailed(client, options);
   await sendDecisions(client, review, PATIENT);
 }
 
@@ -158,9 +158,15 @@ async function submit(client: TaskClient, run: PlannedRun, { runId, wait }: Queu
 }
 
 /** Retrying a task also unblocks its dependents. */
-async function retryFailed(client: TaskClient): Promise<void> {
+async function retryFailed(client: TaskClient, { runId, warn }: QueueOptions): Promise<void> {
   for (const task of await client.query({ kind: 'tasks' }, PATIENT)) {
     const mayRetry = waitsForPerson(task, 'run') && choicesOf(task).includes('retry');
-    if (mayRetry) await client.execute({ kind: 'retry', taskId: task.id }, PATIENT);
+    if (!mayRetry) continue;
+    await client.execute({ kind: 'retry', taskId: task.id }, PATIENT);
+    if (task.code === 'QUESTION') {
+      warn(
+        `${task.id} continues without an answer to its question; send one with "raft-manager task tell ${runId}/${task.id} TEXT"`,
+      );
+    }
   }
 }

@@ -41,6 +41,7 @@ test('a plan is run, stopped, resumed, decided on and landed without naming its 
   for (const name of ['RAFT_MANAGER_RUN', WORK_VARIABLE]) delete env[name];
 
   await project.run(['task', 'drop', 'leak']);
+  expect((await project.run(['runs', 'watch'])).stderr).toContain(`land ${id}`);
   expect(await json(project, ['land'])).toMatchObject({ run: id, into: 'main' });
   expect(repository.git('show', 'main:b.txt')).toBe('new');
   expect(await ok(project, ['task', 'diff', 'work'])).toMatch(/^\+new$/m);
@@ -59,4 +60,14 @@ test('"stop --all" stops every run and the background swarm', async () => {
     down: true,
   });
   await allGone(project);
+});
+
+test('resuming says that a task continues without an answer to its question', async () => {
+  const project = openProject();
+  const executor = "exec: sh -c 'echo QUESTION: which one?' {promptFile}";
+  project.write('plan.yaml', JSON.stringify({ agents: 1, tasks: [{ id: 'a', prompt: 'Choose.' }] }));
+  expect(await project.run(['run', '--executor', executor])).toMatchObject({ exitCode: 1 });
+  expect((await project.run(['runs', 'resume'])).stderr).toMatch(
+    /a continues without an answer.*task tell plan-\S+\/a/,
+  );
 });

@@ -85,7 +85,7 @@ test('which task a name means', async () => {
     [['review answer'], 'failed-once', 'cannot answer failed-once in its current state'],
     [['review answer'], 'everywhere', 'cannot answer everywhere in its current state'],
     [['task_review'], 'everywhere', 'cannot answer everywhere: it is completed'],
-    [['review answer'], 'old', 'old does not need review;'],
+    [['review answer'], 'old', 'old does not need review: no such task was found in the unfinished runs;'],
     [['task_review'], 'old', `cannot answer ${ended}/old: its run is finished`],
     // Inside a run, other runs do not count.
     [['task show --run first', 'board of first'], 'everywhere', 'everywhere of first'],
