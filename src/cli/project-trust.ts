@@ -7,6 +7,8 @@ import { PROJECT_KEYS } from '../task-file/project-keys.ts';
 import { printable } from './exit.ts';
 import { confirm } from './prompt.ts';
 
+const NO_VERIFY = 'warning: no `verify`, so work is merged untested unless its plan has one; add "verify: COMMAND"';
+
 /** In a terminal, asks about a new or changed file. The service that needs the file rejects an invalid or unallowed one. */
 export async function askToTrustProject(): Promise<void> {
   if (!process.stdin.isTTY || !process.stderr.isTTY || isInsideTask(process.env)) return;
@@ -18,10 +20,11 @@ export async function askToTrustProject(): Promise<void> {
 }
 
 /** The values as they were parsed, so that comments and control characters cannot hide one. */
-export function projectKeyLines({ keys }: ProjectFile): readonly string[] {
-  return Object.entries(writeKeys(PROJECT_KEYS, keys)).map(([key, value]) =>
+export function projectKeyLines({ writtenKeys }: ProjectFile): readonly string[] {
+  const lines = Object.entries(writeKeys(PROJECT_KEYS, writtenKeys)).map(([key, value]) =>
     printable(`  ${key}: ${valueText(value)}`),
   );
+  return writtenKeys.verify === undefined ? [...lines, NO_VERIFY] : lines;
 }
 
 /** The whole value on one line. */

@@ -46,7 +46,11 @@ export async function checkWithFreePorts(checkout: Worktree, check: CleanCheck, 
       errors.write(text);
       check.onOutput(text);
     };
-    const running = run(checkout, { ...check, onOutput, onSetupOutput: (text) => errors.write(text) });
+    const onSetupOutput = (text: string): void => {
+      errors.write(text);
+      check.onSetupOutput?.(text);
+    };
+    const running = run(checkout, { ...check, onOutput, onSetupOutput });
     const sampled = runs === 1 ? [] : await samplePorts(checkout, check, running);
     const outcome = await running;
     if (outcome.kind === 'passed') return outcome;

@@ -84,6 +84,7 @@ export interface Candidate {
   verify(options: {
     readonly signal: AbortSignal;
     onOutput(text: string): void;
+    onSetupOutput?(text: string): void;
     readonly onWait?: WaitListener | undefined;
     /** The value of `TASK_IDS`. Default: the stacked tasks. */
     readonly taskIds?: readonly string[];

@@ -9,6 +9,8 @@ import { yamlInput } from './task-file.ts';
 export interface ProjectContent {
   /** Including the `workspace` and `directory` that its other keys imply. */
   readonly keys: ProjectKeys;
+  /** Without the implied ones. */
+  readonly writtenKeys: ProjectKeys;
   /** As those of a task file. */
   readonly warnings: readonly string[];
 }
@@ -29,7 +31,8 @@ export function parseProjectFile(name: string, text: string): ProjectContent | u
   if (goal !== undefined)
     problems.push({ at: goal.keyAt, message: '`goal` describes one run; move it to a task file' });
   refuse(input, problems);
-  return { keys: withImpliedKeys(pickFields(PROJECT_KEYS, map?.fields ?? {})), warnings: describe(input, cuts).lines };
+  const writtenKeys = pickFields(PROJECT_KEYS, map?.fields ?? {});
+  return { keys: withImpliedKeys(writtenKeys), writtenKeys, warnings: describe(input, cuts).lines };
 }
 
 /** Checks apply only in worktrees, and commands must check the same files wherever a run starts. */

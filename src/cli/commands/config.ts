@@ -13,8 +13,9 @@ A value comes from the first of: the task, a flag, the task file,
 ${PROJECT_FILE_NAME}, detection. Only "plan" detects setup and verify.
 
 --init detects the project's commands, has a read-only planner propose the rest,
-and tries them in a clean checkout once you confirm them. An existing file is
-tried, and never overwritten. The exit code is 0 only if the commands pass.
+and tries them in a clean checkout once you confirm them. The exit code is 0
+only if they pass. An existing file is never overwritten. --yes tries it if it
+has only the detected commands, or after "raft-manager trust ${PROJECT_FILE_NAME}".
 
 Examples:
   raft-manager config --init

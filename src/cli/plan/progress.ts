@@ -8,11 +8,9 @@ import { cut } from '../view/table.ts';
 const MAX_LINE_CHARS = 1_000;
 const DEFAULT_COLUMNS = 120;
 
-/** `noun` names the planner's answer. Output is cut to `columns`. */
-export function planningProgress({
-  noun = 'plan',
-  columns = process.stderr.columns || DEFAULT_COLUMNS,
-} = {}): (event: PlanningEvent) => void {
+/** `noun` names the planner's answer. */
+export function planningProgress({ noun = 'plan' } = {}): (event: PlanningEvent) => void {
+  const columns = process.stderr.columns || DEFAULT_COLUMNS;
   let partial = '';
   return (event) => {
     const lines = event.type === 'output' ? `${partial}${event.text}`.split('\n') : [];

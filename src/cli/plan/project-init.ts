@@ -5,6 +5,7 @@ import type { RunContext } from '../../runs/context.ts';
 import {
   discardDraft,
   draftProjectFile,
+  hasOnlyDetectedKeys,
   type InitRequest,
   type ProjectDraft,
   readDraft,
@@ -37,6 +38,8 @@ interface Invocation {
   readonly flags: InitFlags;
 }
 
+const MAX_OUTPUT_LINES = 40;
+
 const LABELS = {
   try: '[t]ry in a clean checkout, and allow',
   allow: '[a]llow anyway',
@@ -62,26 +65,32 @@ export async function initProject(
   const draft = await unlessInterrupted((signal) => draftProjectFile({ ...flags, onEvent, signal }, context));
   if (draft === undefined) return undefined;
   print([...settingLines(usageSettings(draft)), ...draft.notes.map((note) => `note: ${note}`)]);
-  if (draft.origin === 'existing') print([`${draft.path} already exists; for a new proposal, delete it first`]);
+  if (draft.origin === 'existing') print([`continuing with ${draft.path}; to start again, delete it`]);
   const decide = process.stdin.isTTY && process.stderr.isTTY && !flags.yes ? askUser : decideUnattended;
   return { ...draft, ...(await decide({ context, draft, flags })) };
 }
 
 export function outcomeLine({ path, state }: ProjectDraft & Outcome): string {
+  const init = `${ownCommand()} config --init`;
   const lines = {
     allowed: `${path} is allowed on this machine; commit it to share the settings`,
-    discarded: `${path} was not created`,
+    discarded: `${path} was not created; try again, or give other commands: ${init} --setup COMMAND --verify COMMAND`,
     'not-allowed': `${path} is saved, but no run starts until you allow or delete it.
-  to review and try it in a terminal: ${ownCommand()} config --init
-  to allow it as it is: ${ownCommand()} trust ${shellWord(path)}`,
+  to review and try it in a terminal: ${init}
+  to allow it as it is, and then try it: ${ownCommand()} trust ${shellWord(path)} && ${init} --yes`,
   };
   return printable(lines[state]);
 }
 
 async function decideUnattended(invocation: Invocation): Promise<Outcome> {
-  const { draft } = invocation;
+  const { context, draft, flags } = invocation;
   const file = await show(draft);
-  const trial = draft.origin === 'accepted' || file.trust === 'allowed' ? await runTrial(file, invocation) : null;
+  const isConfirmed =
+    draft.origin === 'accepted' ||
+    file.trust === 'allowed' ||
+    (flags.yes && (await hasOnlyDetectedKeys(file, context)));
+  if (flags.yes && !isConfirmed) print(['not tried: --yes accepts only detected commands, and no denied file']);
+  const trial = isConfirmed ? await runTrial(file, invocation) : null;
   // Without a proposal to keep, a failing file would only be in the way of a corrected command line.
   return conclude(draft.origin === 'accepted' ? 'discard' : 'quit', { file, trial }, invocation);
 }
@@ -163,12 +172,13 @@ async function show(draft: ProjectDraft): Promise<ProjectFile> {
 
 async function runTrial(file: ProjectFile, { context, flags: { worktrees } }: Invocation): Promise<Trial | null> {
   print(['trying the commands in a clean checkout of HEAD ...']);
-  const progress = planningProgress({ columns: Number.POSITIVE_INFINITY });
-  const onOutput = (text: string): void => progress({ type: 'output', text });
-  const trial = await unlessInterrupted((signal) => tryAndAllow(file, { onOutput, signal, worktrees }, context));
-  onOutput('\n');
-  if (trial !== undefined)
-    print([trial.kind === 'passed' ? 'the commands passed' : `the trial failed: ${trial.reason}`]);
+  const onPhase = (line: string): void => print([`  ${line}`]);
+  const trial = await unlessInterrupted((signal) => tryAndAllow(file, { onPhase, signal, worktrees }, context));
+  if (trial?.kind === 'passed') print(['the commands passed']);
+  if (trial?.kind === 'failed') {
+    const lines = trial.output?.match(/.+/g)?.slice(-MAX_OUTPUT_LINES) ?? [];
+    print([...lines.map((line) => `  | ${line}`), `the trial failed: ${trial.reason}`]);
+  }
   return trial ?? null;
 }
 

@@ -33,6 +33,19 @@ export interface EffectiveConfig {
 
 type Context = Pick<RunContext, 'cwd' | 'environment'>;
 
+/** Where `plan` differs from a task file without the key. */
+const PLAN_DEFAULTS: Partial<Record<ProjectKey, string>> = {
+  into: 'the current branch',
+  review: 'true',
+  workspace: 'worktree',
+};
+
+function defaultText(key: ProjectKey, planDefault: string | undefined): string | null {
+  if (key === 'sandbox') return 'auto in worktrees, otherwise off; with your own agent file, as it says, or off';
+  const text = KEYS[key].default?.replaceAll('`', '') ?? null;
+  return planDefault === undefined ? text : `${planDefault} for "plan"; otherwise ${text}`;
+}
+
 /** Runs nothing from the repository. @throws SwarmError BAD_INPUT if a file is invalid. */
 export async function effectiveConfig(context: Context, taskFile?: string): Promise<EffectiveConfig> {
   const file = await findProjectFile(context);
@@ -44,14 +57,20 @@ export async function effectiveConfig(context: Context, taskFile?: string): Prom
   // `run` detects no commands.
   const choices = [
     ...(admitted === undefined || detectsClient(admitted) ? [await detectClient(context.environment)] : []),
-    ...(admitted === undefined
+    ...(admitted === undefined && project.verify === undefined
       ? ((await detectCommands(context.cwd, context.environment).catch(ifBadInput)) ?? [])
       : []),
   ];
   const unsetSetting = (key: ProjectKey): Setting => {
     const choice = choices.find(({ what }) => (what === 'client' ? 'executor' : what) === key);
     if (choice !== undefined) return { key, value: choice.value, source: 'detected', detail: choice.reason };
-    return { key, value: null, source: 'default', detail: KEYS[key].default?.replaceAll('`', '') ?? null };
+    const isPlanned = admitted === undefined && !(key === 'into' && project.pr);
+    return {
+      key,
+      value: null,
+      source: 'default',
+      detail: defaultText(key, isPlanned ? PLAN_DEFAULTS[key] : undefined),
+    };
   };
   const settings = PROJECT_KEYS.flatMap((name): Setting[] => {
     const entries = [...values].filter(([key]) => key.split('.')[0] === name);

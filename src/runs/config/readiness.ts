@@ -34,7 +34,10 @@ type Caller = Pick<RunContext, 'cwd' | 'environment'>;
 /** The checks add to its `uses` and `findings`. */
 type Inspection = Caller & Readiness;
 
-const SET_COMMANDS = `set the commands in ${PROJECT_FILE_NAME}, which "raft-manager config --init" creates`;
+function commandAdvice({ settings }: Readiness['uses']): string {
+  const verb = settings === undefined ? 'creates' : 'then tries';
+  return `set the commands in ${PROJECT_FILE_NAME}, which "raft-manager config --init" ${verb}`;
+}
 
 /**
  * Checks the repository around the caller and the state directory, whichever exist.
@@ -117,31 +120,36 @@ async function chooseCommands(
   { cwd, environment, findings, uses }: Inspection,
   keys: ProjectKeys,
 ): Promise<Record<'setup' | 'verify', string | undefined>> {
-  const [setup, verify] = await detectCommands(cwd, environment);
+  const [setup, verify] = keys.verify === undefined ? await detectCommands(cwd, environment) : [];
   const choose = (key: 'setup' | 'verify', detected: Choice | undefined): string | undefined => {
     const command = keys[key] ?? detected?.value ?? undefined;
-    const source = keys[key] === undefined ? detected?.reason : PROJECT_FILE_NAME;
+    const source = keys[key] === undefined && detected !== undefined ? detected.reason : PROJECT_FILE_NAME;
     uses[key] = `${withoutSecret(key, command || 'none')} (${source})`;
     return command;
   };
   const untested = verify?.value === null ? 'this project' : verify?.leftOut?.join(', ');
-  if (keys.verify === undefined && untested !== undefined) {
+  if (untested !== undefined) {
     findings.push(
-      note({ about: 'commands', path: null, what: `no test command was found for ${untested}`, advice: SET_COMMANDS }),
+      note({
+        about: 'commands',
+        path: null,
+        what: `no test command was found for ${untested}`,
+        advice: commandAdvice(uses),
+      }),
     );
   }
   return { setup: choose('setup', setup), verify: choose('verify', verify) };
 }
 
 async function checkCommands(inspection: Inspection, keys: ProjectKeys, repository: string): Promise<void> {
-  const { findings } = inspection;
+  const { findings, uses } = inspection;
   const topic = { about: 'commands', path: null } as const;
   const commands = await chooseCommands(inspection, keys);
   const cwd = keys.directory === undefined ? inspection.cwd : join(repository, keys.directory);
   const environment = { ...inspection.environment, ...keys.env };
   const script = `${commands.setup ?? ''}\n${commands.verify ?? ''}`;
   for (const { isFirst, name } of await missingPrograms(script, { cwd, path: environment.PATH })) {
-    const advice = `install it${isFirst ? '' : ' unless an earlier command does'}, or ${SET_COMMANDS}`;
+    const advice = `install it${isFirst ? '' : ' unless an earlier command does'}, or ${commandAdvice(uses)}`;
     findings.push((isFirst ? wrong : note)({ ...topic, what: `${name} was not found`, advice }));
   }
   const problem = await whyNotIsolated({ ...commands, environment }, checkoutsOf(repository));

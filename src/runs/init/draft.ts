@@ -1,11 +1,13 @@
 /** Writes a first `raft-manager.yaml`. It is not allowed yet, so it can hold a proposal until the user decides. */
+import { isDeepStrictEqual } from 'node:util';
 import { type Environment, lackingVariable } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { rmSync, writeFileSync } from '../../shell/files.ts';
+import { parseProjectFile } from '../../task-file/project-file.ts';
 import { PROJECT_FILE_NAME } from '../../task-file/project-keys.ts';
 import type { Usage } from '../../tasks/task/usage.ts';
-import { checkRepository } from '../../worktree/open/check.ts';
+import { checkRepository, findRepository } from '../../worktree/open/check.ts';
 import { isInsideTask } from '../act/own-work.ts';
 import {
   findProjectFile,
@@ -99,6 +101,13 @@ export async function readDraft({ path }: ProjectDraft): Promise<ProjectFile> {
   const file = await readProjectFile(path);
   if (file === undefined) throw new SwarmError('BAD_INPUT', `${path} has \`tasks\`, and so is a task file; rename it`);
   return file;
+}
+
+/** Whether the file sets exactly what `yes` would write and run if there were no file, and the user has not denied it. */
+export async function hasOnlyDetectedKeys(file: ProjectFile, { cwd, environment }: RunContext): Promise<boolean> {
+  const choices = await detectCommands(await findRepository(cwd), environment);
+  const detected = parseProjectFile(file.path, projectFileText({ choices, keys: {}, notes: [] }));
+  return file.trust !== 'denied' && isDeepStrictEqual(file.keys, detected?.keys);
 }
 
 /** Removes the file, unless it existed before. */

@@ -1,6 +1,9 @@
 /** Tries the commands of a project file, as a run checks its base. */
 import { lackingVariable } from '../../hooks/environment.ts';
+import { firstLine, verifyHeading } from '../../merge-queue/output.ts';
 import { invariant, SwarmError } from '../../protocol/errors.ts';
+import { networkErrorIn } from '../../shell/network-errors.ts';
+import { OutputTail } from '../../shell/output.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
 import { inWorktrees, parseTaskFile } from '../../task-file/task-file.ts';
@@ -10,13 +13,20 @@ import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
 import { verifyOnce } from '../land/verify-commit.ts';
 
-export type Trial = { readonly kind: 'passed' } | { readonly kind: 'failed'; readonly reason: string };
+interface TrialFailure {
+  readonly reason: string;
+  /** The end of what the failed command printed. */
+  readonly output?: string;
+}
+
+export type Trial = { readonly kind: 'passed' } | ({ readonly kind: 'failed' } & TrialFailure);
 
 interface TrialOptions {
   /** The parent directory of the checkout. */
   readonly worktrees?: string | undefined;
   readonly signal: AbortSignal;
-  onOutput(text: string): void;
+  /** A command starts, or has to wait. */
+  onPhase(line: string): void;
 }
 
 /** One task with the commands, variables and sandbox that `project` gives to every task. */
@@ -31,31 +41,41 @@ export function trialTaskFile(project: ProjectKeys): TaskFile {
  * @throws the reason of `signal`; SwarmError as `allowProjectFile`.
  */
 export async function tryAndAllow(file: ProjectFile, options: TrialOptions, context: RunContext): Promise<Trial> {
-  const reason = await findFailure(file, options, context).catch((error: unknown) => {
-    if (error instanceof SwarmError) return error.message;
-    throw error;
+  // An outage is thrown without the output.
+  const setupOutput = new OutputTail();
+  const failure = await findFailure(file, { ...options, setupOutput }, context).catch((error: unknown) => {
+    if (!(error instanceof SwarmError)) throw error;
+    const advice =
+      networkErrorIn(setupOutput.text) === undefined ? '' : '; check the network, and your proxy and registry settings';
+    return { reason: `${error.message}${advice}`, output: setupOutput.text };
   });
   options.signal.throwIfAborted();
-  if (reason !== undefined) return { kind: 'failed', reason };
+  if (failure !== undefined) return { kind: 'failed', ...failure };
   await allowProjectFile(file, context.environment);
   return { kind: 'passed' };
 }
 
 async function findFailure(
   { keys, path }: ProjectFile,
-  { onOutput, signal, worktrees }: TrialOptions,
+  { onPhase, setupOutput, signal, worktrees }: TrialOptions & { readonly setupOutput: OutputTail },
   { cwd, environment, project, warn }: RunContext,
-): Promise<string | undefined> {
-  if (keys.verify === undefined) return 'there is no `verify` command, so nothing would test the work of agents';
+): Promise<TrialFailure | undefined> {
+  if (keys.verify === undefined) return { reason: 'there is no `verify` command to test the work of agents' };
+  const headings = [`setup: ${firstLine(keys.setup ?? '')}\n`, verifyHeading(keys.verify)];
   const lacking = lackingVariable(environment, keys.envFrom ?? []);
-  if (lacking !== undefined) return lacking;
+  if (lacking !== undefined) return { reason: lacking };
   const { base, notes, repository, root } = await checkRepository(cwd, { taskFile: path, worktrees });
   for (const note of notes) warn(note);
   return withDisposablePlace({ commit: base, repository, root, signal, warn }, async (place) => {
     const [task] = inWorktrees(trialTaskFile(keys), { run: place.run, base }).tasks;
     invariant(task !== undefined, 'the trial has a task');
-    const check = { place, task, environment, stateDir: project.state, verifyJobs: undefined, signal, onOutput };
-    const outcome = await verifyOnce(base, check);
-    return outcome.kind === 'failed' ? outcome.failure.reason : undefined;
+    const check = { place, task, environment, stateDir: project.state, verifyJobs: undefined, signal };
+    const outcome = await verifyOnce(base, {
+      ...check,
+      onOutput: (text) => headings.includes(text) && onPhase(text.trim()),
+      onSetupOutput: (text) => setupOutput.add(text),
+      onWait: (reason) => reason !== undefined && onPhase(reason),
+    });
+    return outcome.kind === 'failed' ? { reason: outcome.failure.reason, output: outcome.failure.output } : undefined;
   });
 }

@@ -22,6 +22,7 @@ interface Check {
   readonly verifyJobs: number | undefined;
   readonly signal: AbortSignal;
   onOutput(text: string): void;
+  onSetupOutput?(text: string): void;
   readonly onWait?: WaitListener;
 }
 
@@ -41,7 +42,7 @@ export async function verifyCommit(commit: string, check: Check): Promise<Verdic
 
 /** @throws the reason of `signal`; a transient SwarmError for an outage; the errors of git. */
 export async function verifyOnce(parent: string, check: Check): Promise<CheckOutcome> {
-  const { environment, onOutput, onWait, place, signal, stateDir, verifyJobs } = check;
+  const { environment, onOutput, onSetupOutput, onWait, place, signal, stateDir, verifyJobs } = check;
   const { env, envFrom, id: taskId, worktree } = check.task;
   invariant(worktree !== undefined, 'a merged task has a worktree');
   const variables = () => ({ AGENT_ID: 'landing', RAFT_MANAGER_RUN: place.run });
@@ -55,7 +56,7 @@ export async function verifyOnce(parent: string, check: Check): Promise<CheckOut
   const task = { taskId, attempts: 1, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(check.task) };
   const candidate = await workspace.stack({ parent, batch: { task, requests: [] }, signal });
   try {
-    return await candidate.verify({ onOutput, onWait, signal });
+    return await candidate.verify({ onOutput, onWait, signal, ...present({ onSetupOutput }) });
   } finally {
     candidate.release();
   }

@@ -43,8 +43,10 @@ export async function readPlan(
   };
 }
 
-/** Undefined unless the project file makes this choice. */
+/** Undefined unless the project file makes this choice. A file with `verify` and no `setup` has chosen to have none. */
 export function projectChoice(what: Choice['what'], keys: ProjectKeys): Choice | undefined {
   const value = keys[what === 'client' ? 'executor' : what];
-  return value === undefined ? undefined : { what, value, reason: `set in ${PROJECT_FILE_NAME}` };
+  if (value !== undefined) return { what, value, reason: `set in ${PROJECT_FILE_NAME}` };
+  if (what !== 'setup' || keys.verify === undefined) return undefined;
+  return { what, value: null, reason: `not set in ${PROJECT_FILE_NAME}` };
 }

@@ -128,6 +128,24 @@ test('without a terminal, config --init runs given commands, but no proposal, ev
   expect([plannerCalls(), project.read('trials')]).toEqual([1, '']);
 });
 
+test('a trial shows its phases and the end of a failure, and --yes continues with a detected file', async () => {
+  const { project, repository } = plannedProject();
+  const run = (...args: readonly string[]) => project.run(args, { cwd: repository.top });
+  const init = (...flags: readonly string[]) => run('config', '--init', ...flags);
+  const offline = await init('--yes', '--setup', 'echo download; seq 100; echo dns error; false');
+  expect(offline.stderr).toMatch(/false\n {2}\| 62\n.*\| 100\n.*check the network/s);
+  expect((await init('--setup', '', '--verify', 'seq 3; false')).stderr).toContain('| 3\nthe trial failed');
+
+  repository.commit({ 'package.json': '{"scripts": {"test": "seq 3"}}' });
+  expect(await init('--executor', 'exec: false')).toMatchObject({ exitCode: 1 });
+  const { exitCode, stderr } = await init('--yes');
+  expect([exitCode, stderr]).toEqual([0, expect.stringContaining('npm test\nthe commands passed')]);
+  expect(stderr).not.toMatch(/workspace:|directory:|warning: no/);
+
+  write(repository.top, { 'raft-manager.yaml': 'agents: 2' });
+  expect((await run('trust', 'raft-manager.yaml')).stdout).toContain('warning: no `verify`');
+});
+
 test('the task file of an unfinished run is not offered for replacement', async () => {
   const { plan, project, repository } = plannedProject();
   const run = (...args: readonly string[]) => project.run(args, { cwd: repository.top });

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { discardDraft, draftProjectFile, readDraft } from '../../../../src/runs/init/draft.ts';
+import { discardDraft, draftProjectFile, hasOnlyDetectedKeys, readDraft } from '../../../../src/runs/init/draft.ts';
 import { tryAndAllow } from '../../../../src/runs/init/trial.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
@@ -23,6 +23,9 @@ test('a proposal is saved at the top and not allowed, with given commands and th
   });
   expect(read(join(top, 'raft-manager.yaml'))).toMatch(/# Source: .*ci\.yml.*# Note: Needs Redis.*SHOP_UNSET/s);
   expect(bench.read('prompt-1')).toContain('"make test"');
+  expect(bench.read('prompt-1')?.match(/chosen the known "\w+"|one goal into tasks/g)).toEqual([
+    'chosen the known "setup"',
+  ]);
 });
 
 test.each([
@@ -35,6 +38,17 @@ test.each([
   expect((await readDraft(draft)).keys.verify).toBe('make test');
   expect(bench.read('prompt-2')).toMatch(new RegExp(`errors: .*${error}`));
   expect(bench.warnings).toEqual([expect.stringContaining('using only detection')]);
+});
+
+test.each([
+  { text: 'verify: make test', trust: 'unknown', isAccepted: true },
+  { text: 'verify: make test', trust: 'denied', isAccepted: false },
+  { text: 'verify: make other', trust: 'unknown', isAccepted: false },
+  { text: 'verify: make test\nenv: {A: b}', trust: 'unknown', isAccepted: false },
+] as const)('yes accepts $text ($trust): $isAccepted', async ({ isAccepted, text, trust }) => {
+  const bench = new PlanningBench({ ...FILES, 'raft-manager.yaml': text });
+  const file = await readDraft(await draftProjectFile({ ...bench.request([PROPOSAL]), signal }, bench.context()));
+  expect(await hasOnlyDetectedKeys({ ...file, trust }, bench.context())).toBe(isAccepted);
 });
 
 test('an existing file is neither overwritten nor discarded', async () => {
@@ -71,7 +85,7 @@ test.each([
   const context = bench.context({ environment: { ...process.env, SHOP_DB: 'secret' } });
   const before = bench.state();
   const draft = await draftProjectFile({ ...bench.request([PROPOSAL]), signal }, context);
-  const trial = await tryAndAllow(await readDraft(draft), { signal, onOutput: () => undefined }, context);
+  const trial = await tryAndAllow(await readDraft(draft), { signal, onPhase: () => undefined }, context);
   expect(trial).toMatchObject(reason === undefined ? { kind: 'passed' } : { reason: expect.stringContaining(reason) });
   expect((await readDraft(draft)).trust).toBe(reason === undefined ? 'allowed' : 'unknown');
   expect(bench.state()).toEqual(before);

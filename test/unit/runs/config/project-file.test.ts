@@ -107,6 +107,20 @@ test('a plan copies nothing from the file, and its run names the sources', async
   );
 });
 
+test('config describes what a plan gets, which is no detected setup if the file has verify', async () => {
+  const bench = new PlanningBench({ 'package.json': '{"dependencies": {"a": "1"}, "scripts": {"test": "a"}}' });
+  await writeAllowed(bench.repository.top, 'verify: make all');
+  const plan = parse((await draftPlan(bench.request([{ tasks: [{ id: 'a', prompt: 'x' }] }]), bench.context())).text);
+  expect(plan.setup).toBeUndefined();
+  const { settings } = await effectiveConfig(bench.context());
+  expect(Object.fromEntries(settings.map((setting) => [setting.key, setting]))).toMatchObject({
+    setup: { value: null },
+    review: { detail: `${plan.review} for "plan"; otherwise false` },
+    into: { detail: expect.stringMatching(/^the current branch/) },
+    sandbox: { detail: expect.stringMatching(/^auto/) },
+  });
+});
+
 test('the effective settings have sources and no secrets, and need no trust', async () => {
   const bench = new PlanningBench({
     ...FILES,

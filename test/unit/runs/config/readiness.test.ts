@@ -36,7 +36,12 @@ test('each problem has a fix, and no command of the project file runs', async ()
   expect((await examine()).findings).toMatchObject([
     { about: 'project-file', advice: expect.stringContaining('raft-manager trust') },
     { about: 'variables', advice: expect.stringContaining('export DATABASE_URL') },
-    { about: 'commands', gravity: 'wrong', what: 'absent-tool was not found' },
+    {
+      about: 'commands',
+      gravity: 'wrong',
+      what: 'absent-tool was not found',
+      advice: expect.stringContaining('then tries'),
+    },
   ]);
   expect(repository.git('status', '--porcelain')).toBe('');
   repository.commit({ 'raft-manager.yaml': 'verfy: x' });
