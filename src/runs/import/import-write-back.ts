@@ -106,8 +106,8 @@ export async function markAfterLanding({ id, into, key, state }: RunJson, job: W
 }
 
 function notLanded({ id, into, state }: RunJson): string {
-  const command = hasEnded(state) ? 'land' : 'resume';
-  const first = state === 'running' ? '' : `run "raft-manager runs ${command} ${id}", then `;
+  const command = hasEnded(state) ? 'land' : 'runs resume';
+  const first = state === 'running' ? '' : `run "raft-manager ${command} ${id}", then `;
   return `run ${id} has not landed on ${into}; ${first}repeat the import with --run ${id}`;
 }
 
