@@ -6,6 +6,7 @@ import { Build } from './compare/build.ts';
 import {
   countGitProcesses,
   measureCommands,
+  measureLargeRepository,
   measureLog,
   measureOutput,
   measureTasks,
@@ -19,6 +20,7 @@ import {
 
 const SECTIONS = new Map<string, { readonly rounds: number; measure(setting: Setting): void }>([
   ['tasks', { rounds: 3, measure: measureTasks }],
+  ['files', { rounds: 3, measure: measureLargeRepository }],
   ['commands', { rounds: 3, measure: measureCommands }],
   ['git', { rounds: 1, measure: countGitProcesses }],
   ['log', { rounds: 3, measure: measureLog }],

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Project } from '../plan/project.ts';
+import { independentTasks } from '../plan/workloads.ts';
 import { type Build, type Cost, timeNode } from './build.ts';
 
 export interface Setting {
@@ -14,13 +15,18 @@ export interface Setting {
 
 const TASKS = 6;
 const FEWER_TASKS = 2;
+const MANY_FILES = 30_000;
 /** Of each short command, per round. */
 const CALLS = 3;
 const LOG_BENCHMARK = 'bench --workload submit --in-flight 64 --duration 2s --rounds 3 --failovers 0 --json'.split(' ');
 const HOOK_EVENTS = new URL('../../test/fixtures/claude-code/hook-events.json', import.meta.url);
 
-function createProject(directory: string, tasks = 0): Project {
-  return new Project(directory, { tasks, agents: 0, work: 0, setup: 0, verify: 0 });
+function createProject(directory: string, tasks = 0, files = 0): Project {
+  const writeBase = (project: Project): void => {
+    for (let at = 0; at < files; at++)
+      project.write(`src/d${Math.floor(at / 100)}/f${at}.js`, `// ${at}\n`.repeat(100));
+  };
+  return new Project(directory, { ...independentTasks({ tasks, agents: 3, work: 0, setup: 0, verify: 0 }), writeBase });
 }
 
 function runPlan(build: Build, project: Project, plan: object, flags: readonly string[] = []): Cost {
@@ -30,8 +36,11 @@ function runPlan(build: Build, project: Project, plan: object, flags: readonly s
 }
 
 function runTrivialTasks(build: Build, project: Project): Cost {
-  const tasks = project.ids.map((id) => ({ id, run: `echo ${id} >${id}.txt` }));
-  return runPlan(build, project, { workspace: 'worktree', verify: 'true', tasks }, ['--agents', '3']);
+  const tasks = project.workload.tasks.map(({ id }) => ({ id, run: `echo ${id} >${id}.txt` }));
+  return runPlan(build, project, { workspace: 'worktree', verify: 'true', tasks }, [
+    '--agents',
+    String(project.workload.agents),
+  ]);
 }
 
 /** Six tasks, and then the commands that read their run from disk. */
@@ -44,6 +53,13 @@ export function measureTasks({ build, directory }: Setting): void {
     build.record('runs list: CPU ms', build.run(project, ['runs', 'list']).cpuMs);
     build.record('bare Node: CPU ms', timeNode(project, ['-e', '0']).cpuMs);
   }
+}
+
+/** Four tasks that each write one file in a large repository. */
+export function measureLargeRepository({ build, directory }: Setting): void {
+  const { cpuMs, wallMs } = runTrivialTasks(build, createProject(directory, 4, MANY_FILES));
+  build.record(`4 tasks, ${MANY_FILES} files: CPU ms`, cpuMs);
+  build.record(`4 tasks, ${MANY_FILES} files: ms`, wallMs);
 }
 
 /** The commands that start and ask a swarm. */

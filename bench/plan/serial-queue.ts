@@ -4,27 +4,42 @@ import { promisify } from 'node:util';
 import type { Project } from './project.ts';
 
 /**
- * The baseline: agents work in worktrees and do not wait, and one commit after the other is rebased, verified in its own
- * worktree and merged. It has no log, no clean checkout and no handling of failures.
+ * The baseline: a free agent takes the next task when its dependencies are merged, and does not wait for its own merge. One
+ * commit after the other is rebased, verified in its own worktree and merged. It has no log, no clean checkout, no run of the
+ * earlier tests and no handling of failures.
  */
 export async function runSerialQueue(project: Project): Promise<void> {
   const { environment, folder, repository, workload } = project;
   const bash = (script: string, id: string, cwd = join(folder, `worktree-${id}`)) =>
     promisify(execFile)('bash', ['-ec', script], { cwd, env: { ...environment, TASK_ID: id } });
-  const ready = [...project.ids];
-  let queue: Promise<unknown> = Promise.resolve();
+  const review = workload.scripts.reviewer === undefined ? '' : project.command('reviewer');
+  const [withAgent, inQueue] = [limitTo(workload.agents), limitTo(1)];
   // Concurrent calls of `git worktree add` can fail.
-  let added: Promise<unknown> = Promise.resolve();
-  const agent = async (): Promise<void> => {
-    for (let next = ready.shift(); next !== undefined; next = ready.shift()) {
-      const id = next;
-      added = added.then(() => bash(`git worktree add -q -b ${id} ../worktree-${id} main`, id, repository));
-      await added;
-      await bash(`${project.command('setup')}; ${project.command('agent')}; git add -A; git commit -qm ${id}`, id);
-      const merge = `git rebase -q main; ${project.command('verify')}; git -C ../repository merge -q --ff-only ${id}`;
-      queue = queue.then(() => bash(merge, id));
-    }
+  const withRepository = limitTo(1);
+  const work = async (id: string): Promise<void> => {
+    await withRepository(() => bash(`git worktree add -q -b ${id} ../worktree-${id} main`, id, repository));
+    await bash(`${workload.setup}; ${project.command('agent')}; git add -A; git commit -qm ${id}; ${review}`, id);
   };
-  await Promise.all(Array.from({ length: workload.agents }, agent));
-  await queue;
+  const merge = (id: string) =>
+    bash(`git rebase -q main; ${workload.verify}; git -C ../repository merge -q --ff-only ${id}`, id);
+  const merged = new Map<string, Promise<void>>();
+  for (const { dependsOn, id } of workload.tasks) {
+    const done = Promise.all(dependsOn.map((dependency) => merged.get(dependency)))
+      .then(() => withAgent(() => work(id)))
+      .then(() => inQueue(() => merge(id)));
+    merged.set(id, done);
+  }
+  await Promise.all(merged.values());
+}
+
+/** Runs at most `count` jobs at a time, in the order of their arrival. */
+function limitTo(count: number): (job: () => Promise<unknown>) => Promise<void> {
+  const waiting: (() => void)[] = [];
+  let free = count;
+  return async (job) => {
+    if (--free < 0) await new Promise<void>((resolve) => waiting.push(resolve));
+    await job();
+    free += 1;
+    waiting.shift()?.();
+  };
 }
