@@ -25,6 +25,10 @@ export interface Step {
   readonly directory?: string | undefined;
   /** For `verify`: a path or glob, from `directory`, of the reports that are read instead of the output. */
   readonly report?: string | undefined;
+  /** For `setup`: the task's `setupInputs`. Default: they are inferred. */
+  readonly inputs?: readonly string[] | undefined;
+  /** For `setup`: run the command even if earlier output could be reused. */
+  readonly isFresh?: boolean | undefined;
   /** The whole environment; `RAFT_SLOT` and the variables of `daemonMark` are added. */
   readonly environment: Readonly<Record<string, string>>;
   /** Undefined only for a task without `sandbox: strict`. */
@@ -33,6 +37,8 @@ export interface Step {
   /** Aborting ends the command and all that it has started. */
   readonly signal: AbortSignal;
   onOutput?(text: string): void;
+  /** For `setup`: receives why its inputs cannot be compared. */
+  onNotReusable?(reason: string): void;
 }
 
 /**
@@ -47,6 +53,8 @@ export interface StepResult {
   /** The end of both streams. */
   readonly output: string;
   readonly durationMs: Millis;
+  /** `setup` did not run: the checkout has the output of an earlier run with the same inputs. */
+  readonly isReused?: boolean;
 }
 
 /** Longer, and others could not verify their work for too long. */

@@ -1,0 +1,79 @@
+/** Identifies the files on which the output of `setup` depends. */
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { gitIn, type Worktree } from '../../git/place.ts';
+import { ifMissing, isSystemError } from '../../protocol/errors.ts';
+import { mayMean } from '../../tasks/machine/glob.ts';
+
+/** The part of a step that decides its inputs. */
+export interface SetupCommand {
+  readonly command: string;
+  readonly directory?: string | undefined;
+  readonly inputs?: readonly string[] | undefined;
+  readonly environment: Readonly<Record<string, string>>;
+  readonly signal: AbortSignal;
+  onNotReusable?(reason: string): void;
+}
+
+/**
+ * A digest of the inputs as they are in the checkout, including untracked and ignored files. It covers neither the command
+ * nor its variables. Undefined if the output must not be reused.
+ */
+export async function setupInputsDigest(worktree: Worktree, step: SetupCommand): Promise<string | undefined> {
+  try {
+    return await (step.inputs === undefined ? inferredDigest(worktree, step) : listedDigest(worktree, step));
+  } catch (error) {
+    if (step.signal.aborted || !isSystemError(error)) throw error;
+    return undefined;
+  }
+}
+
+/** Selects the files of `setupInputs`. A pattern that matches a directory selects its contents. */
+export function inputPathspecs(inputs: readonly string[] = []): readonly string[] {
+  return inputs.flatMap((pattern) => [`:(glob)${pattern}`, `:(glob)${pattern}/**`]);
+}
+
+async function listedDigest(worktree: Worktree, step: SetupCommand): Promise<string | undefined> {
+  const { inputs = [] } = step;
+  if (inputs.length === 0) return undefined;
+  const files = await listFiles(worktree, step);
+  const unmatched = inputs.find((input) => !files.some((file) => mayMean(`${input}/**`, file) || mayMean(input, file)));
+  if (unmatched === undefined) return digestOf(worktree, step, { files, names: [] });
+  step.onNotReusable?.(`"${unmatched}" in setupInputs matches no file, from the top of the repository`);
+  return undefined;
+}
+
+async function inferredDigest(worktree: Worktree, step: SetupCommand): Promise<string | undefined> {
+  if (step.command !== 'npm ci') return undefined;
+  return listedDigest(worktree, { ...step, inputs: ['**/package*.json'] });
+}
+
+async function listFiles(worktree: Worktree, { inputs, signal }: SetupCommand): Promise<readonly string[]> {
+  const selection = ['--cached', '--others', '--exclude=node_modules', '--exclude=.venv'];
+  const { stdout } = await gitIn(worktree, ['ls-files', '-z', ...selection, '--', ...inputPathspecs(inputs)], {
+    signal,
+  });
+  return stdout.split('\0').slice(0, -1);
+}
+
+/** Of `names`, only the existence matters. */
+async function digestOf(
+  { path }: Worktree,
+  step: SetupCommand,
+  { files, names }: Record<'files' | 'names', Iterable<string>>,
+): Promise<string | undefined> {
+  const hash = createHash('sha256').update(JSON.stringify([...names].sort()));
+  for (const file of [...files].sort()) {
+    const stats = await stat(join(path, file)).catch(ifMissing);
+    // The command may check out a submodule or widen a sparse checkout, and then read what is unknown now.
+    if (!stats?.isFile()) {
+      step.onNotReusable?.(`its input "${file}" is not a regular file in the checkout`);
+      return undefined;
+    }
+    hash.update(JSON.stringify([file, stats.size, stats.mode & 0o100]));
+    for await (const chunk of createReadStream(join(path, file))) hash.update(chunk);
+  }
+  return hash.digest('hex');
+}
