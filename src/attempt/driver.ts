@@ -1,7 +1,7 @@
 import { isStop } from '../agents/final-message.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 import { watchCheckout } from '../git/changes.ts';
-import { commitOf } from '../git/place.ts';
+import { commitOf, gitIn } from '../git/place.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { MAX_LINE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
@@ -16,7 +16,7 @@ import { despiteFullDisk, despiteOutages } from './delivery/outages.ts';
 import { isUnfinished, resultIn } from './delivery/worktree-ending.ts';
 import type { Attempt } from './open-attempt.ts';
 import { type AttemptOutcome, outcomeOfRound, parked, reportOfRound } from './outcome.ts';
-import { type Retry, Revisions, type Verdict } from './policy.ts';
+import { isUnchecked, type Retry, Revisions, type Verdict } from './policy.ts';
 import { RevertRounds } from './revert-rounds.ts';
 
 /** How long to wait for files that another instance has reserved. */
@@ -27,6 +27,8 @@ const MAX_LISTED_CHANGES = 5;
 interface Agent {
   /** What the previous attempt reported, which is kept if no agent has to work in this one. */
   readonly last: Pick<ExecutionResult, 'denied' | 'output' | 'result'> | undefined;
+  /** The commit that the previous attempt submitted, unless a user has commented since. */
+  readonly submitted?: string | undefined;
   /** Lets the agent work. `message` is feedback on its work so far. */
   run(message: string | undefined): Promise<ExecutionResult>;
 }
@@ -74,8 +76,17 @@ export class AttemptDriver {
     }
     const earlier = await this.#delivery.earlierVerdict();
     if (earlier === undefined) return this.#start(unchanged);
+    const needsOnlyGate = isUnchecked(earlier) && (await this.#isAsSubmitted());
     await this.#delivery.prepare();
-    return this.#untilMerged(unchanged, earlier);
+    return this.#untilMerged(unchanged, needsOnlyGate ? undefined : earlier);
+  }
+
+  /** False if the agent may have begun a revision of what the previous attempt submitted. */
+  async #isAsSubmitted(): Promise<boolean> {
+    const { signal, worktree } = this.#attempt;
+    const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
+    if (tip === undefined || tip !== this.#agent.submitted) return false;
+    return (await gitIn(worktree, ['status', '--porcelain', '--untracked-files=normal'], { signal })).stdout === '';
   }
 
   /** Lets the agent work, because earlier attempts have left nothing to deliver. `last`: what they reported. */

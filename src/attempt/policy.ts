@@ -1,6 +1,7 @@
 /** What follows a round of work: the end of the attempt, or another round. No input or output. */
 import { failsAlike } from '../checks/failure-signature.ts';
 import type { Rejection } from '../tasks/commands/queue-command.ts';
+import type { WorktreeResult } from '../tasks/task/worktree.ts';
 import { type CheckFailure, type Completed, type Failed, parked } from './outcome.ts';
 
 /** The result of checking one round of work: the outcome of the attempt, or the reason for another round. */
@@ -36,6 +37,26 @@ export function subjectOfRejection({
   if (code === 'MERGE_CONFLICT') return 'conflict';
   if (code === 'BASE_FAILING') return 'base';
   return hasOtherWork && isBaseRed === undefined ? 'combination' : 'check';
+}
+
+/** The verdict on work that must pass the gate again. It reaches an agent only if an attempt has ended meanwhile. */
+export function uncheckedVerdict(rejection: Rejection, work: WorktreeResult): Retry {
+  const message =
+    'The checks of the work in this worktree were interrupted. Finish what is left, and report your result.';
+  return {
+    kind: 'retry',
+    about: 'combination',
+    code: rejection.code,
+    reason: rejection.reason,
+    message,
+    rejection,
+    work,
+  };
+}
+
+/** True for the result of `uncheckedVerdict`. */
+export function isUnchecked(verdict: Verdict): boolean {
+  return verdict.kind === 'retry' && verdict.rejection?.isUnchecked === true;
 }
 
 /**

@@ -189,7 +189,7 @@ class Driver {
 
   async #decide(
     { batch, candidate, commit: to, parent: from, stacked }: Build,
-    { output, parentTests, tests }: Passed,
+    { output, parentTests, passesEarlierTests, tests }: Passed,
   ): Promise<void> {
     const { fence, log, signal } = this.#hold;
     const commits = new Map(candidate?.stacked.map(({ commit, taskId }) => [taskId, commit]));
@@ -205,7 +205,7 @@ class Driver {
       tasks: stacked.map(({ index, taskId }) => ({ taskId, index, commit: commits.get(taskId) ?? to })),
       rewritten: candidate?.rewritten ?? [],
       verified,
-      ...present({ tree, tests: tests?.counts, parentTests }),
+      ...present({ tree, tests: tests?.counts, parentTests, passesEarlierTests }),
       output: output.slice(-MAX_NOTE_CHARS),
       ...present({ flaky: earlier?.code === 'MERGE_FAILED' ? undefined : earlier?.reason }),
     });

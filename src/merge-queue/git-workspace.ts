@@ -7,9 +7,10 @@ import { ifSwarmError, isTransient } from '../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { clip } from '../protocol/text.ts';
-import type { Batch } from '../tasks/queue/merge-policy.ts';
+import { type Batch, hasAddedTests, UNCHECKED } from '../tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '../tasks/queue/queue-view.ts';
 import { bareId } from '../tasks/task/task-id.ts';
+import { ANNOUNCEMENTS } from '../views/failed-verification.ts';
 import { markBuildOutput, missingFrom } from '../worktree/commit/ignored-files.ts';
 import { worktreeOf } from '../worktree/diff/task-work.ts';
 import { makeClean } from '../worktree/open/clean-checkout.ts';
@@ -18,6 +19,7 @@ import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../work
 import { stackWork, updateResult } from '../worktree/result/stack.ts';
 import { requireConfinement } from '../worktree/steps/confinement.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
+import { passesEarlierTests } from './added-tests.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
 import { StoredTestHistory } from './test-history.ts';
@@ -70,12 +72,35 @@ export class GitWorkspace implements MergeWorkspace {
     const checkout = await openCheckout(place, { signal });
     try {
       const stacked = await stack(checkout, batch, { parent, signal });
-      const verify: Candidate['verify'] = (options) => this.#verify(checkout, { ...stacked, task }, options);
+      const verify: Candidate['verify'] = (options) =>
+        this.#verifyBatch(checkout, { ...stacked, batch, parent }, options);
       return { ...stacked, verify, release: () => checkout.release() };
     } catch (error) {
       checkout.release();
       throw error;
     }
+  }
+
+  async #verifyBatch(
+    checkout: Worktree,
+    { batch, parent, ...candidate }: Stacked & { readonly batch: Batch; readonly parent: string },
+    options: Parameters<Candidate['verify']>[0],
+  ): Promise<CheckOutcome> {
+    const { task } = batch;
+    const taskIds = candidate.stacked.map(({ taskId }) => taskId);
+    const requests = batch.requests.filter(({ taskId }) => taskIds.includes(taskId));
+    if (!requests.some(hasAddedTests)) return this.#verify(checkout, { ...candidate, task }, options);
+    const base = await stack(checkout, { ...batch, requests: [] }, { parent, signal: options.signal });
+    const verify = (commit: string): Promise<CheckOutcome> => {
+      options.onOutput(ANNOUNCEMENTS.earlier);
+      return this.#verify(checkout, { ...base, commit, task }, { ...options, taskIds });
+    };
+    const commits = { baseline: base.commit, commit: candidate.commit };
+    const order = { ...commits, batch: { ...batch, requests }, history: this.tests, verify };
+    if (base.conflicts.length > 0 || !(await passesEarlierTests(checkout, order)))
+      return { kind: 'failed', failure: UNCHECKED };
+    const outcome = await this.#verify(checkout, { ...candidate, task }, options);
+    return outcome.kind === 'passed' ? { ...outcome, passesEarlierTests: true } : outcome;
   }
 
   async #verify(

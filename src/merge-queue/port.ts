@@ -31,7 +31,13 @@ export interface QueueLog extends CommandLog {
 
 /** `output`: the end of the output of `verify`. `tests`: absent if it is not a known test runner. */
 export type CheckOutcome =
-  | { readonly kind: 'passed'; readonly output: string; readonly tests?: TestResults }
+  | {
+      readonly kind: 'passed';
+      /** Present if the candidate has work with `addedTests`. */
+      readonly passesEarlierTests?: true;
+      readonly output: string;
+      readonly tests?: TestResults;
+    }
   | { readonly kind: 'failed'; readonly failure: Failure; readonly tests?: TestResults };
 
 /** Receives why a check waits for a port, and undefined when it continues. Without one, the reason is output. */
@@ -80,7 +86,10 @@ export interface Candidate {
   readonly conflicts: readonly { readonly taskId: string; readonly files: readonly string[] }[];
   /** Commits of the result that the candidate replaces. */
   readonly rewritten: readonly Rewrite[];
-  /** Runs `setup` and `verify` in a clean checkout. Passes immediately without a `verify`. At most once. */
+  /**
+   * Runs `setup` and `verify` in a clean checkout. Passes immediately without a `verify`. At most once. With `addedTests`
+   * in its work, the earlier tests run first, and the failure is `UNCHECKED` unless they pass.
+   */
   verify(options: {
     readonly signal: AbortSignal;
     onOutput(text: string): void;

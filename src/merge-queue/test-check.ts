@@ -2,7 +2,7 @@
 import type { TestResults } from '../checks/test-results/results.ts';
 import { present } from '../protocol/present.ts';
 import type { Batch } from '../tasks/queue/merge-policy.ts';
-import type { RequestView } from '../tasks/queue/queue-view.ts';
+import type { CheckedTask, RequestView } from '../tasks/queue/queue-view.ts';
 import type { TestCounts } from '../tasks/task/evidence.ts';
 import type { CheckOutcome, MergeWorkspace, VerifyRun, WaitListener } from './port.ts';
 import {
@@ -50,6 +50,11 @@ interface Reference {
 /** A command that reads these variables may run other tests for other tasks. */
 const READS_IDS = /\b(?:TASK_IDS?|TASK_ATTEMPT|FENCE)\b/;
 
+/** True if the checks may differ between tasks on the same files. Plans set `batch: 1` if a script reads the variables. */
+export function mayDependOnTasks({ worktree: { batch, setup = '', verify = '' } }: CheckedTask): boolean {
+  return batch === 1 || READS_IDS.test(`${setup}\n${verify}`);
+}
+
 /** The test results of one batch. All methods throw the errors of the workspace. */
 export class TestCheck {
   readonly #options: TestCheckOptions;
@@ -59,12 +64,11 @@ export class TestCheck {
 
   constructor(options: TestCheckOptions) {
     const { requests, task } = options.batch;
-    const { batch, setup = '', verify = '' } = task.worktree;
+    const { setup = '', verify = '' } = task.worktree;
     this.#options = options;
     this.#taskIds = requests.map(({ taskId }) => taskId);
     this.#readsIds = READS_IDS.test(`${setup}\n${verify}`);
-    // Plans set `batch: 1` if a script reads the variables.
-    this.#subject = this.#readsIds || batch === 1 ? this.#taskIds.join() : '';
+    this.#subject = mayDependOnTasks(task) ? this.#taskIds.join() : '';
   }
 
   /**

@@ -34,7 +34,7 @@ import { undoMerge } from '../../worktree/worktree.ts';
 import { followUpOf } from '../comments.ts';
 import type { Attempt } from '../open-attempt.ts';
 import { type CheckFailure, type Failed, parked, reportOfRound } from '../outcome.ts';
-import { type Retry, subjectOfRejection, type Verdict } from '../policy.ts';
+import { isUnchecked, type Retry, subjectOfRejection, uncheckedVerdict, type Verdict } from '../policy.ts';
 import { type Pass, passGate } from './gate.ts';
 import { holdBack } from './hold-back.ts';
 import { HookFailures } from './hook-failures.ts';
@@ -80,6 +80,8 @@ export class Delivery {
   #noted = '';
   /** The latest decision of the gate that let work pass. */
   #passed: Pass | undefined;
+  /** False once the merge queue has returned work whose earlier tests were left to it. */
+  #mayDefer = true;
   #result: AgentResult | undefined;
   /** The result of the latest round that had a commit. */
   #submitted: AgentResult | undefined;
@@ -188,7 +190,12 @@ export class Delivery {
   async #submitRound(commit: string, round: RoundResult, passed: Pass | undefined): Promise<Verdict> {
     this.#result = this.#submitted = resultOfCommit(round.result, this.#submitted);
     const result = { ...round, ...present({ result: this.#result }) };
-    const verdict = await this.#submit(commit, result, passed);
+    let verdict = await this.#submit(commit, result, passed);
+    if (isUnchecked(verdict)) {
+      // The gate may now need the reviewer or the agent.
+      await this.#attempt.merger.untilResumed(this.#attempt.worktree.place);
+      verdict = await this.#submit(commit, result);
+    }
     return (await this.#isExplainedLoss(verdict, result)) ? this.#submit(commit, result) : verdict;
   }
 
@@ -287,7 +294,9 @@ export class Delivery {
     }
     const approved = task.approvedCommit === tip ? tip : undefined;
     const order = { start, commit, approved, held, output: result.output, result: result.result, usage: result.usage };
-    const gate = (held === undefined && known) || (await passGate(this.#attempt, { ...order, work: described }));
+    const gate =
+      (held === undefined && known) ||
+      (await passGate(this.#attempt, { ...order, mayDefer: this.#mayDefer, work: described }));
     if (gate.kind !== 'pass') return gate;
     this.#passed = gate;
     const work = { ...described, checks: gate.checks };
@@ -331,6 +340,10 @@ export class Delivery {
   async #judge(verdict: MergeVerdict): Promise<Verdict> {
     const { host, lease, merger, spec, worktree } = this.#attempt;
     const { work } = verdict;
+    if (verdict.kind === 'rejected' && verdict.rejection.isUnchecked) {
+      this.#mayDefer = false;
+      return uncheckedVerdict(verdict.rejection, work);
+    }
     const { code, output } = verdict.kind === 'merged' ? { ...verdict, code: undefined } : verdict.rejection;
     const hasRun = code === undefined || code === 'VERIFY_FAILED' || code === 'BASE_FAILING';
     if (hasRun && spec.verify !== undefined) {

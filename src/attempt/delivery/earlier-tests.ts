@@ -29,7 +29,9 @@ export type EarlierTestsCheck =
   /** `finding`: one line, if the work must be held. `output`: the end of the output of the failing run. */
   | { readonly evidence: EarlierTests; readonly finding?: string; readonly output?: string }
   /** The task's own commit fails. It must not be submitted: it might pass in a batch, with its tests never judged. */
-  | { readonly failure: Failure };
+  | { readonly failure: Failure }
+  /** Nothing has run. The merge queue must check these files, to which the task has only added lines. */
+  | { readonly addedTests: readonly string[] };
 
 type Options = Pick<Attempt, 'confinement' | 'environment' | 'report' | 'setupKey' | 'signal' | 'spec' | 'worktree'> & {
   readonly host: Pick<Attempt['host'], 'verifyJobs'>;
@@ -45,14 +47,14 @@ const MAX_NAME_CHARS = 70;
 
 /**
  * Runs `setup` and `verify` in a clean checkout of `work.commit` with the test files of `work.start`. The result is stored
- * in the worktree's record, so the same files do not run again.
+ * in the worktree's record, so the same files do not run again. With `mayDefer`, added lines are left to the merge queue.
  *
  * @returns undefined if no existing test was changed, or there is no `verify`.
  * @throws the reason of the signal; SwarmError as `openCheckout` does.
  */
 export async function checkEarlierTests(
   options: Options,
-  work: Record<'commit' | 'start', string>,
+  { mayDefer, ...work }: Record<'commit' | 'start', string> & { readonly mayDefer?: boolean },
 ): Promise<EarlierTestsCheck | undefined> {
   const { merger, spec, worktree } = options;
   const { setup = '', verify } = spec;
@@ -61,9 +63,14 @@ export async function checkEarlierTests(
   if (edits === undefined) return undefined;
   const files = bounded(edits.files);
   if (spec.testChanges === 'allow') return { evidence: { outcome: 'waived', files, failing: [] } };
+  const isAddition = await merger.patiently(
+    async () => (await options.lease.level()) >= UNATTENDED_LEVEL && onlyAddsLines(worktree, edits),
+  );
+  let stored = (await readRecord(worktree.record))?.earlierTests;
+  // A finding must not vanish because the work is submitted again.
+  if (mayDefer && isAddition && stored?.finding === undefined) return { addedTests: files };
   const tree = await merger.patiently(() => writeEarlierTree(worktree, edits, `${setup}\n${verify}`));
   const keys = await keysOf(options, { ...edits, tree });
-  let stored = (await readRecord(worktree.record))?.earlierTests;
   if (stored === undefined || !Object.values(keys).includes(stored.key)) {
     const { judgement, runs } = await runTrials(options, { ...edits, tree, verify });
     if (judgement.kind === 'own-failure') return { failure: judgement.failure };
@@ -71,11 +78,7 @@ export async function checkEarlierTests(
     await merger.patiently(() => changeRecord(worktree.record, { earlierTests: stored }));
   }
   const { failing = [], finding, outcome, output } = stored;
-  const onlyAdded =
-    outcome === 'passed' &&
-    (await merger.patiently(
-      async () => (await options.lease.level()) >= UNATTENDED_LEVEL && onlyAddsLines(worktree, edits),
-    ));
+  const onlyAdded = outcome === 'passed' && isAddition;
   return (
     outcome && {
       evidence: { outcome, files, failing, ...(onlyAdded && { onlyAdded }) },

@@ -26,6 +26,8 @@ export interface GateOrder {
   readonly approved: string | undefined;
   /** Why content of the commit is held back. */
   readonly held: string | undefined;
+  /** The merge queue may run the earlier tests instead, if the task has only added lines to them. */
+  readonly mayDefer: boolean;
   readonly output: string;
   /** What the task's agent has used in this attempt. */
   readonly usage?: Usage | undefined;
@@ -36,12 +38,14 @@ export interface GateOrder {
 export interface Pass {
   readonly kind: 'pass';
   readonly checks: Checks;
-  readonly request: Pick<RequestedWork, 'obsoleteTests' | 'reviewed' | 'tests'>;
+  readonly request: Pick<RequestedWork, 'addedTests' | 'obsoleteTests' | 'reviewed' | 'tests'>;
 }
 
 interface Findings {
   readonly holds: readonly Hold[];
   readonly earlierTests?: NonNullable<Checks['earlierTests']>;
+  /** Instead of `earlierTests`, if they are left to the merge queue. */
+  readonly addedTests?: readonly string[];
   /** Output of the commands behind the holds. */
   readonly details: string;
   /** The commit fails `setup` or `verify`, so its earlier tests cannot judge it. */
@@ -59,7 +63,7 @@ export async function passGate(attempt: Attempt, order: GateOrder): Promise<Pass
   const { approved, commit, held, output, result, start, usage } = order;
   const isRequested = (await attempt.isRequested?.(commit)) === true;
   const accepted = acceptedKinds(task.evidence?.approvals ?? [], approved);
-  const { details, earlierTests, failure, holds } = isRequested ? NO_FINDINGS : await find(attempt, order);
+  const { addedTests, details, earlierTests, failure, holds } = isRequested ? NO_FINDINGS : await find(attempt, order);
   // With `checks`, approving this commit accepts only the holds in it.
   const work = { ...order.work, checks: {} };
   if (failure !== undefined && held === undefined) {
@@ -78,7 +82,12 @@ export async function passGate(attempt: Attempt, order: GateOrder): Promise<Pass
   const pass = (reviewed: string | undefined): Pass => {
     const kinds = new Set([...accepted, ...holds.map(({ kind }) => kind)]);
     const allowance = isRequested ? { tests: 'may-lose' as const } : testsAllowance(kinds, earlierTests);
-    return { kind: 'pass', checks: checksWith(holds), request: { ...allowance, ...present({ reviewed }) } };
+    const deferred = addedTests && ({ addedTests, tests: 'may-rename' } as const);
+    return {
+      kind: 'pass',
+      checks: checksWith(holds),
+      request: { ...allowance, ...deferred, ...present({ reviewed }) },
+    };
   };
   // Held-back content must not reach a reviewer, who may be another vendor's.
   if (held !== undefined) return hold(holdOf('content', held));
@@ -88,8 +97,10 @@ export async function passGate(attempt: Attempt, order: GateOrder): Promise<Pass
   }
   const outcome = await reviewer.review({ start, commit, holds, details: details || undefined, output, result, usage });
   if (outcome.kind === 'approved') return pass(outcome.review.diff);
-  if (outcome.kind === 'escalated') return hold(holdOf('review', outcome.reason));
-  return { ...outcome, kind: 'retry', about: 'held', code: 'NEEDS_APPROVAL', work };
+  if (outcome.kind === 'changes') return { ...outcome, kind: 'retry', about: 'held', code: 'NEEDS_APPROVAL', work };
+  if (addedTests === undefined) return hold(holdOf('review', outcome.reason));
+  // The user decides once, so the earlier tests run now. The reviewer is not asked again.
+  return passGate({ ...attempt, reviewer: { review: async () => outcome } }, { ...order, mayDefer: false });
 }
 
 /** Reads the task again, because it may have got a verdict in this attempt. */
@@ -100,13 +111,15 @@ async function maySkipReview({ lease, spec: { review } }: Attempt): Promise<bool
 const NO_FINDINGS: Findings = { holds: [], details: '' };
 
 /** Kinds with a single finding come first, so that truncating the list drops no kind. */
-async function find(attempt: Attempt, { commit, start }: GateOrder): Promise<Findings> {
+async function find(attempt: Attempt, { approved, commit, held, mayDefer, start }: GateOrder): Promise<Findings> {
   const { spec, worktree } = attempt;
   const lost = await lostTestsOf(worktree, commit);
   const weakened = (await findWeakenedChecks(worktree, { commit, spec })).filter(
     ({ about }) => (about === 'tests' ? spec.testChanges : spec.checkChanges) !== 'allow',
   );
-  const checked = await checkEarlierTests(attempt, { start, commit });
+  const involvesDecision = (approved ?? held ?? lost) !== undefined || weakened.length > 0;
+  const checked = await checkEarlierTests(attempt, { start, commit, mayDefer: mayDefer && !involvesDecision });
+  if (checked !== undefined && 'addedTests' in checked) return { ...NO_FINDINGS, ...checked };
   const earlier = checked !== undefined && 'evidence' in checked ? checked : undefined;
   return {
     holds: [

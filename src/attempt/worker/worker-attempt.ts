@@ -15,6 +15,7 @@ import type { HookRecord } from '../../tasks/commands/command.ts';
 import { planContextOf } from '../../tasks/machine/plan-context.ts';
 import { budgetOver, budgetOwner } from '../../tasks/run/run.ts';
 import { STEERING_LEVEL } from '../../tasks/task/messages.ts';
+import { hasMessageAfter } from '../../tasks/task/note.ts';
 import { spentByAgent } from '../../tasks/task/review.ts';
 import { isPrompt, type TaskRecord, toDetail } from '../../tasks/task/task.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
@@ -212,7 +213,7 @@ class WorkerAttempt {
   }
 
   async #work(): Promise<AttemptOutcome> {
-    const { last, merge, spec } = this.#record;
+    const { last, merge, notes, spec } = this.#record;
     const subjects = spec.prompt !== undefined && this.#worktree ? await recentSubjects(this.#worktree) : [];
     const rounds = new AgentRounds(this.#executor, this.#execution(subjects), {
       lease: this.#lease,
@@ -221,6 +222,7 @@ class WorkerAttempt {
     if (this.#attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
     return new AttemptDriver(beginAttempt(this.#attempt), {
       last: merge?.result ?? last,
+      submitted: merge === undefined || hasMessageAfter(notes, merge.index) ? undefined : merge.work.commit,
       run: (message) => rounds.run(message),
     }).run();
   }

@@ -34,7 +34,14 @@ export async function findTestEdits(
   { commit, start }: Record<'commit' | 'start', string>,
 ): Promise<TestEdits | undefined> {
   const hasBase = (await readRecord(worktree.record))?.base !== undefined;
-  const baseline = hasBase ? await baselineOf(worktree, commit) : start;
+  return findEditsBetween(worktree, { baseline: hasBase ? await baselineOf(worktree, commit) : start, commit });
+}
+
+/** As `findTestEdits`, for a known baseline. */
+export async function findEditsBetween(
+  worktree: Worktree,
+  { baseline, commit }: Pick<TestEdits, 'baseline' | 'commit'>,
+): Promise<TestEdits | undefined> {
   const objects = new Objects(worktree.place, undefined);
   // Earlier checks have read this list. Finding renames takes another process.
   const changedPaths = await objects.changes(baseline, commit);

@@ -94,7 +94,8 @@ function hasRunTests(trial: Trial): boolean {
 /** Printed by the runners that fail if they find no test. Their counts are also zero if a test file does not load. */
 const NO_TESTS = /\bNo (?:tests|test files) found\b|\bno tests ran\b|^Ran 0 tests|\b\d+ deselected in /m;
 
-function foundNoTests(trial: Trial): boolean {
+/** True if the runner has reported that it has no test to run. */
+export function foundNoTests(trial: Trial): boolean {
   const { failure, tests } = trial;
   if (tests === undefined || tests.isPartial || hasRunTests(trial)) return false;
   return failure === undefined || NO_TESTS.test(stripVTControlCharacters(failure.output));

@@ -138,11 +138,18 @@ const requestId = { taskId: text, index: positive };
 const rewrite = { from: text, to: text };
 const requested = record<RequestedWork>(
   { commit: text, start: text },
-  { onto: text, reviewed: text, tests: oneOf('may-rename', 'may-lose'), obsoleteTests: positive, files: texts },
+  {
+    onto: text,
+    reviewed: text,
+    tests: oneOf('may-rename', 'may-lose'),
+    obsoleteTests: positive,
+    addedTests: texts,
+    files: texts,
+  },
 );
 const rejection = record<Rejection>(
   { code: oneOf(...REJECTION_CODES), reason: text, output: text, head: text },
-  { ignored: texts, isBaseRed: (value) => value === true },
+  { ignored: texts, isBaseRed: (value) => value === true, isUnchecked: (value) => value === true },
 );
 const base = record<{ commit: string; failure?: string }>({ commit: text }, { failure: text });
 
@@ -242,7 +249,14 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
       rewritten: list(record<Rewrite>(rewrite)),
       verified: truth,
     },
-    { output: text, flaky: text, tree: text, tests: testCounts, parentTests: testCounts },
+    {
+      output: text,
+      flaky: text,
+      tree: text,
+      tests: testCounts,
+      parentTests: testCounts,
+      passesEarlierTests: (value) => value === true,
+    },
   ],
   'record-merge': [{ ...queueFence, head: text }, { notice: text }],
   'reject-merge': [{ ...queueFence, ...requestId, rejection }],

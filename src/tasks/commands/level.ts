@@ -101,7 +101,11 @@ function usesUnattendedFields(command: TaskCommand): boolean {
   if ('work' in command && command.work?.checks?.earlierTests?.onlyAdded !== undefined) return true;
   switch (command.kind) {
     case 'enqueue':
-      return command.requested.files !== undefined;
+      return (command.requested.files ?? command.requested.addedTests) !== undefined;
+    case 'decide-merge':
+      return 'passesEarlierTests' in command;
+    case 'reject-merge':
+      return 'isUnchecked' in command.rejection;
     case 'submit':
       return command.tasks.some(hasUnattendedFields);
     case 'revise':

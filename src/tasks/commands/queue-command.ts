@@ -37,6 +37,11 @@ export interface RequestedWork {
   readonly obsoleteTests?: number;
   /** The first `MAX_REQUEST_FILES` paths that it changes; from level 7. Without them it takes no part in repair turns. */
   readonly files?: readonly string[];
+  /**
+   * The first `MAX_EVIDENCE_ITEMS` test files to which it only adds lines; from level 7. Their earlier versions have not
+   * run, so the queue must run them.
+   */
+  readonly addedTests?: readonly string[];
 }
 
 export const REJECTION_CODES = [
@@ -62,6 +67,8 @@ export interface Rejection {
   readonly ignored?: readonly string[];
   /** The head fails without this work too. If the task parks, its work is tried together with later work. */
   readonly isBaseRed?: true;
+  /** No verdict on the work: the attempt must run its earlier tests, and submit it without `addedTests`. From level 7. */
+  readonly isUnchecked?: true;
 }
 
 /** A commit and the commit that replaces it. */
@@ -112,6 +119,8 @@ export interface QueueCommandFields {
       /** The tests of `to` and of `from`, if `verify` is a recognized test runner. */
       readonly tests?: TestCounts;
       readonly parentTests?: TestCounts;
+      /** The source of `to` passes the earlier tests. Required for work with `addedTests`; from level 7. */
+      readonly passesEarlierTests?: true;
     };
   /** The branches have followed the decision for `head`. `notice`: why the result branch could not simply follow. */
   readonly 'record-merge': QueueFence & { readonly head: string; readonly notice?: string };

@@ -225,6 +225,7 @@ const queueCommands = [
       reviewed: commitId.exactOptional(),
       tests: z.enum(['may-rename', 'may-lose']).exactOptional(),
       obsoleteTests: z.int().positive().exactOptional(),
+      addedTests: z.array(line).min(1).max(limits.MAX_EVIDENCE_ITEMS).exactOptional(),
       files: z.array(line).max(limits.MAX_REQUEST_FILES).exactOptional(),
     }),
     commentsUpTo: count,
@@ -275,6 +276,7 @@ const queueCommands = [
     tree: commitId.exactOptional(),
     tests: testCounts.exactOptional(),
     parentTests: testCounts.exactOptional(),
+    passesEarlierTests: z.literal(true).exactOptional(),
   }),
   z.strictObject({ kind: z.literal('record-merge'), ...fencedQueue, head: commitId, notice: output.exactOptional() }),
   z.strictObject({
@@ -289,6 +291,7 @@ const queueCommands = [
       head: commitId,
       ignored: z.array(line).max(limits.MAX_BATCH).exactOptional(),
       isBaseRed: z.literal(true).exactOptional(),
+      isUnchecked: z.literal(true).exactOptional(),
     }),
   }),
   z.strictObject({ kind: z.literal('decide-landing'), ...fencedQueue, into: line.min(1), to: commitId }),

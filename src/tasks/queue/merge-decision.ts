@@ -46,7 +46,10 @@ function whyNotAtHead({ decision, head, name }: HeldQueue, commit: string): Refu
   return commit === head ? undefined : refuse('WRONG_STATE', `the head of ${name} is ${head}, not ${commit}`);
 }
 
-function whyNotMergeable(state: MachineState, { queue, tasks, verified }: Decide): Refusal | undefined {
+function whyNotMergeable(
+  state: MachineState,
+  { passesEarlierTests, queue, tasks, verified }: Decide,
+): Refusal | undefined {
   if (new Set(tasks.map(({ taskId }) => taskId)).size < tasks.length) {
     return refuse('BAD_INPUT', 'a task can be merged only once');
   }
@@ -55,6 +58,9 @@ function whyNotMergeable(state: MachineState, { queue, tasks, verified }: Decide
     if ('ok' in record) return record;
     if (!verified && record.spec.worktree?.verify !== undefined) {
       return refuse('WRONG_STATE', `${record.id} must pass its verify command before it is merged`);
+    }
+    if (record.merge.work.addedTests !== undefined && passesEarlierTests !== true) {
+      return refuse('WRONG_STATE', `${record.id} must pass its earlier tests before it is merged`);
     }
   }
   return undefined;
@@ -73,7 +79,12 @@ function decide(change: Change, { commit, taskId }: Decide['tasks'][0], command:
   const { flaky, output, verified } = command;
   const { result, work } = record.merge;
   const verification = verificationOf(record, command);
-  const checks = verification === undefined ? result.work.checks : { ...result.work.checks, verification };
+  const files = work.addedTests;
+  const earlierTests = files && ({ outcome: 'passed', files, failing: [], onlyAdded: true } as const);
+  const checks =
+    verification === undefined
+      ? result.work.checks
+      : { ...result.work.checks, ...present({ earlierTests }), verification };
   // A task without changes was only verified.
   const landed = result.work.commit === undefined ? {} : { commit, merged: true };
   const merge = {

@@ -42,6 +42,14 @@ const PER_TASK = /\b(?:TASK_ID|TASK_ATTEMPT|FENCE)\b/;
 
 const WAIT: PolicyStep = { kind: 'wait' };
 
+/** The failure of a batch whose earlier tests have not plainly passed. */
+export const UNCHECKED: Failure = {
+  code: 'VERIFY_FAILED',
+  reason: 'its earlier tests need a run of their own',
+  output: '',
+  isUnchecked: true,
+};
+
 /**
  * Batches whatever waits, halves a batch that fails or loses tests, and rejects work that fails twice alone on a base that
  * passes. The size of a batch is halved after a failure and grows after a pass, so frequent failures cost about what a serial
@@ -70,6 +78,9 @@ export class MergePolicy {
     const taken = new Set(running.flatMap(({ requests }) => requests.map(({ index }) => index)));
     const waiting = waitingIn(queue).filter(({ index }) => !taken.has(index));
     if (!this.#suspects.every((one) => queue.requests.some((other) => isSame(one, other)))) this.#suspects = [];
+    const unchecked = waiting.find((request) => this.#needsOwnCheck(request));
+    if (unchecked !== undefined)
+      return { kind: 'reject', request: unchecked, rejection: { ...UNCHECKED, head: queue.head } };
     const first = this.#suspects[0] ?? waiting[0];
     if (first === undefined) return running.length === 0 ? this.#firstCheck(queue) : WAIT;
     const base = this.#bases.get(groupOf(first));
@@ -80,6 +91,18 @@ export class MergePolicy {
     if (isRed) return this.#onRedBase(queue, { base, first });
     if (!hasFailed) return verify(batchFrom(waiting, this.#window));
     return base === undefined ? { kind: 'verify', batch: batchOf(first, []) } : this.#split(queue, first);
+  }
+
+  /**
+   * The gate repeats a failure of the earlier tests, so one is enough here. On a failing base, splitting would show nothing,
+   * and work that reached standby unchecked could no longer be returned.
+   */
+  #needsOwnCheck(request: RequestView): boolean {
+    if (!hasAddedTests(request)) return false;
+    const key = keyOf([request]);
+    if (this.#trials.get(key)?.failure.isUnchecked) return true;
+    const isBaseRed = typeof this.#bases.get(groupOf(request)) === 'object';
+    return isBaseRed && [...this.#trials.keys()].some((failed) => failed.split(',').includes(key));
   }
 
   /** The base is verified while the first agents work, so that a failure is known before it is blamed on them. */
@@ -162,7 +185,8 @@ export class MergePolicy {
 
   /** How the same work failed before, on the same head; undefined if it has not. */
   earlierFailure(stacked: readonly RequestView[]): Failure | undefined {
-    return this.#trials.get(keyOf(stacked))?.failure;
+    const failure = this.#trials.get(keyOf(stacked))?.failure;
+    return failure?.isUnchecked ? undefined : failure;
   }
 
   /** The requests were merged, and `head` is the new head. */
@@ -175,6 +199,8 @@ export class MergePolicy {
     if (stacked[0] !== undefined) this.#bases.set(groupOf(stacked[0]), 'passed');
     // The tests that the batch lost may be those that the merged work was allowed to lose.
     if (trial === undefined || isLoss(trial)) return;
+    // The merged work has changed which tests are the earlier ones.
+    if (trial.failure.isUnchecked) return;
     // The rest on the new head has the same files as the batch that failed.
     this.#suspects = rest;
     this.#trials.set(keyOf(rest), trial);
@@ -192,6 +218,11 @@ export class MergePolicy {
 /** True for a request that the holder has yet to merge or reject. */
 export function isWaiting({ status }: RequestView): boolean {
   return status === 'waiting' || status === 'verifying';
+}
+
+/** True for a request whose earlier tests the queue must run. */
+export function hasAddedTests({ work }: RequestView): boolean {
+  return work.addedTests !== undefined;
 }
 
 /** Work that comes back from standby goes last: it is tried again after every merge. */

@@ -74,7 +74,7 @@ class ModelAttempt {
     });
     const told = new Set<Rejection['code']>();
     for (;;) {
-      const { outcome: work, rejection, status } = await this.#submit(await this.#work());
+      const { outcome: work, rejection, status } = await this.#deliver(await this.#work());
       if (status === 'merged' || rejection === undefined) {
         await host.step(200, this.#signal);
         return { kind: 'completed', work };
@@ -118,6 +118,13 @@ class ModelAttempt {
     const { file = taskId, waiver: tests } = this.#effect;
     const files = world.plan.hasRepairTurns && [file];
     return { commit, start, ...present({ onto: start === head ? undefined : this.#base, files, tests }) };
+  }
+
+  /** Leaves the earlier tests to the queue. If it returns them, the gate runs them and any finding is accepted. */
+  async #deliver(requested: RequestedWork): Promise<RequestView> {
+    if (this.#effect.earlierTests === undefined) return this.#submit(requested);
+    const request = await this.#submit({ ...requested, addedTests: ['a.test.js'] });
+    return request.rejection?.isUnchecked ? this.#submit(requested) : request;
   }
 
   /** Resolves when the work is merged, or is rejected and the agent may continue. */

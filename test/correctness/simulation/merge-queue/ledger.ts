@@ -134,7 +134,11 @@ export class QueueLedger {
     this.#heads.add(to);
   }
 
-  #checkBlame({ rejection: { code, isBaseRed }, taskId }: CommandOf<'reject-merge'>): void {
+  #checkBlame({ rejection: { code, isBaseRed, isUnchecked }, taskId }: CommandOf<'reject-merge'>): void {
+    const hasAddedTests = this.#task(taskId).merge?.work.addedTests !== undefined;
+    if (isUnchecked && !hasAddedTests) throw new Violation('No busy loop', `${taskId} returns to its gate again`);
+    if (isBaseRed && hasAddedTests) throw new Violation('Blame', `${taskId} may reach standby unchecked`);
+    if (isUnchecked) return;
     const { repository } = this.#world;
     const commit = this.#commits.get(taskId) ?? '';
     const change = repository.changeOf(commit);

@@ -20,6 +20,8 @@ export interface Effect {
   /** What it does to a test of the base that no other change touches. `vanish`: the command then reports no tests. */
   readonly alters?: { readonly test: string; readonly how: 'delete' | 'skip' | 'rename' | 'vanish' };
   readonly waiver?: RequestedWork['tests'];
+  /** It adds lines to a test file, whose earlier version then passes or fails. */
+  readonly earlierTests?: 'pass' | 'fail';
 }
 
 export interface PlannedTask {
@@ -109,6 +111,15 @@ export function withOutages(drawn: QueuePlan, chance: Chance): QueuePlan {
   const until = from + chance.integer(OUTAGE_LIMIT_MS, 3 * OUTAGE_LIMIT_MS);
   const faultsUntil = chance.pick([plan.faultsUntil, until]);
   return { ...plan, faultsUntil, outages: [...outages, { kind: chance.pick(OUTAGE_KINDS), from, until }] };
+}
+
+/** Lets most tasks add lines to test files. */
+export function withAddedTests(plan: QueuePlan, chance: Chance): QueuePlan {
+  const tasks = plan.tasks.map((task) => {
+    if (task.verify === undefined || chance.happens(0.3)) return task;
+    return { ...task, effect: { ...task.effect, earlierTests: chance.happens(0.25) ? 'fail' : 'pass' } } as const;
+  });
+  return { ...plan, hasRepairTurns: true, tasks };
 }
 
 const PLAIN = { verify: MAIN_VERIFY, dependsOn: [], effect: {}, isStubborn: false, isLate: false } as const;

@@ -94,7 +94,8 @@ export class SharedLog {
     const details = (): string => `#${this.entries.length} ${JSON.stringify(fields).replace(/"0{30,}(\d+)"/g, 'c$1')}`;
     if (kind !== 'renew' && kind !== 'session-open') note('log', `${kind} ${result.ok ? 'ok' : result.code}`, details);
     if (!result.ok) return;
-    if (command.kind === 'reject-merge') note('log', `rejected ${command.rejection.code}`);
+    if (command.kind === 'reject-merge')
+      note('log', command.rejection.isUnchecked ? 'returned unchecked' : `rejected ${command.rejection.code}`);
     if (command.kind !== 'decide-merge') return;
     if (command.tasks.length > 1) note('log', 'batch merged');
     if (command.rewritten.length > 0) note('log', 'restacked');

@@ -3,7 +3,7 @@ import { verifyHeading } from '../../../../src/merge-queue/output.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from '../../../../src/merge-queue/port.ts';
 import { isTransient, SwarmError } from '../../../../src/protocol/errors.ts';
 import { present } from '../../../../src/protocol/present.ts';
-import type { Batch } from '../../../../src/tasks/queue/merge-policy.ts';
+import { type Batch, hasAddedTests, UNCHECKED } from '../../../../src/tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '../../../../src/tasks/queue/queue-view.ts';
 import type { Waiter } from '../outages.ts';
 import type { Applied } from './repository.ts';
@@ -60,11 +60,12 @@ export class ModelWorkspace implements MergeWorkspace {
       } else conflicts.push({ taskId, files: [file] });
     }
     const isEmpty = stacked.length === 0 && conflicts.length > 0;
+    const requests = batch.requests.filter(({ taskId }) => stacked.some((one) => one.taskId === taskId));
     const candidate: Candidate = {
       ...(isEmpty ? { commit: parent, rewritten: [] } : { ...moved, commit }),
       stacked,
       conflicts,
-      verify: (options) => this.#verify(commit, batch.task, options),
+      verify: (options) => this.#verifyBatch(commit, { ...batch, requests }, options),
       release: () => void this.open.delete(candidate),
     };
     this.open.add(candidate);
@@ -75,6 +76,22 @@ export class ModelWorkspace implements MergeWorkspace {
     const { repository } = this.#world;
     if (task.worktree.remote === undefined) return repository.restack(parent, onto);
     return { commit: repository.merge(parent, onto), rewritten: [] };
+  }
+
+  /** A test that a change breaks is taken to be a new one if the change adds tests, and otherwise an earlier one. */
+  async #verifyBatch(
+    commit: string,
+    { requests, task }: Batch,
+    options: Parameters<Candidate['verify']>[0],
+  ): Promise<CheckOutcome> {
+    const outcome = await this.#verify(commit, task, options);
+    const changes = requests.filter(hasAddedTests).map(({ work }) => this.#world.repository.changeOf(work.commit));
+    if (changes.length === 0) return outcome;
+    const fails = changes.some(
+      ({ adds = 0, earlierTests }) => earlierTests === 'fail' || (outcome.kind === 'failed' && adds === 0),
+    );
+    if (fails) return { kind: 'failed', failure: UNCHECKED };
+    return outcome.kind === 'passed' ? { ...outcome, passesEarlierTests: true } : outcome;
   }
 
   async #verify(
