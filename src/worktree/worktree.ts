@@ -30,6 +30,7 @@ import { recoverProvenance, startProvenance } from './commit/provenance.ts';
 import { discardIsolation } from './isolation/directory.ts';
 import { unshareFiles } from './isolation/shared-files.ts';
 import { grantWorktreeAccess } from './open/access.ts';
+import { checkOutHead } from './open/checkout-files.ts';
 import { directoryName } from './open/directory-names.ts';
 import { copyIncluded, copyLocalInstructions, LOCAL_INSTRUCTIONS } from './open/include.ts';
 import { recordMiseTrust } from './open/mise-trust.ts';
@@ -64,8 +65,6 @@ export interface OpenTaskOptions extends AbortOptions {
 
 /** An attempt that has lost its lease takes a few seconds to stop. */
 const BUSY_TIMEOUT_MS = 60_000;
-/** Enough to check out a very large repository on a slow disk. */
-const CHECKOUT_TIMEOUT_MS = 30 * 60_000;
 
 /** Internal id and record of the first merge checkout. No id of a task ends with `+`. */
 export const MERGE_FOLDER = 'merge+';
@@ -124,7 +123,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     await removeStaleLocks(place, path, target.branch);
     await linkFilterKeys(place.repository, path);
     if (isMerging) await undoMerge(worktree, target);
-    // A checkout of the merge queue is emptied before each use.
+    // A checkout of the merge queue is cleaned before each use.
     if (target.branch !== undefined) {
       await widenCheckout(worktree);
       await recoverProvenance(worktree);
@@ -264,8 +263,8 @@ async function addWorktree(
 }
 
 /**
- * Checks out all files, and copies those that `.worktreeinclude` names. With a `branch` to commit on, also copies the
- * user's git hooks and local instructions. Repeatable.
+ * Checks out the files of HEAD, deletes all others, and copies those that `.worktreeinclude` names. With a `branch` to
+ * commit on, also copies the user's git hooks and local instructions. Repeatable.
  */
 export async function populate(
   worktree: Worktree,
@@ -276,9 +275,8 @@ export async function populate(
   await removeStaleLocks(place, path, undefined);
   await linkFilterKeys(place.repository, path);
   forgetGitConfig(worktree);
-  await widenCheckout(worktree);
   await discardIsolation(worktree);
-  await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
+  await checkOutHead(worktree, signal);
   const isBare = gitFolderOf(place.repository) === undefined;
   const missing = isBare ? [] : await include(worktree, signal);
   if (branch !== undefined) await copyLocalInstructions(worktree, signal);

@@ -6,8 +6,8 @@ import { basename, dirname, join, relative } from 'node:path';
 import { refName } from '../../git/place.ts';
 import { sha256Of } from '../../shell/digest.ts';
 
-/** A regular expression for the directory of a merge checkout, also as releases before 0.4.0 named it. */
-export const MERGE_DIRECTORY_PATTERN = String.raw`merge\d*(?:--raft|\+|%2B)`;
+/** A regular expression for the directory of a merge or review checkout, also as releases before 0.4.0 named it. */
+export const MERGE_DIRECTORY_PATTERN = String.raw`(?:merge|review)\d*(?:--raft|\+|%2B)`;
 
 /**
  * The directory of a run or task. No two ids get the same name, even ignoring case.

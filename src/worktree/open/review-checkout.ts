@@ -28,7 +28,7 @@ interface Request {
 
 /**
  * Calls `use` with a clean checkout of `commit`, in which the files that configure a client are as in `base`. Nothing in
- * it is ever committed: it is emptied before its next use.
+ * it is ever committed: it is cleaned before its next use.
  */
 export async function withReviewCheckout<T>(
   place: RunPlace,
@@ -36,7 +36,7 @@ export async function withReviewCheckout<T>(
   use: (opened: ReviewCheckout) => Promise<T>,
 ): Promise<T> {
   const { commit, signal } = request;
-  const checkout = await openCheckout(place, { signal });
+  const checkout = await openCheckout(place, { purpose: 'review', signal });
   try {
     await makeClean(checkout, commit, { signal });
     const restored = await restoreClientFiles(checkout, request);
