@@ -2,7 +2,8 @@
 import { basename } from 'node:path';
 import { MAX_TASK_FILE_BYTES } from '../../src/protocol/limits.ts';
 import { SCHEMA_NAME } from '../../src/task-file/json-schema.ts';
-import { FILE_ONLY, type Keys, REVIEWER, SHARED, TASK_ONLY } from '../../src/task-file/keys.ts';
+import type { Keys } from '../../src/task-file/key.ts';
+import { FILE_ONLY, REVIEWER, SHARED, TASK_ONLY } from '../../src/task-file/keys.ts';
 import { code, page, table } from './markdown.ts';
 
 const INTRODUCTION = `A task file is one YAML or JSON document of at most ${MAX_TASK_FILE_BYTES / 2 ** 20} MiB. Unknown keys, duplicate keys and YAML aliases are

@@ -18,6 +18,11 @@ interface WorkspaceKeys extends SandboxSpec {
   readonly maxFileSize?: number | string;
   /** A shell command that prepares a new worktree, such as `npm ci`. */
   readonly setup?: string;
+  /**
+   * All files that `setup` reads: paths or globs from the top of the repository. Its output is reused while they are
+   * unchanged, and never with `false`. Default: inferred for plain install commands.
+   */
+  readonly setupInputs?: readonly string[] | false;
   /** A shell command that must succeed before the changes are merged, such as `npm test`. */
   readonly verify?: string;
   /** The JUnit XML or TAP files that `verify` writes: a path or glob from `directory`. Default: `false`, read its output. */

@@ -15,6 +15,7 @@ import { Project, type TaskLookup } from '../runs/project.ts';
 import type { Submission } from '../runs/submit/add.ts';
 import { submitTasks } from '../runs/submit/submit.ts';
 import { execute } from '../swarm/client/task-requests.ts';
+import { replaceKeys } from '../task-file/checks.ts';
 import type { InlineTask } from '../task-file/inline-tasks.ts';
 import type { ProjectKeys } from '../task-file/project-keys.ts';
 import type { TaskCommand } from '../tasks/commands/command.ts';
@@ -114,7 +115,7 @@ function placed(task: InlineTask, latest: WorktreeSpec | undefined): InlineTask 
   if (latest === undefined) return { ...task, workspace: 'shared' };
   const { setup, verify, ...rest } = task;
   const { reverts: _reverts, ...inherited } = latest;
-  return { ...rest, worktree: { ...inherited, ...present({ setup, verify }) } };
+  return { ...rest, worktree: replaceKeys(inherited, present({ setup, verify })) };
 }
 
 /** Derives a task id, which also names the task's branch: `fix-the-login-3f9a` for "Fix the login!". */

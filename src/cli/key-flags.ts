@@ -46,6 +46,7 @@ function withParser(option: Option, form: Form): Option {
     case 'dollars':
       return option.argParser(parseUsd);
     case 'list':
+    case 'list-or-off':
     case 'variables':
       return option.argParser(collect);
     case 'hosts':

@@ -12,7 +12,7 @@ import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktr
 import { firstLine, MAX_FEEDBACK_CHARS, outputTail, verifyHeading } from './output.ts';
 import type { CheckOutcome, WaitListener } from './port.ts';
 
-export interface CheckOptions extends Pick<Step, 'confinement'> {
+export interface CheckOptions extends Pick<Step, 'confinement' | 'inputs' | 'isFresh'> {
   /** Relative to the top of the worktree. Default: the top. */
   readonly directory?: string;
   /** `testReport`: a path or glob from `directory`. */
@@ -22,6 +22,7 @@ export interface CheckOptions extends Pick<Step, 'confinement'> {
   onOutput(text: string): void;
   /** Receives what `setup` prints. `onOutput` gets only a line that names the command. */
   onSetupOutput?(text: string): void;
+  onSetupReused?(): void;
 }
 
 export interface CleanCheck extends CheckOptions {
@@ -44,10 +45,15 @@ export async function checkSetup(
   if (missing !== undefined) return missing;
   const onOutput = (text: string): void => options.onSetupOutput?.(text);
   const onStart = (): void => options.onOutput(`setup: ${firstLine(command)}\n`);
+  const onNotReusable = (reason: string): void => options.onOutput(`setup cannot be reused: ${firstLine(reason)}\n`);
   const result = await guardSharedState(worktree, 'command', () =>
-    runSetup(worktree, { ...options, command, onOutput, timeoutMs: STEP_TIMEOUT_MS }, onStart),
+    runSetup(worktree, { ...options, command, onNotReusable, onOutput, timeoutMs: STEP_TIMEOUT_MS }, onStart),
   );
   options.signal.throwIfAborted();
+  if (result.isReused) {
+    options.onOutput(`setup: ${firstLine(command)} (reused)\n`);
+    options.onSetupReused?.();
+  }
   return failureOf(result, { code: 'SETUP_FAILED', command });
 }
 

@@ -49,9 +49,13 @@ async function checkOnce(
   const observe = async (): Promise<void> => {
     seen.push(...(await listServers(checkout.place.repository, { command: setup, directory: options.directory })));
   };
+  let reuse: Pick<CheckOutcome, 'isSetupReused'> = {};
+  const onSetupReused = (): void => {
+    reuse = { isSetupReused: true };
+  };
   try {
     await observe();
-    const failure = await checkSetup(checkout, setup, options);
+    const failure = await checkSetup(checkout, setup, { ...options, onSetupReused });
     await observe();
     const outcome: CheckOutcome =
       failure === undefined ? await checkVerify(checkout, verify, options) : { kind: 'failed', failure };
@@ -60,7 +64,7 @@ async function checkOnce(
     const foreign = seen.filter(({ ports }) => ports.length > Math.max(0, ...counts));
     // A setup that fails for another reason starts no server either.
     const isUnrelated = failure !== undefined && !/in use|EADDRINUSE/i.test(failure.output);
-    return { outcome, foreign: isUnrelated ? [] : foreign };
+    return { outcome: { ...outcome, ...reuse }, foreign: isUnrelated ? [] : foreign };
   } finally {
     await endDaemons(checkout);
   }

@@ -38,7 +38,7 @@ export async function mergeDirectly(place: RunPlace, merge: DirectMerge): Promis
     work: submission.requested,
     outcome: submission.work,
   };
-  const batch = { task: request, requests: [request], ...present({ onto: request.work.onto }) };
+  const batch = { task: request, requests: [request], isFresh: true, ...present({ onto: request.work.onto }) };
   const held = await mergeLock.take(signal);
   try {
     for (;;) {

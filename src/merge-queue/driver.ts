@@ -15,6 +15,7 @@ import type { Rejection } from '../tasks/commands/queue-command.ts';
 import { type Batch, type Failure, isWaiting, MergePolicy } from '../tasks/queue/merge-policy.ts';
 import { isMergeable } from '../tasks/queue/queue-record.ts';
 import type { QueueView, RequestView } from '../tasks/queue/queue-view.ts';
+import { UNATTENDED_LEVEL } from '../tasks/task/unattended-level.ts';
 import { Build } from './build.ts';
 import type { QueueHold } from './hold.ts';
 import { lineOf, verifyHeading } from './output.ts';
@@ -174,14 +175,15 @@ class Driver {
     const { batch, end, stacked } = build;
     if (end?.kind === 'error') throw end.error;
     await this.#hold.flush();
-    const failure = end?.kind === 'failed' ? end.failure : undefined;
+    const failed = end?.kind === 'failed' ? end : undefined;
+    const failure = failed?.failure;
     if (batch.requests.length === 0) {
       const base = { commit: view.head, ...present({ failure: failure?.reason }) };
       const isOfHead = batch.onto === undefined && batch.task.worktree.verify !== undefined;
       if (isOfHead && (failure === undefined || this.#policy.hasBaseFailed(batch))) await this.#hold.report({ base });
       this.#policy.onBase(batch, failure);
-    } else if (end?.kind === 'passed') await this.#decide(build, end);
-    else this.#policy.onFailed(batch, stacked, failure ?? conflictIn([]));
+    } else if (end?.kind === 'passed') await this.#decide(build, end, view);
+    else this.#policy.onFailed(batch, stacked, failure ?? conflictIn([]), failed);
     this.#builds = this.#builds.slice(1);
     if (failure !== undefined) await this.#abortFrom(0);
     if (end?.kind !== 'passed' || stacked.length === 0) await this.#recover(view);
@@ -189,7 +191,8 @@ class Driver {
 
   async #decide(
     { batch, candidate, commit: to, parent: from, stacked }: Build,
-    { output, parentTests, passesEarlierTests, tests }: Passed,
+    { isSetupReused, output, parentTests, passesEarlierTests, tests }: Passed,
+    { level = 0 }: QueueView,
   ): Promise<void> {
     const { fence, log, signal } = this.#hold;
     const commits = new Map(candidate?.stacked.map(({ commit, taskId }) => [taskId, commit]));
@@ -206,6 +209,7 @@ class Driver {
       rewritten: candidate?.rewritten ?? [],
       verified,
       ...present({ tree, tests: tests?.counts, parentTests, passesEarlierTests }),
+      ...(isSetupReused && level >= UNATTENDED_LEVEL && { setupReused: true }),
       output: output.slice(-MAX_NOTE_CHARS),
       ...present({ flaky: earlier?.code === 'MERGE_FAILED' ? undefined : earlier?.reason }),
     });

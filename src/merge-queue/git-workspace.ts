@@ -86,10 +86,10 @@ export class GitWorkspace implements MergeWorkspace {
     { batch, parent, ...candidate }: Stacked & { readonly batch: Batch; readonly parent: string },
     options: Parameters<Candidate['verify']>[0],
   ): Promise<CheckOutcome> {
-    const { task } = batch;
+    const { isFresh = false, task } = batch;
     const taskIds = candidate.stacked.map(({ taskId }) => taskId);
     const requests = batch.requests.filter(({ taskId }) => taskIds.includes(taskId));
-    if (!requests.some(hasAddedTests)) return this.#verify(checkout, { ...candidate, task }, options);
+    if (!requests.some(hasAddedTests)) return this.#verify(checkout, { ...candidate, isFresh, task }, options);
     const base = await stack(checkout, { ...batch, requests: [] }, { parent, signal: options.signal });
     const verify = (commit: string): Promise<CheckOutcome> => {
       options.onOutput(ANNOUNCEMENTS.earlier);
@@ -99,13 +99,13 @@ export class GitWorkspace implements MergeWorkspace {
     const order = { ...commits, batch: { ...batch, requests }, history: this.tests, verify };
     if (base.conflicts.length > 0 || !(await passesEarlierTests(checkout, order)))
       return { kind: 'failed', failure: UNCHECKED };
-    const outcome = await this.#verify(checkout, { ...candidate, task }, options);
+    const outcome = await this.#verify(checkout, { ...candidate, isFresh, task }, options);
     return outcome.kind === 'passed' ? { ...outcome, passesEarlierTests: true } : outcome;
   }
 
   async #verify(
     checkout: Worktree,
-    { commit, stacked, task }: Stacked & Pick<Batch, 'task'>,
+    { commit, isFresh, stacked, task }: Stacked & Pick<Batch, 'isFresh' | 'task'>,
     { taskIds = stacked.map(({ taskId }) => taskId), ...options }: Parameters<Candidate['verify']>[0],
   ): Promise<CheckOutcome> {
     const { environment: own, swarmRoot, variables, verifyJobs: jobs } = this.#options;
@@ -126,6 +126,8 @@ export class GitWorkspace implements MergeWorkspace {
       ...step,
       setupKey: setupKeyOf(task),
       commit,
+      inputs: task.worktree.setupInputs,
+      isFresh,
       jobs,
       setup,
       verify,

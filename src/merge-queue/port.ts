@@ -30,15 +30,15 @@ export interface QueueLog extends CommandLog {
 }
 
 /** `output`: the end of the output of `verify`. `tests`: absent if it is not a known test runner. */
-export type CheckOutcome =
+export type CheckOutcome = { readonly tests?: TestResults; readonly isSetupReused?: boolean } & (
   | {
       readonly kind: 'passed';
       /** Present if the candidate has work with `addedTests`. */
       readonly passesEarlierTests?: true;
       readonly output: string;
-      readonly tests?: TestResults;
     }
-  | { readonly kind: 'failed'; readonly failure: Failure; readonly tests?: TestResults };
+  | { readonly kind: 'failed'; readonly failure: Failure }
+);
 
 /** Receives why a check waits for a port, and undefined when it continues. Without one, the reason is output. */
 export type WaitListener = (reason: string | undefined) => unknown;

@@ -71,7 +71,8 @@ export async function ruleOutOutage(
     if (unexpected !== undefined) throw network?.error ?? unexpectedFailure(unexpected);
     outcome = await run('repeated');
   }
-  if (setupFailureOf(outcome) === undefined) await recordPass(worktree, check);
+  // Reused output does not show that the command passes on these files.
+  if (setupFailureOf(outcome) === undefined && !outcome.isSetupReused) await recordPass(worktree, check);
   return outcome;
 }
 
@@ -96,7 +97,7 @@ async function tryReference(
   try {
     await makeClean(checkout, commit, { signal });
     const environment = withGitWrapper(withoutGitWrapper(options.environment), checkout);
-    return await checkSetup(checkout, setup, { ...options, environment, onOutput: () => undefined });
+    return await checkSetup(checkout, setup, { ...options, environment, isFresh: true, onOutput: () => undefined });
   } finally {
     await endDaemons(checkout).finally(() => checkout.release());
   }

@@ -83,7 +83,7 @@ export class TestCheck {
     const isBase = requests.length === 0;
     const compared = isBase || outcome.kind === 'failed' ? outcome : await this.#compare(commit, outcome);
     if (isBase || compared.kind === 'passed') await workspace.tests.add({ commit, task }, this.#runOf(outcome));
-    return compared;
+    return { ...compared, ...(reported.isSetupReused && { isSetupReused: true }) };
   }
 
   /** Any test can print the phrases of turbo or Nx, so the visible results count unless the files explain them. */
@@ -201,7 +201,11 @@ export class TestCheck {
     const { batch, onOutput, onWait, signal, workspace } = this.#options;
     const { task } = batch;
     onOutput(`verifying ${commit.slice(0, 12)}, to compare its tests (its output is not shown)\n`);
-    const candidate = await workspace.stack({ parent: commit, batch: { task, requests: [] }, signal });
+    const candidate = await workspace.stack({
+      parent: commit,
+      batch: { task, requests: [], isFresh: runs.length > 0 },
+      signal,
+    });
     const options = { onOutput: () => undefined, onWait, signal, taskIds: this.#taskIds };
     const outcome = await candidate.verify(options).finally(() => candidate.release());
     const run = this.#runOf(await this.#confirmHiding(commit, outcome));

@@ -14,13 +14,15 @@ const POLL_MS = 100;
 export interface UnattendedKeys {
   readonly hardBudget?: boolean;
   readonly review?: ReviewSpec;
+  readonly setupInputs?: readonly string[] | false;
   readonly stallMs?: number;
 }
 
 /** The first one that is set, as in a task file. */
-export function unattendedKeyOf({ hardBudget, review, stallMs }: UnattendedKeys = {}): string | undefined {
+export function unattendedKeyOf({ hardBudget, review, setupInputs, stallMs }: UnattendedKeys = {}): string | undefined {
   if (hardBudget !== undefined) return 'hardBudget';
   if (stallMs !== undefined) return 'stall';
+  if (setupInputs !== undefined) return 'setupInputs';
   return review?.when && `review: {when: ${review.when}}`;
 }
 

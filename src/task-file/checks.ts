@@ -44,14 +44,35 @@ export function worktreeStepsOf(keys: Fields<StepKey | CheckKey>): WorktreeSteps
 }
 
 type Variables = Fields<'env' | 'envFrom'>;
+type SetupKeys = Fields<'directory' | 'setup' | 'setupInputs'>;
+
+/** Merges two sets of keys. A list of `setupInputs` describes one command in one directory, so no other inherits it. */
+export function replaceKeys<Lower extends SetupKeys, Upper extends SetupKeys>(
+  lower: Lower,
+  upper: Upper,
+): Lower & Upper {
+  const keys = { ...lower, ...upper };
+  const isSameCommand = keys.setup === lower.setup && keys.directory === lower.directory;
+  if (isSameCommand || !lower.setupInputs || upper.setupInputs !== undefined) return keys;
+  const { setupInputs: _setupInputs, ...others } = keys;
+  return others as Lower & Upper;
+}
+
+/** Whether `keys` could reuse the output of `setup` where `usual` would run it, so that outdated output is verified. */
+export function loosensSetupInputs({ setup, setupInputs }: SetupKeys, usual: SetupKeys): boolean {
+  if (setupInputs === false) return false;
+  if (usual.setupInputs === false) return true;
+  if (usual.setupInputs === undefined || setup !== usual.setup) return setupInputs !== undefined;
+  return setupInputs !== undefined && usual.setupInputs.some((input) => !setupInputs.includes(input));
+}
 
 /**
  * The keys of `upper` replace those of `lower`, except that variables are replaced one by one, and that `review: true` or a
  * lone `when` keeps the reviewer of `lower`.
  */
-export function overlay<Keys extends CheckKeys & Variables>(lower: Keys, upper: Keys): Keys {
+export function overlay<Keys extends CheckKeys & SetupKeys & Variables>(lower: Keys, upper: Keys): Keys {
   const { review } = upper;
-  const keys = { ...lower, ...upper, ...overlayVariables(lower, upper) };
+  const keys = { ...replaceKeys(lower, upper), ...overlayVariables(lower, upper) };
   if (!review || !keepsReviewer(review) || typeof lower.review !== 'object') return keys;
   return { ...keys, review: { ...reviewerOf(lower.review), ...reviewSpecOf(review) } };
 }

@@ -1,7 +1,8 @@
 /** Finds unquoted text that YAML has cut at ` #`, as in `prompt: Fix issue #12`. */
 import type { YamlValue } from '../agents/yaml.ts';
 import { KEYS, namesOf } from './fields.ts';
-import { type Keys, REVIEWER } from './keys.ts';
+import type { Keys } from './key.ts';
+import { REVIEWER } from './keys.ts';
 import { type Problem, quoted } from './problems.ts';
 
 const FREE_TEXT_KEYS = new Set(

@@ -1,6 +1,7 @@
 /** The sets of keys that follow from their declarations, and the types of their values. */
 import { SwarmError } from '../protocol/errors.ts';
-import { EXECUTION, FILE_ONLY, type Key, SHARED, type Surface, TASK_ONLY } from './keys.ts';
+import type { Key, Surface } from './key.ts';
+import { EXECUTION, FILE_ONLY, SHARED, TASK_ONLY } from './keys.ts';
 import type { ValueType } from './value-types.ts';
 
 type Rows = typeof FILE_ONLY & typeof SHARED & typeof TASK_ONLY;

@@ -1,5 +1,6 @@
 /** The JSON Schema of the task file and of `raft-manager.yaml`, for editors. */
-import { FILE_ONLY, type Keys, REVIEWER, SHARED, TASK_ONLY } from './keys.ts';
+import type { Keys } from './key.ts';
+import { FILE_ONLY, REVIEWER, SHARED, TASK_ONLY } from './keys.ts';
 import type { JsonSchema } from './value-types.ts';
 
 /** Its name in `docs/reference` and in a state directory. */

@@ -4,53 +4,11 @@
  */
 import * as limits from '../protocol/limits.ts';
 import { DEFAULT_OUTAGE_LIMIT_MS } from '../protocol/outage.ts';
-import { PRIORITIES, type TaskSpec } from '../tasks/commands/command.ts';
+import { PRIORITIES } from '../tasks/commands/command.ts';
 import { REVIEW_CONDITIONS } from '../tasks/task/evidence.ts';
 import { SANDBOX_MODES } from '../tasks/task/sandbox.ts';
-import type { WorktreeSpec } from '../tasks/task/worktree.ts';
+import type { Keys } from './key.ts';
 import * as types from './value-types.ts';
-
-export type Surface =
-  // The options of a run: in `runPlan`, on the board, and in `run_start`.
-  | ('api' | 'board' | 'mcpRun')
-  // The options that planning writes to the file: in `plan` and `planGoal`, and on the board.
-  | ('plan' | 'boardPlan')
-  // A task from a model: in MCP, and in a planner's answer.
-  | ('mcpTask' | 'planner');
-
-export interface Key {
-  readonly type: types.ValueType;
-  /** Markdown without links, like `default`, because editors show them too. */
-  readonly description: string;
-  readonly default?: string;
-  readonly required?: true;
-  /** A page or section of the manual with details, relative to `docs/`. */
-  readonly page?: string;
-  /** The name of the value once it is read, if that has another unit. */
-  readonly field?: keyof TaskSpec | keyof WorktreeSpec | 'outageLimitMs';
-  /**
-   * The key requires `workspace: worktree`, and a task stores it in its `WorktreeSpec`. A `check` chooses how work is
-   * judged: the log omits `false` and `hold`, and a task cannot loosen it for the tasks that it submits.
-   */
-  readonly worktree?: 'check' | 'setting';
-  /** Its names in other tools, for which a message suggests it. Other spellings, such as `max_turns`, need none. */
-  readonly aliases?: readonly string[];
-  /** The value may contain ` #`, at which YAML cuts unquoted text. */
-  readonly isFreeText?: true;
-  /** Of `task add`; for a key of the top level, also of `run`, `plan` and `task import`. */
-  readonly flag?: readonly [syntax: string, help: string];
-  readonly negatedFlag?: readonly [syntax: string, help: string];
-  /** The others reject it. Tasks from the API and the board may have any key. */
-  readonly surfaces?: readonly Surface[];
-  /** Where the form differs from that of the type. */
-  readonly forms?: { readonly [Name in Surface | 'flag']?: types.Form };
-  /** The description in MCP. Every session has it in its context, so it is a few words at most. */
-  readonly hint?: string;
-  /** The description in the schema of a planner's answer. The planner is not asked for a key without one. */
-  readonly plannerHint?: string;
-}
-
-export type Keys = Readonly<Record<string, Key>>;
 
 /** The keys of `review` if it is a map. */
 export const REVIEWER = {
@@ -287,6 +245,16 @@ export const SHARED = {
     flag: ['--setup <command>', 'command that prepares each new worktree, e.g. "npm ci"'],
     surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'mcpTask', 'plan'],
     hint: 'command to prepare a worktree',
+  },
+  setupInputs: {
+    type: types.PATTERNS_OR_OFF,
+    default: 'inferred for plain install commands',
+    description:
+      'All files that `setup` reads, from the top of the repository. Its output is reused while they are unchanged, and never with `false`.',
+    page: 'reference/setup.md',
+    worktree: 'setting',
+    isFreeText: true,
+    surfaces: ['api'],
   },
   verify: {
     type: types.WORK,

@@ -5,9 +5,9 @@ import { REVIEW_CONDITIONS } from '../tasks/task/evidence.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '../tasks/task/sandbox.ts';
 import { type Fields, fieldOf, KEYS, type KeyName, type KeyOf, keysOf, type Written } from './fields.ts';
 import { valueAt } from './inline-tasks.ts';
-import type { Surface } from './keys.ts';
+import type { Surface } from './key.ts';
 import type { Problem } from './problems.ts';
-import { DIRECTORY } from './value-types.ts';
+import { DIRECTORY, PATTERNS_OR_OFF } from './value-types.ts';
 
 type Shape<Names extends KeyName> = {
   [Name in Names]: z.ZodExactOptional<z.ZodType<Required<Written<KeyName>>[Name]>>;
@@ -42,7 +42,7 @@ export function readOptions<Where extends Surface>(
 
 /** Whether the field has another unit or spelling than the user's value. */
 function isConverted(name: KeyName): boolean {
-  return fieldOf(name) !== name || KEYS[name].type === DIRECTORY;
+  return fieldOf(name) !== name || KEYS[name].type === DIRECTORY || KEYS[name].type === PATTERNS_OR_OFF;
 }
 
 function readValue(key: KeyName, value: unknown, problems: Problem[]): unknown {
@@ -81,6 +81,8 @@ function schemaOf(name: KeyName, surface: Surface): z.ZodType {
       return z.boolean();
     case 'list':
       return z.array(z.string());
+    case 'list-or-off':
+      return z.union([z.array(z.string()), z.literal(false)], 'expected false, or an array of strings');
     case 'hosts':
       return z.array(z.string().refine(isSandboxHost, SANDBOX_HOST_RULE)).max(MAX_SANDBOX_HOSTS);
     case 'variables':

@@ -40,9 +40,8 @@ export type Form =
   | { readonly kind: 'text'; readonly max?: number }
   | { readonly kind: 'integer'; readonly min?: number; readonly max?: number }
   | { readonly kind: 'choice'; readonly choices: readonly string[] }
-  | {
-      readonly kind: 'boolean' | 'dollars' | 'duration' | 'hosts' | 'list' | 'report' | 'review' | 'size' | 'variables';
-    };
+  | { readonly kind: 'hosts' | 'list' | 'list-or-off' | 'variables' }
+  | { readonly kind: 'boolean' | 'dollars' | 'duration' | 'report' | 'review' | 'size' };
 
 /** A user writes it as `Written`, and it is read as `Value`. */
 export interface ValueType<Value = unknown, Written = Value> {
@@ -305,6 +304,24 @@ export const PATTERNS: ValueType<readonly string[]> = {
       else reject(path, `invalid path ${quoted(path.text)} in \`${entry.key}\`; ${remedy}`, problems);
     }
     return patterns.size === 0 ? undefined : [...patterns];
+  },
+};
+
+/** At least one pattern, in the syntax of git. */
+export const PATTERNS_OR_OFF: ValueType<readonly string[] | false> = {
+  name: `${PATTERNS.name}, or \`false\``,
+  schema: { anyOf: [{ ...PATTERNS.schema, minItems: 1 }, { const: false }] },
+  form: { kind: 'list-or-off' },
+  read(entry, problems, siblings) {
+    const { key, value } = entry;
+    if (scalarOf(value) === false) return false;
+    if (value.kind !== 'list' || value.items.length === 0) {
+      const message = `\`${key}\` must be \`false\` or a list of at least one path or glob, such as \`[package.json]\``;
+      return reject(value, message, problems);
+    }
+    const unsupported = value.items.find((item) => item.kind === 'scalar' && /^!|\{.*,/.test(item.text));
+    if (unsupported === undefined) return PATTERNS.read(entry, problems, siblings);
+    return reject(unsupported, `\`${key}\` supports neither "!" nor "{a,b}"; list each path or glob`, problems);
   },
 };
 

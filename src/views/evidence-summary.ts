@@ -26,7 +26,7 @@ interface VerifiedGroup {
 
 export interface EvidenceSummary {
   readonly verified: readonly VerifiedGroup[];
-  /** Counts of tasks: those without `verify`, and those with the reviewer's approval. */
+  /** Counts of tasks: those without `verify`, with a reused `setup`, and with the reviewer's approval. */
   readonly totals: readonly string[];
   /** The notable lines: edited tests, the others by task, then the reviewer's. Tasks with the same line share it. */
   readonly notes: readonly (EvidenceLine & { readonly ids: readonly string[] })[];
@@ -41,6 +41,7 @@ export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
   };
   const totals = [
     ...total('% not verified: no verify command was set', isUnverified),
+    ...total('% verified with a reused setup', ({ evidence }) => evidence?.verification?.setupReused === true),
     ...total('% approved by the reviewer', isApproved),
   ];
   return { verified: verifiedGroups(tasks), totals, notes: notesOf(tasks) };

@@ -100,10 +100,11 @@ export function isUnverified({ evidence, merged, result, state, verified }: Chec
 }
 
 function verificationLines(verification: Verification): readonly EvidenceLine[] {
-  const { batchSize, command, flaky, parentTests, tests, tree } = verification;
+  const { batchSize, command, flaky, parentTests, setupReused, tests, tree } = verification;
   const isLoss = tests !== undefined && (tests.passed === 0 || tests.passed < (parentTests?.passed ?? 0));
   return [
     { label: 'verify', text: verifyText(command), isCode: true },
+    ...(setupReused ? [{ label: 'setup', text: 'reused, because its inputs were unchanged' }] : []),
     { label: 'tree', text: tree, isCode: true },
     { label: 'batch', text: batchSize === 1 ? 'verified alone' : `verified in a batch of ${batchSize} tasks` },
     { label: 'tests', text: testsText(tests, parentTests), ...(isLoss && NOTABLE) },

@@ -113,7 +113,8 @@ async function runTrials(
         const files = subject === 'earlier' ? tree : baseline;
         const trial = subject === 'own' ? commit : await commitTree(checkout, files, commit);
         await makeClean(checkout, trial, { signal });
-        return runChecks(options, checkout, { commit: trial, verify });
+        // Further runs follow only a failure, which a reused setup may have caused.
+        return runChecks(options, checkout, { commit: trial, isFresh: runs > 1, verify });
       });
     });
     return { judgement, runs };
@@ -125,16 +126,17 @@ async function runTrials(
 async function runChecks(
   options: Options,
   checkout: Worktree,
-  check: Record<'commit' | 'verify', string>,
+  check: Record<'commit' | 'verify', string> & { readonly isFresh: boolean },
 ): Promise<Trial<Failure>> {
   const { confinement, host, report: onOutput, setupKey, signal, spec } = options;
-  const { directory, setup, testReport: report } = spec;
+  const { directory, setup, setupInputs: inputs, testReport: report } = spec;
   // The wrapper of the task's worktree would apply what its agent has configured.
   const environment = withGitWrapper(withoutGitWrapper(options.environment), checkout);
   const onWait = (reason: string | undefined) => options.merger.showWait(reason);
-  const step = { confinement, environment, onOutput, onWait, signal, ...present({ directory, report }) };
+  const step = { confinement, environment, inputs, onOutput, onWait, signal, ...present({ directory, report }) };
   const outcome = await checkCleanUnlessOutage(checkout, { ...step, setupKey, ...check, jobs: host.verifyJobs, setup });
-  return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, tests: outcome.tests };
+  const { isSetupReused, tests } = outcome;
+  return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, isSetupReused, tests };
 }
 
 function describe(

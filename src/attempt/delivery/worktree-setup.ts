@@ -27,7 +27,7 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
     shown.add(text);
   };
   const onSetupOutput = (text: string): void => host.transcript?.record({ type: 'check', text });
-  const step = { confinement, environment, onOutput, signal, ...present({ directory }) };
+  const step = { confinement, environment, inputs: spec.setupInputs, onOutput, signal, ...present({ directory }) };
   const check = { ...step, setup, setupKey, commit: state === 'fresh' ? await cleanCommitOf(attempt) : undefined };
   let leftovers: readonly string[] = [];
   const run = async (): Promise<CheckOutcome> => {

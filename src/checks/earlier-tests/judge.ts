@@ -18,6 +18,8 @@ export interface Trial<F extends Failure = Failure> {
   readonly failure: F | undefined;
   /** Undefined if no test runner has reported results. */
   readonly tests: TestResults | undefined;
+  /** Only the first run may reuse the output of `setup`. */
+  readonly isSetupReused?: boolean | undefined;
 }
 
 export type Judgement<F extends Failure = Failure> =
@@ -40,7 +42,7 @@ export async function judgeEarlierTests<F extends Failure>(
 ): Promise<Judgement<F>> {
   let known: Trial<F> | undefined;
   const base = async (): Promise<Trial<F>> => (known ??= await run('base'));
-  const first = await run('earlier');
+  const first = await runFirst(run);
   if (foundNoTests(first) && foundNoTests(await base())) return { kind: 'no-tests' };
   if (first.failure === undefined) return { kind: foundNoTests(first) ? 'not-run' : 'passed' };
   const own = await runOwn(run, base);
@@ -49,6 +51,13 @@ export async function judgeEarlierTests<F extends Failure>(
     return hasRunTests(first) ? { kind: 'passed' } : { kind: 'unknown', failure: first.failure };
   if (failsOnlyStyle(first) && isComplete(first, { base: await base(), own })) return { kind: 'passed' };
   return confirm(isStepTimeout(first.failure.reason) ? first : await run('earlier'), own);
+}
+
+/** A timeout and a run without tests are not confirmed later, so a reused `setup` is ruled out as their cause now. */
+async function runFirst<T extends Trial>(run: (subject: Subject) => Promise<T>): Promise<T> {
+  const first = await run('earlier');
+  const isFinal = first.failure === undefined ? foundNoTests(first) : isStepTimeout(first.failure.reason);
+  return isFinal && first.isSetupReused ? run('earlier') : first;
 }
 
 /** Repeats a run that has a failure which the base lacks. */

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import { checkSpecOf } from '../../task-file/checks.ts';
+import { checkSpecOf, loosensSetupInputs } from '../../task-file/checks.ts';
 import { quoted } from '../../task-file/problems.ts';
 import { PROJECT_FILE_NAME, PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '../../task-file/project-keys.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
@@ -36,6 +36,8 @@ function worktreeRules(keys: ProjectKeys, project: ProjectKeys): Rules {
     Boolean(project[key]) && keys[key] !== project[key];
   return {
     setup: replaces('setup'),
+    setupInputs:
+      (project.setup ?? project.verify ?? project.setupInputs) !== undefined && loosensSetupInputs(keys, project),
     verify: replaces('verify'),
     // The same command checks less in another directory.
     directory: project.verify !== undefined && replaces('directory'),

@@ -12,7 +12,8 @@ import type { ProjectPlace } from '../../shell/state-layout.ts';
 import { fromStored, parseRoster, type Roster, toStored } from '../../swarm/data-dir/roster.ts';
 import { type RunWorktrees, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import { KEYS, type MergeOptions, START_KEYS, type StartFields, type TaskDefaults } from '../../task-file/fields.ts';
-import { FILE_ONLY, type Keys, REVIEWER, SHARED } from '../../task-file/keys.ts';
+import type { Keys } from '../../task-file/key.ts';
+import { FILE_ONLY, REVIEWER, SHARED } from '../../task-file/keys.ts';
 import { PROJECT_KEYS, type ProjectKeys } from '../../task-file/project-keys.ts';
 import type { Form } from '../../task-file/value-types.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
@@ -25,6 +26,7 @@ function storedValue(form: Form): z.ZodMiniType {
   if (form.kind === 'boolean') return z.boolean();
   if (form.kind === 'text') return z.string();
   if (form.kind === 'list' || form.kind === 'hosts') return z.readonly(z.array(z.string()));
+  if (form.kind === 'list-or-off') return z.union([z.readonly(z.array(z.string())), z.literal(false)]);
   if (form.kind === 'variables') return z.record(z.string(), z.string());
   if (form.kind === 'report') return z.union([z.string(), z.literal(false)]);
   if (form.kind === 'review') return z.union([z.boolean(), storedFields(REVIEWER)]);

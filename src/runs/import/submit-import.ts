@@ -16,7 +16,7 @@ import type { Source } from '../../integrations/import/sources.ts';
 import type { WorkspaceChoice } from '../../integrations/import/task-file.ts';
 import { hasCode, ifSwarmError, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import { checkSpecOf, overlay, withChecks, worktreeStepsOf } from '../../task-file/checks.ts';
+import { checkSpecOf, overlay, replaceKeys, withChecks, worktreeStepsOf } from '../../task-file/checks.ts';
 import {
   CHECK_KEYS,
   EXECUTION_KEYS,
@@ -204,7 +204,7 @@ async function placementOf(
   const inherited = previous?.worktree;
   const defaults = await defaultsFor(target, context, projectKeys);
   const usual: TaskDefaults = inherited
-    ? { ...projectKeys, directory: TOP_DIRECTORY, ...inherited, workspace: 'worktree' }
+    ? { ...replaceKeys(projectKeys ?? {}, { directory: TOP_DIRECTORY, ...inherited }), workspace: 'worktree' }
     : defaults;
   const { workspace, ...keys } = overlay(usual, taskDefaults(request));
   const isChosen = workspace !== undefined;
@@ -214,7 +214,7 @@ async function placementOf(
   if (workspace !== 'worktree') checkNoWorktrees({ ...given, ...checks });
   const givenFields = importedFieldsOf(request);
   const fieldsOfNew = { ...importedFieldsOf(previous ?? {}), ...importedFieldsOf(defaults), ...givenFields };
-  await checkLevelForChecks(target, [{ ...checkSpecOf(checks), ...givenFields }]);
+  await checkLevelForChecks(target, [{ ...checkSpecOf(checks), ...givenFields }, pickFields(['setupInputs'], keys)]);
   const branches =
     workspace === 'worktree'
       ? await planBranches(target, {
@@ -227,7 +227,7 @@ async function placementOf(
   const ofNew = branches && worktreeSpec(branches.place, worktreeStepsOf(keys));
   const ofKnown = (own: WorktreeSpec | undefined): WorktreeSpec | undefined => {
     if (request.workspace === 'shared') return undefined;
-    if (own !== undefined) return withChecks({ ...own, ...given }, checks);
+    if (own !== undefined) return withChecks(replaceKeys(own, given), checks);
     return request.workspace === 'worktree' ? ofNew : undefined;
   };
   const execution = pickFields(EXECUTION_KEYS, defaults);

@@ -72,6 +72,7 @@ async function findFailure(
     const check = { place, task, environment, stateDir: project.state, verifyJobs: undefined, signal };
     const outcome = await verifyOnce(base, {
       ...check,
+      isFresh: true,
       onOutput: (text) => headings.includes(text) && onPhase(text.trim()),
       onSetupOutput: (text) => setupOutput.add(text),
       onWait: (reason) => reason !== undefined && onPhase(reason),

@@ -20,6 +20,8 @@ interface Check {
   readonly environment: NodeJS.ProcessEnv;
   readonly stateDir: string;
   readonly verifyJobs: number | undefined;
+  /** Run `setup` even if its output could be reused. */
+  readonly isFresh?: boolean;
   readonly signal: AbortSignal;
   onOutput(text: string): void;
   onSetupOutput?(text: string): void;
@@ -32,8 +34,9 @@ export async function verifyCommit(commit: string, check: Check): Promise<Verdic
     const first = await verifyOnce(commit, check);
     if (first.kind === 'passed') return { kind: 'passed' };
     check.onOutput(`${first.failure.reason}; running it again\n`);
-    const second = await verifyOnce(commit, check);
-    if (second.kind === 'passed') return { kind: 'passed', flaky: first.failure.reason };
+    const second = await verifyOnce(commit, { ...check, isFresh: true });
+    if (second.kind === 'passed')
+      return { kind: 'passed', ...(!first.isSetupReused && { flaky: first.failure.reason }) };
     return { kind: 'failed', reason: `in a clean checkout, ${second.failure.reason}`, output: second.failure.output };
   } catch (error) {
     throw check.signal.aborted ? new SwarmError('STOPPED', 'interrupted while verifying the result') : error;
@@ -42,7 +45,7 @@ export async function verifyCommit(commit: string, check: Check): Promise<Verdic
 
 /** @throws the reason of `signal`; a transient SwarmError for an outage; the errors of git. */
 export async function verifyOnce(parent: string, check: Check): Promise<CheckOutcome> {
-  const { environment, onOutput, onSetupOutput, onWait, place, signal, stateDir, verifyJobs } = check;
+  const { environment, isFresh = false, onOutput, onSetupOutput, onWait, place, signal, stateDir, verifyJobs } = check;
   const { env, envFrom, id: taskId, worktree } = check.task;
   invariant(worktree !== undefined, 'a merged task has a worktree');
   const variables = () => ({ AGENT_ID: 'landing', RAFT_MANAGER_RUN: place.run });
@@ -54,7 +57,7 @@ export async function verifyOnce(parent: string, check: Check): Promise<CheckOut
     verifyJobs,
   });
   const task = { taskId, attempts: 1, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(check.task) };
-  const candidate = await workspace.stack({ parent, batch: { task, requests: [] }, signal });
+  const candidate = await workspace.stack({ parent, batch: { task, requests: [], isFresh }, signal });
   try {
     return await candidate.verify({ onOutput, onWait, signal, ...present({ onSetupOutput }) });
   } finally {

@@ -4,7 +4,7 @@ import { sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { WORK_VARIABLE } from '../../executors/port.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import { type CheckSpec, checkSpecOf, WAIVER_KEYS } from '../../task-file/checks.ts';
+import { type CheckSpec, checkSpecOf, loosensSetupInputs, replaceKeys, WAIVER_KEYS } from '../../task-file/checks.ts';
 import type { TaskDefaults } from '../../task-file/fields.ts';
 import { CHECK_KEYS, pickFields, SHARED_KEYS } from '../../task-file/fields.ts';
 import {
@@ -56,7 +56,7 @@ export async function defaultsFor(
   context: SubmitContext,
   projectKeys: ProjectKeys = {},
 ): Promise<TaskDefaults> {
-  const defaults = { ...pickFields(SHARED_KEYS, projectKeys), ...defaultsOf(target, context) };
+  const defaults = replaceKeys(pickFields(SHARED_KEYS, projectKeys), defaultsOf(target, context));
   const { RAFT_MANAGER_RUN: ownRun, TASK_ID: id } = context.environment;
   if (!isFromTask(context) || id === undefined || ownRun !== target.run?.id) return defaults;
   const own = await target.client.query({ kind: 'task', id });
@@ -106,9 +106,11 @@ function loosenedCheck({ worktree }: TaskSpec, defaults: TaskDefaults): string |
 }
 
 /** The user's scripts may choose these for the tasks that they generate; coding agents may not. */
-function loosenedStep({ worktree }: TaskSpec, { maxFileBytes, verify }: TaskDefaults): string | undefined {
+function loosenedStep({ worktree }: TaskSpec, defaults: TaskDefaults): string | undefined {
+  const { maxFileBytes, verify } = defaults;
   if (worktree === undefined) return undefined;
   if (verify !== undefined && worktree.verify !== verify) return 'verify';
+  if (loosensSetupInputs(worktree, defaults)) return 'setupInputs';
   return worktree.maxFileBytes === maxFileBytes ? undefined : 'maxFileSize';
 }
 

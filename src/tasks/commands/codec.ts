@@ -75,6 +75,7 @@ const taskSpec = record<command.TaskSpec>(
       { run: text, base: text },
       {
         setup: text,
+        setupInputs: (value): value is readonly string[] | false => value === false || texts(value),
         verify: text,
         remote: text,
         history: oneOf('linear', 'merge'),
@@ -255,6 +256,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
       tree: text,
       tests: testCounts,
       parentTests: testCounts,
+      setupReused: truth,
       passesEarlierTests: (value) => value === true,
     },
   ],

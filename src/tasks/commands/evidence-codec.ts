@@ -31,7 +31,7 @@ const earlierTests = record<evidence.EarlierTests>(
 
 const verification = record<evidence.Verification>(
   { command: text, tree: text, batchSize: positive },
-  { tests: testCounts, parentTests: testCounts, flaky: text },
+  { tests: testCounts, parentTests: testCounts, flaky: text, setupReused: truth },
 );
 
 export const checks = record<evidence.Checks>({}, { holds, earlierTests, verification });

@@ -68,6 +68,7 @@ export const checks = z.strictObject({
       tests: testCounts.exactOptional(),
       parentTests: testCounts.exactOptional(),
       flaky: line.exactOptional(),
+      setupReused: z.boolean().exactOptional(),
     })
     .exactOptional(),
 });

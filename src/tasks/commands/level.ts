@@ -99,6 +99,8 @@ export function levelOf(command: TaskCommand): number {
 
 function usesUnattendedFields(command: TaskCommand): boolean {
   if ('work' in command && command.work?.checks?.earlierTests?.onlyAdded !== undefined) return true;
+  if ('setupReused' in command) return true;
+  if ('work' in command && command.work?.checks?.verification?.setupReused !== undefined) return true;
   switch (command.kind) {
     case 'enqueue':
       return (command.requested.files ?? command.requested.addedTests) !== undefined;
@@ -123,7 +125,7 @@ function usesUnattendedFields(command: TaskCommand): boolean {
 }
 
 function hasUnattendedFields(spec: TaskSpec): boolean {
-  return 'stallMs' in spec || spec.worktree?.review?.when !== undefined;
+  return 'stallMs' in spec || (spec.worktree?.review?.when ?? spec.worktree?.setupInputs) !== undefined;
 }
 
 function usesRunFields(command: TaskCommand): boolean {

@@ -114,6 +114,8 @@ export interface QueueCommandFields {
       readonly output?: string;
       /** How the same files failed before they passed. */
       readonly flaky?: string;
+      /** `verify` ran with the output of an earlier `setup` that had the same inputs. */
+      readonly setupReused?: boolean;
       /** The tree of `to`, if it is verified. */
       readonly tree?: string;
       /** The tests of `to` and of `from`, if `verify` is a recognized test runner. */

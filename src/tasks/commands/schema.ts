@@ -119,6 +119,7 @@ const taskSpec = z
           .refine(isDirectoryPath, 'expected a relative path inside the repository, such as packages/web')
           .exactOptional(),
         setup: work.exactOptional(),
+        setupInputs: z.union([z.array(pattern).min(1).max(limits.MAX_TASK_FILES), z.literal(false)]).exactOptional(),
         verify: work.exactOptional(),
         remote: remoteName.exactOptional(),
         history: z.enum(['linear', 'merge']).exactOptional(),
@@ -273,6 +274,7 @@ const queueCommands = [
     verified: z.boolean(),
     output: output.exactOptional(),
     flaky: line.exactOptional(),
+    setupReused: z.boolean().exactOptional(),
     tree: commitId.exactOptional(),
     tests: testCounts.exactOptional(),
     parentTests: testCounts.exactOptional(),

@@ -102,11 +102,11 @@ function decide(change: Change, { commit, taskId }: Decide['tasks'][0], command:
 
 function verificationOf(
   { spec }: TaskRecord,
-  { flaky, parentTests, tasks, tests, tree }: Decide,
+  { flaky, parentTests, setupReused, tasks, tests, tree }: Decide,
 ): Verification | undefined {
   const command = spec.worktree?.verify;
   if (command === undefined || tree === undefined) return undefined;
-  return { command, tree, batchSize: tasks.length, ...present({ tests, parentTests, flaky }) };
+  return { command, tree, batchSize: tasks.length, ...present({ tests, parentTests, flaky, setupReused }) };
 }
 
 /** Gives merged tasks the ids of their restacked commits. */

@@ -17,6 +17,8 @@ export interface Batch {
   readonly requests: readonly RequestView[];
   /** A commit of the user that belongs to the base, besides the head. */
   readonly onto?: string;
+  /** `setup` must run even if its output could be reused, because a failure may be final. */
+  readonly isFresh?: boolean;
 }
 
 export type PolicyStep =
@@ -31,6 +33,8 @@ interface Trial {
   readonly failure: Failure;
   /** How often these files have failed. */
   readonly count: number;
+  /** The reused output of `setup` may be the cause, so this failure confirms none. */
+  readonly isSetupReused?: boolean;
 }
 
 const FIRST_WINDOW = 32;
@@ -88,7 +92,7 @@ export class MergePolicy {
     const hasFailed = this.#suspects.length > 0;
     // A batch on top of one that is likely to fail is wasted.
     if (running.length > 0 && (hasFailed || isRed)) return WAIT;
-    if (isRed) return this.#onRedBase(queue, { base, first });
+    if (isRed) return withFreshSetup(this.#onRedBase(queue, { base, first }));
     if (!hasFailed) return verify(batchFrom(waiting, this.#window));
     return base === undefined ? { kind: 'verify', batch: batchOf(first, []) } : this.#split(queue, first);
   }
@@ -108,14 +112,15 @@ export class MergePolicy {
   /** The base is verified while the first agents work, so that a failure is known before it is blamed on them. */
   #firstCheck({ active, verified }: QueueView): PolicyStep {
     if (this.#hasCheckedBase || verified || active?.worktree.verify === undefined || isPerTask(active)) return WAIT;
-    return { kind: 'verify', batch: { task: active, requests: [] } };
+    const step = { kind: 'verify', batch: { task: active, requests: [] } } as const;
+    return this.hasBaseFailed(step.batch) ? withFreshSetup(step) : step;
   }
 
   #split({ head }: QueueView, first: RequestView): PolicyStep {
     const suspects = this.#suspects;
     if (suspects.length > 1) return verify(suspects.slice(0, Math.floor(suspects.length / 2)));
     const trial = this.#trials.get(keyOf(suspects));
-    if (trial === undefined || trial.count < 2) return verify(suspects);
+    if (trial === undefined || trial.count < 2) return withFreshSetup(verify(suspects));
     return { kind: 'reject', request: first, rejection: { ...trial.failure, head } };
   }
 
@@ -164,12 +169,16 @@ export class MergePolicy {
     this.#hasCheckedBase ||= failure === undefined || count > 1;
     this.#recentBases.add(group);
     this.#bases.set(group, failure === undefined ? 'passed' : { failure, count });
+    if (failure === undefined) return;
+    // On a failing base, one failure can be final.
+    for (const [key, { isSetupReused }] of this.#trials) if (isSetupReused) this.#trials.delete(key);
   }
 
   /** `stacked`: the requests of `batch` that had no conflict. */
-  onFailed(batch: Batch, stacked: readonly RequestView[], failure: Failure): void {
+  onFailed(batch: Batch, stacked: readonly RequestView[], failure: Failure, { isSetupReused = false } = {}): void {
     for (const key of new Set([keyOf(batch.requests), keyOf(stacked)])) {
-      this.#trials.set(key, { failure, count: (this.#trials.get(key)?.count ?? 0) + 1 });
+      const count = isSetupReused ? 1 : (this.#trials.get(key)?.count ?? 0) + 1;
+      this.#trials.set(key, { count, failure, isSetupReused });
     }
     // Nothing was verified, because all of it had conflicts.
     if (stacked[0] === undefined) return;
@@ -183,10 +192,10 @@ export class MergePolicy {
     if (!isBlameless) this.#window = Math.max(1, Math.floor(this.#window / 2));
   }
 
-  /** How the same work failed before, on the same head; undefined if it has not. */
+  /** How the same work failed before, on the same head; undefined if it has not, or only with a reused `setup`. */
   earlierFailure(stacked: readonly RequestView[]): Failure | undefined {
-    const failure = this.#trials.get(keyOf(stacked))?.failure;
-    return failure?.isUnchecked ? undefined : failure;
+    const { failure, isSetupReused } = this.#trials.get(keyOf(stacked)) ?? {};
+    return isSetupReused || failure?.isUnchecked ? undefined : failure;
   }
 
   /** The requests were merged, and `head` is the new head. */
@@ -253,6 +262,10 @@ function verify(requests: readonly RequestView[]): PolicyStep {
   return requests[0] === undefined ? WAIT : { kind: 'verify', batch: batchOf(requests[0], requests) };
 }
 
+function withFreshSetup(step: PolicyStep): PolicyStep {
+  return step.kind === 'verify' ? { ...step, batch: { ...step.batch, isFresh: true } } : step;
+}
+
 function batchOf(first: RequestView, requests: readonly RequestView[]): Batch {
   return { task: first, requests, ...present({ onto: first.work.onto }) };
 }
@@ -273,10 +286,12 @@ function groupOf(task: CheckedTask & { readonly work: { readonly onto?: string }
 
 /** Equal for tasks whose `setup` and `verify` do the same on the same files. */
 export function checkKey(task: Pick<CheckedTask, 'env' | 'envFrom' | 'taskId' | 'worktree'> & SandboxSpec): string {
-  const { directory, setup, testReport, verify: command } = task.worktree;
+  const { directory, setup, setupInputs, testReport, verify: command } = task.worktree;
   const variables = [Object.entries(task.env).sort(), [...(task.envFrom ?? [])].sort()];
   const checkedTask = isPerTask(task) ? task.taskId : undefined;
-  return JSON.stringify([setup, command, directory, variables, checkedTask, testReport, confinementKey(task)]);
+  const parts = [setup, command, directory, variables, checkedTask, testReport, confinementKey(task)];
+  // The key names files that earlier releases have written.
+  return JSON.stringify(setupInputs === undefined ? parts : [...parts, setupInputs]);
 }
 
 /** Equal for tasks whose `setup` and `verify` run in the same sandbox. Undefined if they run outside any. */

@@ -36,6 +36,8 @@ export interface QueueView extends QueueRecord {
   readonly active?: CheckedTask;
   /** Who has reserved `merge`, which pauses the queue. Absent if that is a claimant whose work waits in it. */
   readonly reservedBy?: string;
+  /** The log level. Absent in the answer of a release that does not know level 7. */
+  readonly level?: number;
 }
 
 /** A queue as printed by `--json`. */
@@ -80,7 +82,7 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
   const lock = [...state.reservations.values()].find(({ paths }) => paths.includes(MERGE))?.holder;
   const isOwn = !state.instances.get(lock ?? '')?.capacity && requests.some(({ lease }) => lease?.holder === lock);
   const [active] = first === undefined ? [] : checkedTask(first);
-  return { ...queue, requests, ...present({ active, reservedBy: isOwn ? undefined : lock }) };
+  return { ...queue, level: state.level, requests, ...present({ active, reservedBy: isOwn ? undefined : lock }) };
 }
 
 function checkedTask(record: TaskRecord): readonly CheckedTask[] {

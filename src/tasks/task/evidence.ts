@@ -45,6 +45,8 @@ export interface Verification {
   readonly parentTests?: TestCounts;
   /** How the same tree failed before it passed. */
   readonly flaky?: string;
+  /** `verify` ran with the output of an earlier `setup` that had the same inputs. */
+  readonly setupReused?: boolean;
 }
 
 export const EARLIER_OUTCOMES = ['passed', 'failed', 'waived'] as const;

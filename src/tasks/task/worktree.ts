@@ -11,6 +11,8 @@ export interface WorktreeSpec {
   readonly directory?: string;
   /** A shell command for each new worktree, such as `npm ci`. */
   readonly setup?: string;
+  /** Paths or globs from the top of the repository that `setup` reads. `false`: never reuse its output. Default: inferred. */
+  readonly setupInputs?: readonly string[] | false;
   /** A shell command that must succeed on the merged files, in a clean checkout. */
   readonly verify?: string;
   /** Name of the git remote through which machines share the branches. Absent: all work on one machine. */

@@ -6,12 +6,14 @@ import { join } from 'node:path';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { ifMissing, isSystemError } from '../../protocol/errors.ts';
 import { mayMean } from '../../tasks/machine/glob.ts';
+import { parseInstalls } from './inputs-command.ts';
+import { InputSet, UnknownInputs } from './inputs-set.ts';
 
 /** The part of a step that decides its inputs. */
-export interface SetupCommand {
+interface SetupCommand {
   readonly command: string;
   readonly directory?: string | undefined;
-  readonly inputs?: readonly string[] | undefined;
+  readonly inputs?: readonly string[] | false | undefined;
   readonly environment: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
   onNotReusable?(reason: string): void;
@@ -31,13 +33,13 @@ export async function setupInputsDigest(worktree: Worktree, step: SetupCommand):
 }
 
 /** Selects the files of `setupInputs`. A pattern that matches a directory selects its contents. */
-export function inputPathspecs(inputs: readonly string[] = []): readonly string[] {
-  return inputs.flatMap((pattern) => [`:(glob)${pattern}`, `:(glob)${pattern}/**`]);
+export function inputPathspecs(inputs: SetupCommand['inputs']): readonly string[] {
+  return (inputs || []).flatMap((pattern) => [`:(glob)${pattern}`, `:(glob)${pattern}/**`]);
 }
 
 async function listedDigest(worktree: Worktree, step: SetupCommand): Promise<string | undefined> {
-  const { inputs = [] } = step;
-  if (inputs.length === 0) return undefined;
+  const { inputs } = step;
+  if (!inputs) return undefined;
   const files = await listFiles(worktree, step);
   const unmatched = inputs.find((input) => !files.some((file) => mayMean(`${input}/**`, file) || mayMean(input, file)));
   if (unmatched === undefined) return digestOf(worktree, step, { files, names: [] });
@@ -46,8 +48,21 @@ async function listedDigest(worktree: Worktree, step: SetupCommand): Promise<str
 }
 
 async function inferredDigest(worktree: Worktree, step: SetupCommand): Promise<string | undefined> {
-  if (step.command !== 'npm ci') return undefined;
-  return listedDigest(worktree, { ...step, inputs: ['**/package*.json'] });
+  const installs = parseInstalls(step);
+  if (installs === undefined) return undefined;
+  const inputs = new InputSet(worktree.path, await listFiles(worktree, step));
+  try {
+    for (const install of installs) {
+      // Their parsers would slow down the start of every instance.
+      if (install.tool === 'node') (await import('./inputs-node.ts')).addNodeInputs(inputs, install);
+      else (await import('./inputs-python.ts')).addPythonInputs(inputs, install);
+    }
+  } catch (error) {
+    if (!(error instanceof UnknownInputs)) throw error;
+    step.onNotReusable?.(`${error.message}; list what it reads in setupInputs`);
+    return undefined;
+  }
+  return digestOf(worktree, step, inputs);
 }
 
 async function listFiles(worktree: Worktree, { inputs, signal }: SetupCommand): Promise<readonly string[]> {

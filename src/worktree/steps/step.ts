@@ -26,7 +26,7 @@ export interface Step {
   /** For `verify`: a path or glob, from `directory`, of the reports that are read instead of the output. */
   readonly report?: string | undefined;
   /** For `setup`: the task's `setupInputs`. Default: they are inferred. */
-  readonly inputs?: readonly string[] | undefined;
+  readonly inputs?: readonly string[] | false | undefined;
   /** For `setup`: run the command even if earlier output could be reused. */
   readonly isFresh?: boolean | undefined;
   /** The whole environment; `RAFT_SLOT` and the variables of `daemonMark` are added. */

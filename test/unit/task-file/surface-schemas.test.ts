@@ -10,6 +10,7 @@ test.each([
   { why: 'turn off the sandbox of a task', surface: 'mcpTask', keys: { sandbox: 'off' } },
   { why: 'open hosts for a task', surface: 'mcpTask', keys: { sandboxHosts: ['example.com'] } },
   { why: 'choose the reviewer', surface: 'mcpTask', keys: { review: { executor: 'codex' } } },
+  { why: 'choose when setup is skipped', surface: 'mcpTask', keys: { setupInputs: ['a'] } },
   { why: 'allow larger files', surface: 'mcpTask', keys: { maxFileSize: '1GB' } },
 ] as const)('the arguments of a model cannot $why', ({ keys, surface }) => {
   expect(z.strictObject(shapeOf(surface)).safeParse(keys).success).toBe(false);

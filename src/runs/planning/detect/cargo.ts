@@ -1,5 +1,7 @@
 /** Rust packages and workspaces. */
 import { posix } from 'node:path';
+import { tableAt } from '../../../protocol/table.ts';
+import { upwardsFrom } from '../../../shell/parent-directories.ts';
 import {
   type Ecosystem,
   type Findings,
@@ -9,9 +11,7 @@ import {
   notInstalled,
   readToml,
   type Site,
-  tableAt,
 } from './ecosystem.ts';
-import { upwardsFrom } from './tree.ts';
 
 export const cargo: Ecosystem = { language: 'Rust', manifests: ['Cargo.toml'], detect };
 

@@ -1,6 +1,7 @@
 /** Chooses `setup` and `verify` from the committed files of a repository. Nothing in it is executed. */
 import { existsSync, realpathSync } from 'node:fs';
 import { join, posix, relative } from 'node:path';
+import { upwardsFrom } from '../../../shell/parent-directories.ts';
 import { findProgram } from '../../../shell/parent-shell.ts';
 import { shellWord } from '../../../shell/processes.ts';
 import { absolutePath } from '../../../shell/program.ts';
@@ -14,7 +15,7 @@ import { make } from './make.ts';
 import { maven } from './maven.ts';
 import { node } from './node.ts';
 import { python } from './python.ts';
-import { Tree, upwardsFrom } from './tree.ts';
+import { Tree } from './tree.ts';
 
 const LANGUAGES: readonly Ecosystem[] = [node, python, cargo, go, maven];
 const MANIFESTS = ['package.json', 'pyproject.toml', 'requirements.txt', 'Cargo.toml', 'go.mod', 'pom.xml', 'Makefile'];

@@ -1,6 +1,7 @@
 /** Finds the parts of a repository that the detected tests leave out. */
 import { posix } from 'node:path';
-import { type Tree, upwardsFrom } from './tree.ts';
+import { upwardsFrom } from '../../../shell/parent-directories.ts';
+import type { Tree } from './tree.ts';
 
 /** The names of each language's source files and manifests, whether or not its commands can be detected. */
 const LANGUAGES = {

@@ -1,6 +1,8 @@
 /** What the detectors of the ecosystems have in common. */
+
 import { posix } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
+import type { Table } from '../../../protocol/table.ts';
 import type { Language } from './coverage.ts';
 import type { Tree } from './tree.ts';
 
@@ -57,20 +59,6 @@ export function notInstalled(program: string, evidence: string): Findings {
 
 export function manifestPath({ directory, manifest }: Site): string {
   return posix.join(directory, manifest);
-}
-
-export type Table = Readonly<Record<string, unknown>>;
-
-/** The table that `keys` lead to in a parsed document; undefined if something else is there. */
-export function tableAt(value: unknown, ...keys: readonly string[]): Table | undefined {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
-  const [key, ...rest] = keys;
-  return key === undefined ? (value as Table) : tableAt((value as Table)[key], ...rest);
-}
-
-/** The strings in a parsed list; empty for any other value. */
-export function stringsIn(value: unknown): readonly string[] {
-  return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
 }
 
 /** Undefined if the file is invalid. A missing file is an empty table. */

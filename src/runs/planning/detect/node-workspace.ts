@@ -1,8 +1,9 @@
 /** Reads `package.json` files, and the workspaces that they form. */
 import { posix } from 'node:path';
 import { parseDocument } from 'yaml';
-import { stringsIn, type Table, tableAt } from './ecosystem.ts';
-import { type Tree, upwardsFrom } from './tree.ts';
+import { stringsIn, type Table, tableAt } from '../../../protocol/table.ts';
+import { upwardsFrom } from '../../../shell/parent-directories.ts';
+import type { Tree } from './tree.ts';
 
 /** Undefined if the file is missing or is not a JSON object. */
 export async function readPackage(tree: Tree, directory: string): Promise<Table | undefined> {

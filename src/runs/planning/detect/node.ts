@@ -1,5 +1,6 @@
 /** npm, pnpm and Yarn. */
 import { posix } from 'node:path';
+import { type Table, tableAt } from '../../../protocol/table.ts';
 import {
   type Ecosystem,
   type Finding,
@@ -10,8 +11,6 @@ import {
   none,
   notInstalled,
   type Site,
-  type Table,
-  tableAt,
 } from './ecosystem.ts';
 import { type TestScript, testScriptOf } from './node-scripts.ts';
 import { membersOf, readPackage, workspaceRootOf } from './node-workspace.ts';

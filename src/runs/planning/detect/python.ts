@@ -1,5 +1,7 @@
 /** Python projects that uv, Poetry or pip installs. */
 import { posix } from 'node:path';
+import { stringsIn, type Table, tableAt } from '../../../protocol/table.ts';
+import { upwardsFrom } from '../../../shell/parent-directories.ts';
 import { shellWord } from '../../../shell/processes.ts';
 import {
   type Ecosystem,
@@ -11,12 +13,8 @@ import {
   notInstalled,
   readToml,
   type Site,
-  stringsIn,
-  type Table,
-  tableAt,
 } from './ecosystem.ts';
 import { pipSetup, poetrySetup, requirementsFiles, type TestDependencies, VENV_PYTHON } from './python-venv.ts';
-import { upwardsFrom } from './tree.ts';
 
 export const python: Ecosystem = {
   language: 'Python',

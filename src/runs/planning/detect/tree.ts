@@ -80,8 +80,3 @@ export class Tree {
     }
   }
 }
-
-/** `directory` and the directories above it, nearest first. */
-export function upwardsFrom(directory: string): readonly string[] {
-  return directory === '.' ? ['.'] : [directory, ...upwardsFrom(posix.dirname(directory))];
-}

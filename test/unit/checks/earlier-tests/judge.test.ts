@@ -19,6 +19,14 @@ const [green, redA, redB] = [ran(2), ran(1, ['a']), ran(1, ['b'])];
 const ROWS: readonly { why: string; trials: readonly (readonly [Subject, Trial])[]; expected: object }[] = [
   { why: 'they pass', trials: [['earlier', green]], expected: { kind: 'passed' } },
   {
+    why: 'a reused setup hides them',
+    trials: [
+      ['earlier', { ...ran(0), isSetupReused: true }],
+      ['earlier', green],
+    ],
+    expected: { kind: 'passed' },
+  },
+  {
     why: 'only the edited tests pass',
     trials: [
       ['earlier', redA],

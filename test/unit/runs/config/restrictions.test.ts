@@ -13,6 +13,7 @@ test.each([
   ['verify: make', 'directory: docs'],
   ['env: {STRICT: 1}', 'env: {STRICT: 0}'],
   ['setup: make', 'setup: rm Makefile'],
+  ['setup: make', 'setupInputs: [README.md]'],
   ['testReport: a.xml', 'testReport: false'],
   ['sandbox: strict', 'sandboxHosts: [a.test]'],
   ['review: {model: opus}', 'review: {model: haiku}'],
@@ -28,6 +29,8 @@ test.each([
   ['testChanges', 'hold', 'allow'],
   ['checkChanges', 'hold', 'allow'],
   ['hardBudget', 'true', 'false'],
+  ['setupInputs', '[a, b]', '[a]'],
+  ['setupInputs', 'false', '[a]'],
   ['pr', 'true', 'false'],
   ...['agents', 'budgetUsd', 'budgetTokens', 'timeout', 'maxTurns', 'maxFileSize'].map((key) => [key, '1', '2']),
 ])('a model can tighten `%s` to %s, but not loosen it to %s', (key, tight, loose) => {

@@ -36,6 +36,7 @@ test.each([
 
 test.each([
   ['verify', { ...USUAL, verify: 'true' }],
+  ['setupInputs', { ...USUAL, setupInputs: ['README.md'] }],
   ['maxFileSize', { ...USUAL, maxFileBytes: 2 ** 40 }],
 ])('a script chooses %s, but an agent does not', (key, worktree) => {
   expect(submit(worktree, AGENT)).toThrow(`\`${key}\``);

@@ -7,7 +7,7 @@ import { Chance } from '../../../support/simulation/chance.ts';
 import { MergeLog } from '../../../support/tasks/merge-log.ts';
 
 /** The tests that fail with the work of these tasks. `run` counts the runs of `verify` from 1. */
-type Tests = (names: readonly string[], run: number) => readonly string[];
+type Tests = (names: readonly string[], run: number, setup: 'fresh' | 'reused') => readonly string[];
 
 const namesOf = ({ requests }: Batch): readonly string[] => requests.map(({ taskId }) => bareId(taskId));
 
@@ -15,6 +15,7 @@ const namesOf = ({ requests }: Batch): readonly string[] => requests.map(({ task
 class Holder {
   readonly story: string[] = [];
   runs = 0;
+  reusesSetup = false;
   readonly #log: MergeLog;
   readonly #tests: Tests;
   readonly #policy = new MergePolicy(failsAlike);
@@ -38,7 +39,11 @@ class Holder {
 
   verify(batch: Batch): void {
     const names = namesOf(batch);
-    const output = this.#tests([...this.#merged, ...names], ++this.runs).map((name) => `not ok - ${name}`);
+    const isSetupReused = this.reusesSetup && !batch.isFresh;
+    if (this.reusesSetup && batch.isFresh) this.story.push('setup');
+    const output = this.#tests([...this.#merged, ...names], ++this.runs, isSetupReused ? 'reused' : 'fresh').map(
+      (name) => `not ok - ${name}`,
+    );
     const failure: Failure | undefined =
       output.length === 0 ? undefined : { code: 'VERIFY_FAILED', reason: 'exit code 1', output: output.join('\n') };
     const flaky = failure === undefined && this.#policy.earlierFailure(batch.requests) !== undefined ? ', flaky' : '';
@@ -49,7 +54,7 @@ class Holder {
       for (const name of names) this.#log.ok({ kind: 'complete', ...this.#log.held(name) });
       this.#merged.push(...names);
       this.#policy.onMerged(batch.requests, this.#log.view.head);
-    } else this.#policy.onFailed(batch, batch.requests, failure);
+    } else this.#policy.onFailed(batch, batch.requests, failure, { isSetupReused });
   }
 
   drain(): string {

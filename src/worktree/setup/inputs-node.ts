@@ -1,0 +1,85 @@
+/** The files that npm, pnpm, Yarn and Bun read when they install a project. */
+import { posix } from 'node:path';
+import { parse as parseYaml } from 'yaml';
+import { stringsIn, type Table, tableAt } from '../../protocol/table.ts';
+import { upwardsFrom } from '../../shell/parent-directories.ts';
+import type { Install } from './inputs-command.ts';
+import { type InputSet, nestedValues, projectName, UnknownInputs } from './inputs-set.ts';
+
+const INPUT_FILES =
+  /(?:^|\/)(?:package(?:-lock)?\.json|npm-shrinkwrap\.json|pnpm-lock\.yaml|(?:yarn|bun)\.lockb?|\.npmrc|\.yarnclean|bunfig\.toml|(?:patches|\.yarn\/(?:releases|patches))\/.+)$|\.tgz$/;
+const SETTINGS_FILES = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml'];
+/** Settings that run code of the project, copy its workspaces, or move the output. */
+const OPAQUE_SETTING =
+  /^[\s"-]*(plugins|pnpmfile|inject-?workspace|install-links|[\w.-]*(?:modules|virtual-?store)-?(?:dir|folder))/im;
+const OPAQUE_FILES = ['.pnpmfile.cjs', '.pnpmfile.mjs', 'package.yaml', 'package.json5'];
+const INSTALL_SCRIPT = /^(?:(?:pre|post)?(?:install|prepare|dependencies)|prepublish|pnpm:devPreinstall)$/;
+/** Scripts that read only inputs. */
+const PLAIN_SCRIPT = /^(?:npx (?:-y )?)?(?:only-allow \w+|patch-package)$/;
+/** Packages whose own install script generates code from the project's sources. */
+const GENERATORS = ['prisma', '@prisma/client', '@sveltejs/kit'];
+const DEPENDENCY_KEYS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'];
+const OVERRIDE_KEYS = ['overrides', 'resolutions', 'catalog', 'catalogs'];
+
+/** @throws UnknownInputs */
+export function addNodeInputs(inputs: InputSet, { args, directory }: Install): void {
+  inputs.addMatching(INPUT_FILES);
+  // The command may install a workspace that contains its directory.
+  const roots = upwardsFrom(directory);
+  if (!roots.some((root) => inputs.has(root, 'package.json'))) throw new UnknownInputs('there is no package.json');
+  const packages = new Set(roots);
+  for (const path of packages) {
+    const manifest = inputs.readTable(path, 'package.json', JSON.parse);
+    // Despite the option, npm 10 runs `prepare` of linked packages.
+    const skipsScripts = args.includes('--ignore-scripts') && (path === '.' || !tableAt(manifest, 'scripts')?.prepare);
+    const cause =
+      findOpaqueSetting(inputs, path, manifest) ?? (skipsScripts ? undefined : findScript(inputs, path, manifest));
+    if (cause !== undefined) throw new UnknownInputs(`${projectName(path)} has ${cause}`);
+    for (const next of addPackage(inputs, path, manifest)) packages.add(next);
+  }
+}
+
+/** Returns the paths of the workspaces and local packages that are installed with it. */
+function addPackage(inputs: InputSet, path: string, manifest: Table): readonly string[] {
+  // A workspace is linked, but its programs get a link or a shim only if they exist.
+  const programs = path === '.' ? [] : stringsIn(nestedValues([manifest.bin, tableAt(manifest, 'directories')?.bin]));
+  for (const program of programs) inputs.add(posix.join(path, program, '.'));
+  const workspace = inputs.readTable(path, 'pnpm-workspace.yaml', (text) => parseYaml(text, { logLevel: 'error' }));
+  // Without a list, some versions of pnpm take every package.
+  const pnpmPatterns = inputs.has(path, 'pnpm-workspace.yaml') ? (workspace.packages ?? '**') : [];
+  const patterns = stringsIn(nestedValues([manifest.workspaces, pnpmPatterns]));
+  const settings = [manifest, tableAt(manifest, 'pnpm') ?? {}, workspace];
+  return [
+    ...inputs.members(path, { manifest: 'package.json', patterns }),
+    ...settings.flatMap((table) => addLocalPackages(inputs, path, table)),
+  ];
+}
+
+function findOpaqueSetting(inputs: InputSet, path: string, manifest: Table): string | undefined {
+  if (nestedValues(manifest.dependenciesMeta).some((meta) => tableAt(meta)?.injected)) return 'injected dependencies';
+  const setting = OPAQUE_SETTING.exec(SETTINGS_FILES.map((name) => inputs.read(path, name)).join('\n'))?.[1];
+  return setting === undefined ? OPAQUE_FILES.find((name) => inputs.has(path, name)) : `the setting ${setting}`;
+}
+
+function findScript(inputs: InputSet, path: string, manifest: Table): string | undefined {
+  const scripts = Object.entries(tableAt(manifest, 'scripts') ?? {});
+  const [script] = scripts.find(([name, text]) => INSTALL_SCRIPT.test(name) && !PLAIN_SCRIPT.test(String(text))) ?? [];
+  if (script !== undefined) return `a ${script} script`;
+  if (inputs.has(path, 'binding.gyp')) return 'binding.gyp';
+  return GENERATORS.find((name) => DEPENDENCY_KEYS.some((key) => tableAt(manifest, key)?.[name] !== undefined));
+}
+
+/** Adds the patches, archives and copied directories that `settings` names, and returns their paths. */
+function addLocalPackages(inputs: InputSet, directory: string, settings: Table): readonly string[] {
+  for (const patch of stringsIn(nestedValues(settings.patchedDependencies)))
+    inputs.add(inputs.resolve(directory, patch));
+  const specifiers = stringsIn(nestedValues([...DEPENDENCY_KEYS, ...OVERRIDE_KEYS].map((key) => settings[key])));
+  return specifiers.flatMap((specifier) => {
+    const [, protocol, reference = specifier] = /^(file:|link:|portal:|patch:.*#(?:~\/)?)(.*)/.exec(specifier) ?? [];
+    const isPath = /^(?:[./]|~\/|exec:|git\+file:)|^[^:]*(?:\/[^:#]*\/[^:]*|\.tar|\.gz)$/.test(specifier);
+    if (protocol === undefined && !isPath) return [];
+    const path = inputs.resolve(directory, reference);
+    if (protocol !== 'link:') inputs.add(path);
+    return [path];
+  });
+}
