@@ -64,7 +64,7 @@ function findOpaqueSetting(inputs: InputSet, path: string, manifest: Table): str
 function findScript(inputs: InputSet, path: string, manifest: Table): string | undefined {
   const scripts = Object.entries(tableAt(manifest, 'scripts') ?? {});
   const [script] = scripts.find(([name, text]) => INSTALL_SCRIPT.test(name) && !PLAIN_SCRIPT.test(String(text))) ?? [];
-  if (script !== undefined) return `a ${script} script`;
+  if (script !== undefined) return `the script ${script}`;
   if (inputs.has(path, 'binding.gyp')) return 'binding.gyp';
   return GENERATORS.find((name) => DEPENDENCY_KEYS.some((key) => tableAt(manifest, key)?.[name] !== undefined));
 }

@@ -71,8 +71,8 @@ function addEditable(inputs: InputSet, directory: string, manifest: Table): void
   if (cause !== undefined) throw new UnknownInputs(`the build of ${projectName(directory)} uses "${cause}"`);
   for (const path of inputs.list(directory)) {
     const name = posix.relative(directory, path);
-    if (name.endsWith('.py')) inputs.names.add(/^(?:src\/)?[^/]+$|__init__/.test(name) ? path : posix.dirname(path));
-    else if (settings.includes(`"${name}"`)) inputs.names.add(path);
+    if (name.endsWith('.py')) inputs.names.add(posix.dirname(path));
+    if (/^(?:src\/)?[^/]+\.py$|__init__\.py$/.test(name) || settings.includes(`"${name}"`)) inputs.names.add(path);
   }
 }
 

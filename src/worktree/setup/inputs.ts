@@ -9,6 +9,8 @@ import { mayMean } from '../../tasks/machine/glob.ts';
 import { parseInstalls } from './inputs-command.ts';
 import { InputSet, UnknownInputs } from './inputs-set.ts';
 
+type Checkout = Pick<Worktree, 'path' | 'record'>;
+
 /** The part of a step that decides its inputs. */
 interface SetupCommand {
   readonly command: string;
@@ -23,7 +25,7 @@ interface SetupCommand {
  * A digest of the inputs as they are in the checkout, including untracked and ignored files. It covers neither the command
  * nor its variables. Undefined if the output must not be reused.
  */
-export async function setupInputsDigest(worktree: Worktree, step: SetupCommand): Promise<string | undefined> {
+export async function setupInputsDigest(worktree: Checkout, step: SetupCommand): Promise<string | undefined> {
   try {
     return await (step.inputs === undefined ? inferredDigest(worktree, step) : listedDigest(worktree, step));
   } catch (error) {
@@ -37,7 +39,7 @@ export function inputPathspecs(inputs: SetupCommand['inputs']): readonly string[
   return (inputs || []).flatMap((pattern) => [`:(glob)${pattern}`, `:(glob)${pattern}/**`]);
 }
 
-async function listedDigest(worktree: Worktree, step: SetupCommand): Promise<string | undefined> {
+async function listedDigest(worktree: Checkout, step: SetupCommand): Promise<string | undefined> {
   const { inputs } = step;
   if (!inputs) return undefined;
   const files = await listFiles(worktree, step);
@@ -47,7 +49,7 @@ async function listedDigest(worktree: Worktree, step: SetupCommand): Promise<str
   return undefined;
 }
 
-async function inferredDigest(worktree: Worktree, step: SetupCommand): Promise<string | undefined> {
+async function inferredDigest(worktree: Checkout, step: SetupCommand): Promise<string | undefined> {
   const installs = parseInstalls(step);
   if (installs === undefined) return undefined;
   const inputs = new InputSet(worktree.path, await listFiles(worktree, step));
@@ -65,7 +67,7 @@ async function inferredDigest(worktree: Worktree, step: SetupCommand): Promise<s
   return digestOf(worktree, step, inputs);
 }
 
-async function listFiles(worktree: Worktree, { inputs, signal }: SetupCommand): Promise<readonly string[]> {
+async function listFiles(worktree: Checkout, { inputs, signal }: SetupCommand): Promise<readonly string[]> {
   const selection = ['--cached', '--others', '--exclude=node_modules', '--exclude=.venv'];
   const { stdout } = await gitIn(worktree, ['ls-files', '-z', ...selection, '--', ...inputPathspecs(inputs)], {
     signal,
@@ -75,7 +77,7 @@ async function listFiles(worktree: Worktree, { inputs, signal }: SetupCommand): 
 
 /** Of `names`, only the existence matters. */
 async function digestOf(
-  { path }: Worktree,
+  { path }: Checkout,
   step: SetupCommand,
   { files, names }: Record<'files' | 'names', Iterable<string>>,
 ): Promise<string | undefined> {

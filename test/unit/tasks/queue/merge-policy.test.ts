@@ -120,6 +120,33 @@ describe('the policy', () => {
     expect(new Holder(log, tests).drain()).toBe(story);
   });
 
+  test.each<{ why: string; tasks: string; tests: Tests; story: string }>([
+    {
+      why: 'only to confirm a failure',
+      tasks: 'abcd',
+      tests: (names) => when(names.includes('d'), 'd'),
+      story: 'abcd fails; base passes; ab passes; c passes; setup; d fails; reject d: VERIFY_FAILED',
+    },
+    {
+      why: 'and calls no test flaky if that helps',
+      tasks: 'a',
+      tests: (names, _, setup) => when(names.length > 0 && setup === 'reused', 'stale'),
+      story: 'a fails; base passes; setup; a passes',
+    },
+    {
+      why: 'before it blames the base',
+      tasks: 'a',
+      tests: () => ['old'],
+      story: 'a fails; base fails; setup; a fails; setup; base fails; reject a: BASE_FAILING',
+    },
+  ])('repeats a reused setup $why', ({ story, tasks, tests }) => {
+    const log = new MergeLog(...tasks);
+    log.enqueue(...tasks);
+    const holder = new Holder(log, tests);
+    holder.reusesSetup = true;
+    expect(holder.drain()).toBe(story);
+  });
+
   test.each([
     { why: 'another verify', worktree: { verify: 'make' }, more: {} },
     { why: 'another directory', worktree: { directory: 'web' }, more: {} },
