@@ -4,6 +4,7 @@ import type { ExecutorName } from './agents/executor-name.ts';
 import { loadAgentFile } from './agents/load.ts';
 import type { AttemptOptions, InstanceServices } from './attempt/worker/attempt-options.ts';
 import { mergeSettingsOf, resultPlaceOf } from './attempt/worker/queue-workspace.ts';
+import { SpareSupply } from './attempt/worker/spare-supply.ts';
 import { Worker, type WorkerOptions } from './attempt/worker/worker.ts';
 import { createAttemptRunner } from './attempt/worker/worker-attempt.ts';
 import { accessTo } from './etcd/engine.ts';
@@ -206,9 +207,11 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
 
 /** The worker of an instance, with the runner of its attempts and the holder of its merge queues. */
 function createWorker(options: AttemptOptions & InstanceServices & Omit<WorkerOptions, 'runAttempt'>): Worker {
+  const spares = new SpareSupply(options);
   return new Worker({
     ...options,
-    runAttempt: createAttemptRunner(options),
+    spares,
+    runAttempt: createAttemptRunner({ ...options, spares }),
     createKeeper: (worker) => new QueueKeeper({ ...options, ...mergeSettingsOf(options), ...worker }),
   });
 }

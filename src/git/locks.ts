@@ -17,6 +17,8 @@ interface LockOptions {
   readonly timeoutMs?: Millis;
   /** If true, others take the lock over when this process has been paused for `HEARTBEAT_TTL_MS`. */
   readonly hasHeartbeat?: boolean;
+  /** The longest pause between two tries. Default: `MAX_WAIT_MS`. */
+  readonly maxPauseMs?: Millis;
   /** Called once if no directory is free. */
   onWait?(): void;
 }
@@ -29,9 +31,9 @@ interface LockOptions {
  * @throws SwarmError STOPPED after `signal`; DATA_LOCKED with the pid of the other process after `timeoutMs`.
  */
 export async function lockOneOf(folders: readonly string[], options: LockOptions = {}): Promise<() => void> {
-  const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options;
+  const { maxPauseMs = MAX_WAIT_MS, signal, timeoutMs = Number.POSITIVE_INFINITY } = options;
   const startedAt = performance.now();
-  for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, MAX_WAIT_MS)) {
+  for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, maxPauseMs)) {
     if (signal?.aborted)
       throw new SwarmError('STOPPED', 'interrupted while waiting for a lock held by another process');
     const isTimedOut = performance.now() - startedAt >= timeoutMs;

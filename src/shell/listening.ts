@@ -41,10 +41,29 @@ export async function listListeners(directories: readonly string[]): Promise<rea
     const directory = containing(await readlink(`/proc/${pid}/cwd`).catch(ifUnreadable));
     if (directory !== undefined) for (const file of await openFiles(pid)) directoryByFile.set(file, directory);
   };
-  await Promise.all(
-    ((await readdir('/proc').catch(ifUnreadable)) ?? []).map(Number).filter(Number.isInteger).map(inspect),
-  );
+  await Promise.all((await listPids()).map(inspect));
   return sockets.map(({ file, port }) => ({ port, directory: directoryByFile.get(file) }));
+}
+
+/**
+ * Whether a process works in a directory, has one of its files open, or has it mounted, as a container does. True if
+ * processes cannot be listed. Except on Linux, it needs lsof(8).
+ */
+export async function isDirectoryInUse(directory: string): Promise<boolean> {
+  // The start of the path differs in a mount table, and in a sandbox.
+  const ending = directory.split('/').slice(-2).join('/');
+  const pathsOf = async (pid: number): Promise<readonly (string | undefined)[]> => [
+    await readlink(`/proc/${pid}/cwd`).catch(ifUnreadable),
+    // EINVAL: the process has ended.
+    await readFile(`/proc/${pid}/mountinfo`, 'utf8').catch(ifCode('EINVAL')).catch(ifUnreadable),
+    ...(await openFiles(pid)),
+  ];
+  const paths = process.platform === 'linux' ? await Promise.all((await listPids()).map(pathsOf)) : await runLsof([]);
+  return paths.length === 0 || paths.flat().some((path) => path?.includes(ending));
+}
+
+async function listPids(): Promise<readonly number[]> {
+  return ((await readdir('/proc').catch(ifUnreadable)) ?? []).map(Number).filter(Number.isInteger);
 }
 
 /** `file`: as `openFiles` names the socket. */
@@ -62,17 +81,22 @@ async function openFiles(pid: number): Promise<readonly (string | undefined)[]> 
   return Promise.all(descriptors.map((name) => readlink(`/proc/${pid}/fd/${name}`).catch(ifUnreadable)));
 }
 
-/** The process and the name of each selected file. Empty without lsof. */
+/** The process and the name of each selected file. Empty without lsof, or if it times out. */
 async function runLsof(selection: readonly string[]): Promise<readonly (readonly [pid: string, name: string])[]> {
-  const { stdout } = await runProgram({
+  let stdout = '';
+  const { end } = await runProgram({
     program: 'lsof',
     args: ['-n', '-P', '-Fpn', ...selection],
     // In the C locale, it escapes names that are not ASCII.
     environment: { LC_ALL: 'en_US.UTF-8', PATH: `${absolutePath(process.env.PATH)}:/usr/sbin` },
     cwd: '/',
     timeoutMs: LSOF_TIMEOUT_MS,
+    onData: (text) => {
+      stdout += text;
+    },
     signal: new AbortController().signal,
   });
+  if (end.kind === 'timed-out') return [];
   return stdout.split(/^p/m).flatMap((fields) => {
     const [pid = '', ...lines] = fields.split('\n');
     return lines.filter((line) => line.startsWith('n')).map((line) => [pid, line.slice(1)] as const);

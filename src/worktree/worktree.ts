@@ -48,6 +48,7 @@ import {
   writeRecord,
 } from './record.ts';
 import { forgetGitConfig } from './shared-state/git-wrapper.ts';
+import { takeSpare } from './spares/pool.ts';
 
 /** The worktree of one task, on a dedicated branch. */
 export interface TaskWorktree extends Worktree {
@@ -65,6 +66,8 @@ export interface OpenTaskOptions extends AbortOptions {
 
 /** An attempt that has lost its lease takes a few seconds to stop. */
 const BUSY_TIMEOUT_MS = 60_000;
+/** About as long as a task holds the lock of the slots. Tasks often start together. */
+const SLOTS_PAUSE_MS = 30;
 
 /** Internal id and record of the first merge checkout. No id of a task ends with `+`. */
 export const MERGE_FOLDER = 'merge+';
@@ -119,7 +122,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
         : await register(place, target, { ...found, known: isOwn ? known : undefined });
     const worktree = { place, path, slot, record, release };
     if (target.branch !== undefined) await recordMiseTrust(worktree, target.signal);
-    if (!isReady) return { ...worktree, isNew: true, missing: await populate(worktree, target.signal, target.branch) };
+    if (!isReady) return await checkOutNew(worktree, target, state);
     await removeStaleLocks(place, path, target.branch);
     await linkFilterKeys(place.repository, path);
     if (isMerging) await undoMerge(worktree, target);
@@ -134,6 +137,12 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     release();
     throw error;
   }
+}
+
+async function checkOutNew(worktree: Worktree, { branch, signal }: Target, state: FolderState): Promise<Opened> {
+  // An agent may have worked in a spare, so `verify` never runs in one.
+  if (state === 'missing' && branch !== undefined) await takeSpare(worktree);
+  return { ...worktree, isNew: true, missing: await populate(worktree, signal, branch) };
 }
 
 /** `catchUpWithHead` may have been interrupted on a detached HEAD. */
@@ -221,8 +230,7 @@ async function register(
   const start = isThere ? undefined : await startOfNew(place, branch);
   const origin = start === undefined ? { starts: known?.starts, base: known?.base } : { starts: [start] };
   await writeExcludes(place, record);
-  // Concurrent calls would fail on git's config lock, and slots are machine-wide.
-  const unlock = await lockOneOf([machineFolder('slots')], { signal, hasHeartbeat: true });
+  const unlock = await lockSlots(signal);
   try {
     const slot = await takeSlot(record);
     const registered = { path, slot, openedAt: Date.now(), isReady, ...origin };
@@ -232,6 +240,11 @@ async function register(
   } finally {
     unlock();
   }
+}
+
+/** Concurrent calls of `addWorktree` would fail on git's config lock, and slots are machine-wide. */
+function lockSlots(signal: AbortSignal | undefined): Promise<() => void> {
+  return lockOneOf([machineFolder('slots')], { signal, hasHeartbeat: true, maxPauseMs: SLOTS_PAUSE_MS });
 }
 
 /** The commit at which a new branch or a detached HEAD starts; undefined if the branch exists. */
@@ -310,7 +323,7 @@ export async function removeStaleLocks(place: RunPlace, path: string, branch: st
 async function reconnect(place: RunPlace, { branch, signal }: Target, path: string): Promise<void> {
   const aside = asideOf(path);
   await rename(path, aside);
-  const unlock = await lockOneOf([machineFolder('slots')], { signal, hasHeartbeat: true });
+  const unlock = await lockSlots(signal);
   try {
     await addWorktree(place, { path, branch, signal, start: await startOfNew(place, branch) });
   } finally {

@@ -1,4 +1,5 @@
 /** The settings that all attempts of an instance share. */
+
 import type { AgentDefinition } from '../../agents/definition.ts';
 import type { Executor, SwarmTools } from '../../executors/port.ts';
 import type { HookPolicy } from '../../executors/trust/hook-policy.ts';
@@ -7,6 +8,7 @@ import type { TaskFence } from '../../tasks/commands/command.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import type { TaskRecord } from '../../tasks/task/task.ts';
 import type { AttemptHost, AttemptTrace, Transcript } from '../port.ts';
+import type { SpareSupply } from './spare-supply.ts';
 import type { TaskCheckpointOptions } from './task-checkpoint.ts';
 
 export interface AttemptOptions
@@ -21,6 +23,8 @@ export interface AttemptOptions
   /** Replaces the agent for tasks in worktrees. */
   readonly worktreeAgent?: Pick<AttemptOptions, 'definition' | 'hooks'>;
   status(): NodeStatus;
+  /** Absent: it makes no spare checkouts. */
+  readonly spares?: SpareSupply;
   /** Absent: no transcripts are written. */
   openTranscript?(attempt: RecordedAttempt): Transcript;
   /** Absent: no traces are sent. */

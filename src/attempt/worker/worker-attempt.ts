@@ -118,8 +118,9 @@ class WorkerAttempt {
       if (!isMerged || worktree === undefined) return outcome;
       return {
         ...outcome,
-        async afterReport(report) {
-          if (report === 'recorded') await closeWorktree(worktree);
+        afterReport: async (report) => {
+          if (report === 'recorded')
+            await (this.#options.spares?.recycle(this.#record, worktree) ?? closeWorktree(worktree));
           else worktree.release();
         },
       };
@@ -220,10 +221,15 @@ class WorkerAttempt {
       isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,
     });
     if (this.#attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
-    return new AttemptDriver(beginAttempt(this.#attempt), {
+    const attempt = beginAttempt(this.#attempt);
+    return new AttemptDriver(attempt, {
       last: merge?.result ?? last,
       submitted: merge === undefined || hasMessageAfter(notes, merge.index) ? undefined : merge.work.commit,
-      run: (message) => rounds.run(message),
+      run: (message) => {
+        const round = rounds.run(message);
+        this.#options.spares?.prepareDuring(round, this.#record, attempt.worktree);
+        return round;
+      },
     }).run();
   }
 

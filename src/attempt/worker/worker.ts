@@ -31,6 +31,7 @@ import { type Lease, leaseOf, type TaskRecord } from '../../tasks/task/task.ts';
 import { withUnpriced } from '../../tasks/task/usage.ts';
 import { type HeldLease, LeaseRenewer } from '../lease-renewer.ts';
 import { type AttemptOutcome, type Completed, completeCommand, failCommand } from '../outcome.ts';
+import type { SpareSupply } from './spare-supply.ts';
 import type { AttemptRunner, Cleanup } from './worker-attempt.ts';
 
 export interface WorkerOptions {
@@ -54,6 +55,8 @@ export interface WorkerOptions {
   readonly machine: TaskMachine;
   readonly session: CommandLog;
   readonly runAttempt: AttemptRunner;
+  /** That of `runAttempt`, which stops with the worker. */
+  readonly spares?: SpareSupply;
   /** Absent: it never holds a merge queue. */
   createKeeper?(worker: { readonly queues: LocalQueues; isWorking(): boolean }): QueueKeeper | undefined;
   /** Writes to the operator's log. */
@@ -243,7 +246,8 @@ export class Worker {
     this.#leases.stop();
     const running = [...this.#running];
     for (const { abort } of running) abort.abort(reason);
-    await Promise.all([...running.map(({ finished }) => finished), this.#keeper?.stop()]);
+    const attempts = Promise.all(running.map(({ finished }) => finished));
+    await Promise.all([attempts, this.#keeper?.stop(), this.#options.spares?.stop(attempts)]);
   }
 
   /**

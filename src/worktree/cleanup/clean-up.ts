@@ -13,6 +13,8 @@ import { grantWorktreeAccess } from '../open/access.ts';
 import { isMergeCheckout } from '../open/merge-checkout.ts';
 import { isRegistered, readRecord, recordFile, recordsOf } from '../record.ts';
 import { hasLanded } from '../result/landed.ts';
+import { recycleCheckout, type SpareOptions } from '../spares/create.ts';
+import { poolOf, removeSpares, runsWithSpares, STOP_WAIT_MS } from '../spares/pool.ts';
 import { endAbandonedDaemons, endDaemons } from '../steps/daemons.ts';
 import { taskOf } from '../task-start.ts';
 import { MERGE_FOLDER, stateOf, type TaskWorktree } from '../worktree.ts';
@@ -84,13 +86,13 @@ export async function sizesOf(paths: readonly string[]): Promise<ReadonlyMap<str
 
 /**
  * Removes the worktree of a task whose merge is recorded, and ends its use. Its ignored files are archived, and the branch
- * stays. Repeatable after a crash.
+ * stays. With `spare`, its directory may become a spare checkout. Repeatable after a crash.
  *
  * @returns why it stays: work that is not merged or not committed is removed only with `force`.
  */
 export async function closeWorktree(
   worktree: TaskWorktree,
-  { force = false }: { readonly force?: boolean } = {},
+  { force = false, spare }: { readonly force?: boolean; readonly spare?: SpareOptions } = {},
 ): Promise<string | undefined> {
   const { path, place, record } = worktree;
   try {
@@ -99,7 +101,8 @@ export async function closeWorktree(
     if (folder !== undefined && (await isUnmerged(worktree, folder.head))) {
       return `${path} was not removed: ${UNMERGED}`;
     }
-    const { reason } = await removeFolder(place.repository, record, folder?.ignored);
+    const recycle = spare && ((trash: string) => recycleCheckout(worktree, trash, spare));
+    const { reason } = await removeFolder(place.repository, record, folder?.ignored, recycle);
     return reason && `${path} was not removed: ${reason}`;
   } finally {
     worktree.release();
@@ -184,6 +187,9 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
   await endAbandonedDaemons(repository);
   const all: CleanedRun[] = [];
   const isSelected = (run: string): boolean => only === undefined || run === only;
+  for (const run of runsWithSpares(repository).filter(isSelected)) {
+    await removeSpares({ repository, run }, { waitMs: unfinished.has(run) ? STOP_WAIT_MS : undefined });
+  }
   const refsByRun = await readRunRefs({ repository });
   for (const leftovers of await readLeftovers(repository, refsByRun)) {
     const { refs, run } = leftovers;
@@ -272,6 +278,7 @@ async function removeOne(repository: string, found: Found, { active, force, resu
 async function removeRun(repository: string, { entries, refs, run }: RunToClean): Promise<readonly string[]> {
   const branches = await deleteRefs({ repository }, distinct(entries.map(({ branch }) => branch)), refs);
   await rm(join(recordsOf(repository), refName(run)), { recursive: true, force: true });
+  await rm(poolOf({ repository, run }), { recursive: true, force: true });
   return branches;
 }
 
@@ -392,7 +399,12 @@ async function locate(repository: string, run: string, name: string): Promise<Lo
  * Archives the agent's files, then removes the folder of a worktree, what git knows of it, and its record: after a crash the
  * same call continues. It stays if archiving fails, or something else is in its place.
  */
-async function removeFolder(repository: string, record: string, ignored?: readonly string[]): Promise<Removal> {
+async function removeFolder(
+  repository: string,
+  record: string,
+  ignored?: readonly string[],
+  recycle?: (trash: string) => Promise<void>,
+): Promise<Removal> {
   const known = await readRecord(record);
   if (known === undefined) return {};
   await endDaemons({ record });
@@ -405,7 +417,7 @@ async function removeFolder(repository: string, record: string, ignored?: readon
   if (removal.reason !== undefined) return removal;
   await discardIsolation(known);
   try {
-    if (state !== 'foreign') await removeCheckout(repository, { path: known.path, record });
+    if (state !== 'foreign') await removeCheckout(repository, { path: known.path, record }, recycle);
   } catch (error) {
     if (!isUndeletable(error)) throw error;
     return { ...removal, reason: `${error.message}; delete it as the user who owns its files` };

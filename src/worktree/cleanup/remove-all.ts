@@ -1,7 +1,10 @@
 import { existsSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
 import { grantAccess } from '../../shell/files.ts';
-import { runProgram } from '../../shell/program.ts';
+import { absolutePath, runProgram } from '../../shell/program.ts';
+import { spawnPlain } from '../../shell/spawn.ts';
 
 const REMOVAL_TIMEOUT_MS = 10 * 60_000;
 
@@ -18,6 +21,19 @@ export async function removeAll(paths: readonly string[]): Promise<void> {
   const path = left.find(existsSync);
   if (path === undefined) return;
   throw new SwarmError('BAD_INPUT', `cannot remove ${path}: ${output.trim().split('\n', 1)[0]}`, { undeletable: path });
+}
+
+/** Waits at most `waitMs` for the deletion, which may outlive this process. A failure is not reported. */
+export async function removeInBackground(paths: readonly string[], waitMs: Millis): Promise<void> {
+  const environment = { PATH: absolutePath(process.env.PATH) };
+  const removal = spawnPlain(['rm', '-rf', '--', ...paths], {
+    cwd: '/',
+    environment,
+    stdio: ['ignore', 'ignore', 'ignore'],
+  });
+  if (removal.kind === 'failed') return;
+  await Promise.race([removal.closed, delay(waitMs, undefined, { ref: false })]);
+  removal.child.unref();
 }
 
 /** True if `removeAll` has had to leave something, such as the files of another user. */

@@ -165,7 +165,8 @@ function existingPart(path: string): string {
 }
 
 /** Packages that `setup` installs come on top, and are not known. */
-async function checkSpace(place: Pick<RunPlace, 'repository' | 'root'>, base: string, count = 1): Promise<void> {
+/** @throws SwarmError DISK_FULL unless `count` checkouts of `base` fit. */
+export async function checkSpace(place: Pick<RunPlace, 'repository' | 'root'>, base: string, count = 1): Promise<void> {
   const about = { repository: place.repository, question: 'size', commits: [base] };
   const size = Number(await factAbout(about, async () => String(await sizeOf(place, base))));
   const needed = count * size + DISK_RESERVE_BYTES;

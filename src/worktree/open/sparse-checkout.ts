@@ -23,7 +23,8 @@ import { isEnabled } from '../../shell/git-settings.ts';
 import { unquote } from '../commit/path-scan.ts';
 import { readText, replaceFile } from '../shared-state/store.ts';
 
-const ALL_FILES = '/*\n';
+/** The sparse-checkout patterns of a complete worktree. */
+export const ALL_FILES = '/*\n';
 
 /** Whether the user's checkout is sparse. */
 export async function isSparse(checkout: string): Promise<boolean> {
