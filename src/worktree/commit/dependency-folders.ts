@@ -28,7 +28,8 @@ const NAMES = [
 const FIXTURES = ['fixtures', '__fixtures__', 'testdata'];
 
 /** Files that identify their directory: a Python or conda environment, or a cache (https://bford.info/cachedir/). */
-const MARKER = /^(.+)\/(?:pyvenv\.cfg|CACHEDIR\.TAG|conda-meta\/history)$/s;
+export const MARKERS: readonly string[] = ['pyvenv.cfg', 'CACHEDIR.TAG', 'conda-meta/history'];
+const MARKER = new RegExp(`^(.+)/(?:${MARKERS.join('|').replaceAll('.', '\\.')})$`, 's');
 
 /** The paths of `isDependencyPath`, in the syntax of gitignore(5). */
 export const DEPENDENCY_PATTERNS: readonly string[] = [

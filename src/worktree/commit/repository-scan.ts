@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { ifCode, orElse } from '../../protocol/errors.ts';
 import { isWithin } from '../../shell/files.ts';
 import { type GitRun, gitFolderOf, isGitFolder, runGit, sharedFolder } from '../../shell/git.ts';
-import { isDependencyPath, markedFolders } from './dependency-folders.ts';
+import { isDependencyPath, MARKERS, markedFolders } from './dependency-folders.ts';
 
 export interface NestedRepository {
   /** Relative to the top of the worktree. For a submodule that is not checked out, its name. */
@@ -43,8 +43,9 @@ async function checkoutsIn(top: string): Promise<readonly string[]> {
     const listings = await Promise.all(level.map(async (path) => ({ path, entries: await list(join(top, path)) })));
     level = listings.flatMap(({ entries, path }) => {
       if (path !== '' && entries.some(({ name }) => name === '.git')) found.push(path);
-      const names = entries.map(({ name }) => join(path, name === 'conda-meta' ? 'conda-meta/history' : name));
-      if (markedFolders(names, []).has(path)) return [];
+      const names = entries.map(({ name }) => (name === 'conda-meta' ? 'conda-meta/history' : name));
+      const markers = names.filter((name) => MARKERS.includes(name)).map((name) => join(path, name));
+      if (markedFolders(markers, []).has(path)) return [];
       const folders = entries.filter((entry) => entry.isDirectory() && entry.name !== '.git');
       return folders.map(({ name }) => join(path, name)).filter((child) => !isDependencyPath(child));
     });

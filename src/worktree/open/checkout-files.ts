@@ -1,9 +1,10 @@
 /** Gives a checkout the files of its HEAD: deletes all that is not provably right, and lets git write what is missing. */
 import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
-import { lstatSync, readdirSync } from 'node:fs';
+import { lstatSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { filtersOf } from '../../git/attributes.ts';
 import { Pauses } from '../../git/changes.ts';
 import { readIfPresent } from '../../git/git-hooks.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
@@ -17,8 +18,14 @@ import { writeStored } from '../record.ts';
 import { type CheckoutState, checkoutStateFile, readCheckoutState, settingsDigest } from './checkout-state.ts';
 import { widenCheckout } from './sparse-checkout.ts';
 
-/** Stamps by relative path, each after its directory. */
-type Stamps = ReadonlyMap<string, string>;
+/** By relative path, the directories that have a file to keep, with the stamps of their entries by name. */
+type Stamps = Map<string, Map<string, string>>;
+
+interface Move {
+  readonly kept: Stamps;
+  /** The files and links that git has to write. */
+  readonly missing: readonly string[];
+}
 
 /** Enough to check out a very large repository on a slow disk. */
 const CHECKOUT_TIMEOUT_MS = 30 * 60_000;
@@ -48,60 +55,87 @@ export async function checkOutHead(worktree: Worktree, signal: AbortSignal | und
   chmodSync(path, mode);
   await widenCheckout(worktree);
   const settings = await settingsDigest(worktree, gitDir);
-  let kept: Stamps = new Map();
-  if (earlier?.settings === settings) {
-    await writeFile(indexFile, earlier.index, 'base64');
-    kept = await filesToKeep(path, earlier, git);
-  }
+  const move = earlier?.settings === settings ? await planMove({ path, indexFile }, earlier, git) : undefined;
+  if (move === undefined) await rm(indexFile, { force: true });
+  const { kept, missing }: Move = move ?? { kept: new Map(), missing: (await listChanges(git)).written };
   await removeOthers(path, kept);
   await git(['reset', '--quiet', '--hard']);
-  const stamps = await stampFiles(path, kept, git);
+  await stampWritten(path, { kept, missing }, git);
   if (!(await settleStamps(path))) return;
   await writeStored(checkoutStateFile(record), {
     settings,
     index: await readFile(indexFile, 'base64'),
     config: readIfPresent(configFile),
     mode,
-    paths: [...stamps.keys()],
-    stamps: [...stamps.values()],
+    directories: [...kept].map(([name, entries]) => [
+      name,
+      [...entries.keys()].join('/'),
+      [...entries.values()].join('/'),
+    ]),
   } satisfies CheckoutState);
 }
 
-/** The files that are as git wrote them and the same in HEAD, and their directories. */
-async function filesToKeep(top: string, { paths, stamps }: CheckoutState, git: Git): Promise<Stamps> {
-  const diff = ['diff-index', '--cached', '-z', '--name-only', '--ignore-submodules=none', 'HEAD', '--'];
-  // Names that differ in case may be one file.
-  const changes = (await git(diff)).stdout.toLowerCase();
-  const intact = new Map<string, string>();
-  if (changes.includes('.gitattributes\0')) return intact;
-  const changed = new Set(changes.split('\0'));
-  const pauses = new Pauses();
-  for (const [at, path] of paths.entries()) {
-    const parent = dirname(path);
-    if (changed.has(path.toLowerCase()) || (parent !== '.' && !intact.has(parent))) continue;
-    const stamp = stampOf(`${top}/${path}`);
-    if (stamp !== undefined && stamp === stamps[at]) intact.set(path, stamp);
-    await pauses.take();
-  }
-  const directories = new Set(paths.map(dirname));
-  const needed = withDirectories([...intact.keys()].filter((path) => !directories.has(path)));
-  for (const directory of directories) if (!needed.has(directory)) intact.delete(directory);
-  return intact;
+/** The paths that differ between the index and HEAD, and those of them that are files or links in HEAD. */
+async function listChanges(git: Git): Promise<Record<'changed' | 'written', string[]>> {
+  const { stdout } = await git(['diff-index', '--cached', '--raw', '-z', '--ignore-submodules=none', 'HEAD', '--']);
+  const fields = stdout.split('\0');
+  const changed = fields.filter((_, at) => at % 2 === 1);
+  return { changed, written: changed.filter((_, at) => /^:1[02]/.test(fields[2 * at] ?? '')) };
 }
 
-/** The outermost paths that are not in `kept`. */
+/** Restores the index, and finds the files that are as git wrote them and the same in HEAD. Undefined if none can stay. */
+async function planMove(
+  { indexFile, path: top }: Record<'indexFile' | 'path', string>,
+  { directories, index }: CheckoutState,
+  git: Git,
+): Promise<Move | undefined> {
+  await writeFile(indexFile, index, 'base64');
+  const { changed, written: missing } = await listChanges(git);
+  if (changed.some((path) => /\.gitattributes$/i.test(path))) return undefined;
+  // Names that differ in case may be one file.
+  const [exact, folded] = [new Set(changed), new Set(changed.map((path) => path.toLowerCase()))];
+  const listings = new Map(directories.map(([path, ...listing]) => [path, listing]));
+  const kept: Stamps = new Map();
+  const pauses = new Pauses();
+  const keepFile = (path: string, isIntact: boolean): boolean => {
+    if (isIntact && !folded.has(path.toLowerCase())) return true;
+    if (!exact.has(path)) missing.push(path);
+    return false;
+  };
+  const keepDirectory = async (directory: string, isIntact: boolean): Promise<boolean> => {
+    const [names = [], stamps = []] = listings.get(directory)?.map((list) => list.split('/')) ?? [];
+    const entries = new Map<string, string>();
+    for (const [at, name] of names.entries()) {
+      const [path, stamp = ''] = [childOf(directory, name), stamps[at]];
+      const isSame = isIntact && stampOf(`${top}/${path}`) === stamp;
+      if (listings.has(path) ? await keepDirectory(path, isSame) : keepFile(path, isSame)) entries.set(name, stamp);
+      await pauses.take();
+    }
+    if (entries.size > 0) kept.set(directory, entries);
+    return entries.size > 0;
+  };
+  await keepDirectory('.', true);
+  return { kept, missing };
+}
+
+/** The outermost paths that are not in `kept`. Follows no link, whatever the stored state says. */
 async function findOthers(top: string, kept: Stamps): Promise<string[]> {
   const others: string[] = [];
-  const pauses = new Pauses();
-  for (const directory of new Set(['.', ...[...kept.keys()].map(dirname)])) {
-    for (const name of readdirSync(join(top, directory), 'buffer')) {
-      const path = directory === '.' ? String(name) : `${directory}/${name}`;
-      if (!isUtf8(name)) others.push(await giveValidName(join(top, directory), name));
-      else if (path !== '.git' && !kept.has(path)) others.push(join(top, path));
+  const directories = ['.'];
+  for (const directory of directories) {
+    const entries = kept.get(directory);
+    for (const name of await listValidNames(join(top, directory))) {
+      const path = childOf(directory, name);
+      if (!entries?.has(name)) others.push(path);
+      else if (kept.has(path) && lstatSync(join(top, path)).isDirectory()) directories.push(path);
     }
-    await pauses.take();
   }
-  return others;
+  return others.filter((path) => path !== '.git').map((path) => join(top, path));
+}
+
+/** Several times faster than `join`. */
+function childOf(directory: string, name: string): string {
+  return directory === '.' ? name : `${directory}/${name}`;
 }
 
 async function removeOthers(top: string, kept: Stamps): Promise<void> {
@@ -117,41 +151,32 @@ async function removeOthers(top: string, kept: Stamps): Promise<void> {
   }
 }
 
-/** Node passes only UTF-8 to another program. Returns the new path. */
-async function giveValidName(directory: string, name: Buffer): Promise<string> {
-  const path = join(directory, randomUUID());
-  await rename(Buffer.concat([Buffer.from(`${directory}/`), name]), path);
-  return path;
+/** Gives random names to the entries whose names are not UTF-8, which Node cannot pass to another program. */
+async function listValidNames(directory: string): Promise<readonly string[]> {
+  const names = await readdir(directory);
+  if (!names.some((name) => name.includes('\uFFFD'))) return names;
+  for (const name of (await readdir(directory, 'buffer')).filter((bytes) => !isUtf8(bytes))) {
+    await rename(Buffer.concat([Buffer.from(`${directory}/`), name]), join(directory, randomUUID()));
+  }
+  return readdir(directory);
 }
 
-async function stampFiles(top: string, kept: Stamps, git: Git): Promise<Stamps> {
-  const stamps = new Map<string, string>();
+/** Adds the files that git has written to `kept`, except those with a filter, whose output may depend on anything. */
+async function stampWritten(top: string, { kept, missing }: Move, git: Git): Promise<void> {
+  const written = new Map<string, string>();
   const pauses = new Pauses();
-  for (const path of withDirectories(await listReusable(top, git))) {
-    // A missing file stays listed, so that its directory is known to be one.
-    stamps.set(path, kept.get(path) ?? stampOf(`${top}/${path}`) ?? '');
+  // Checkouts can share Cargo's target directory, where the build of another one counts unless a source is newer.
+  for (const path of missing.filter((file) => !file.endsWith('.rs'))) {
+    const stamp = stampOf(`${top}/${path}`);
+    if (stamp !== undefined) written.set(path, stamp);
     await pauses.take();
   }
-  return stamps;
-}
-
-/** The checked-out files and links, except those with a filter, whose output may depend on anything. */
-async function listReusable(top: string, git: Git): Promise<readonly string[]> {
-  const entries = (await git(['ls-files', '-t', '--stage', '-z'])).stdout.split('\0');
-  const files = entries.filter((entry) => /^H 1[02]/.test(entry)).map((entry) => entry.slice(entry.indexOf('\t') + 1));
-  if (!(await gitSettings(top)).some(({ name }) => name.startsWith('filter.'))) return files;
-  const fields = (await git(['check-attr', '-z', '--stdin', 'filter'], { input: files.join('\0') })).stdout.split('\0');
-  return files.filter((_, at) => fields[3 * at + 2] === 'unspecified');
-}
-
-/** The files and all their directories, parents first. */
-function withDirectories(files: readonly string[]): ReadonlySet<string> {
-  const paths = new Set<string>();
-  const add = (path: string): void => {
-    if (path === '.' || paths.has(path)) return;
-    add(dirname(path));
-    paths.add(path);
+  const hasFilters = (await gitSettings(top)).some(({ name }) => name.startsWith('filter.'));
+  const filters = await filtersOf(git, hasFilters ? written.keys() : []);
+  const add = (path: string, stamp: string): void => {
+    const directory = dirname(path);
+    if (directory !== '.' && !kept.has(directory)) add(directory, stampOf(join(top, directory)) ?? '');
+    kept.set(directory, (kept.get(directory) ?? new Map()).set(basename(path), stamp));
   };
-  for (const file of files) add(file);
-  return paths;
+  for (const [path, stamp] of written) if (!filters.has(path)) add(path, stamp);
 }

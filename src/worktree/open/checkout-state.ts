@@ -21,10 +21,8 @@ const stateSchema = z.object({
   config: z.string(),
   /** Of the top directory. */
   mode: z.number(),
-  /** Relative paths, each after its directory. */
-  paths: z.array(z.string()),
-  /** The `stampOf` each of `paths`. */
-  stamps: z.array(z.string()),
+  /** The relative path of each, the names of its entries, and their stamps. Both lists are joined with `/`. */
+  directories: z.array(z.tuple([z.string(), z.string(), z.string()])),
 });
 
 export type CheckoutState = z.infer<typeof stateSchema>;

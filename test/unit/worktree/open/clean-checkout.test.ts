@@ -122,6 +122,14 @@ test('only the files that differ are written', async () => {
   expect(times()).toEqual(before);
 });
 
+test('Rust sources are newer than any earlier build', async () => {
+  const { checkout } = await usedCheckout({ 'lib.rs': '' });
+  const modifiedAt = () => lstatSync(join(checkout.path, 'lib.rs')).mtimeMs;
+  const before = modifiedAt();
+  await makeClean(checkout, 'main');
+  expect(modifiedAt()).toBeGreaterThan(before);
+});
+
 test('no kind of damage survives', async () => {
   const { damage, expectFreshAt } = await usedCheckout();
   for (const [why, script] of Object.entries({ ...DAMAGE, 'a damaged record': 'echo x >"$STATE"; edit top' })) {

@@ -15,6 +15,7 @@ test("a reviewer sees the task's code with the user's settings, instructions and
   const commit = repository.commit(Object.fromEntries(written.map((path) => [path, 'task'])));
   const request = { base, commit, trusted: ['review.sh'], signal: new AbortController().signal };
   await withReviewCheckout({ ...repository.place, head: base }, request, async ({ checkout: { path }, restored }) => {
+    expect(path).toMatch(/\/review--raft$/);
     expect(Object.fromEntries(Object.keys(own).map((name) => [name, read(path, name)]))).toEqual(own);
     expect(added.filter((name) => existsSync(join(path, name)))).toEqual([]);
     expect(read(path, 'a.js')).toBe('task');
