@@ -50,7 +50,7 @@ test('every command of a strict run is confined, up to its landing and its rever
   await cli('hooks', 'allow', agent);
   const steps = { workspace: 'worktree', setup: 'bash probe setup', verify: 'bash probe verify; bash a.test.sh' };
   // The edited test makes its earlier version run too.
-  const tasks = [{ id: 'a', run: "bash probe run; echo '# edited' >>a.test.sh" }];
+  const tasks = [{ id: 'a', run: "bash probe run; echo 'echo 1..1; echo ok 1 - a # edited' >a.test.sh" }];
   const ran = await cli('run', plan({ ...steps, tasks }), '--agents', '1', '--agent-file', agent, '--json');
   expect(ran).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('your git hooks do not run') });
   const [task] = JSON.parse(ran.stdout).tasks;
