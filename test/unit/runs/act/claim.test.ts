@@ -89,6 +89,13 @@ describe('a claimed task in a worktree', () => {
     }
   });
 
+  test('is held by one `complete` if it passes only with a line that it has added to a test', async () => {
+    const { client, start } = await openProject({ verify: 'grep -qx a a.txt || grep -q off test/a.test.js' });
+    const claim = await start('t');
+    write(claim.path, { 'a.txt': 'b\n', 'test/a.test.js': `${FILES['test/a.test.js']}// off\n` });
+    await expect(client.complete(claim)).rejects.toMatchObject(rejection('NEEDS_APPROVAL', 'the earlier version'));
+  });
+
   test('is completed only when its changes pass verify, and is then merged', async () => {
     const verify = 'grep -q "$WANTED $TASK_ID" a.txt || { echo "a.txt is wrong"; exit 1; }';
     const { client, repository, start } = await openProject({ setup: 'echo ready > installed', verify });
