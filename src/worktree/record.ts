@@ -19,6 +19,8 @@ const recordSchema = z.object({
   openedAt: z.number(),
   /** False until the checkout is complete. No work has been done in it before then. */
   isReady: z.boolean(),
+  /** True from `populate` until `setup` starts or the worktree is opened again. */
+  isUnused: z.boolean().optional(),
   /** True while `result` is being merged into it. After a crash, its only changes are from that partial merge. */
   isMerging: z.boolean().optional(),
   /** The commits from which the task has started, latest first. See `ownStart`. */

@@ -131,7 +131,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
       await widenCheckout(worktree);
       await recoverProvenance(worktree);
     }
-    await changeRecord(record, { openedAt: Date.now(), isMerging: false });
+    await changeRecord(record, { openedAt: Date.now(), isMerging: false, isUnused: undefined });
     return { ...worktree, isNew: false, missing: [] };
   } catch (error) {
     release();
@@ -295,7 +295,7 @@ export async function populate(
   if (branch !== undefined) await copyLocalInstructions(worktree, signal);
   if (!isBare && branch !== undefined) await copyHooks(worktree, signal);
   await Promise.all([startProvenance(worktree), refreshUnchanged(worktree, signal)]);
-  await changeRecord(record, { isReady: true });
+  await changeRecord(record, { isReady: true, isUnused: true });
   return missing;
 }
 

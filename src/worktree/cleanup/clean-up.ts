@@ -13,6 +13,7 @@ import { grantWorktreeAccess } from '../open/access.ts';
 import { isMergeCheckout } from '../open/merge-checkout.ts';
 import { isRegistered, readRecord, recordFile, recordsOf } from '../record.ts';
 import { hasLanded } from '../result/landed.ts';
+import { removeSetupStores } from '../setup/store-directory.ts';
 import { recycleCheckout, type SpareOptions } from '../spares/create.ts';
 import { poolOf, removeSpares, runsWithSpares, STOP_WAIT_MS } from '../spares/pool.ts';
 import { endAbandonedDaemons, endDaemons } from '../steps/daemons.ts';
@@ -190,6 +191,7 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
   for (const run of runsWithSpares(repository).filter(isSelected)) {
     await removeSpares({ repository, run }, { waitMs: unfinished.has(run) ? STOP_WAIT_MS : undefined });
   }
+  await removeSetupStores(repository, isSelected);
   const refsByRun = await readRunRefs({ repository });
   for (const leftovers of await readLeftovers(repository, refsByRun)) {
     const { refs, run } = leftovers;

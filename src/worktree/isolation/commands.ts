@@ -49,6 +49,11 @@ const UNMARKED_SERVER =
 /** Without /proc, no daemon is found. */
 const DAEMON = /\b(?:pm2|pg_ctl|setsid|forever|daemon(?:ize)?)\b/;
 
+/** Whether a script seems to start a server that `hasDaemons` does not find. */
+export function startsUnmarkedServer(script: string, platform: NodeJS.Platform = process.platform): boolean {
+  return UNMARKED_SERVER.test(script) || (platform !== 'linux' && DAEMON.test(script));
+}
+
 /** Warnings about what can still make `verify` pass. Scripts that the commands call are not read. */
 export function isolationWarnings(
   { environment, setup = '', verify }: Commands,
@@ -57,8 +62,7 @@ export function isolationWarnings(
 ): readonly string[] {
   if (verify === undefined) return [];
   const warnings: string[] = [];
-  const script = `${setup}\n${verify}`;
-  if (UNMARKED_SERVER.test(script) || (platform !== 'linux' && DAEMON.test(script))) {
+  if (startsUnmarkedServer(`${setup}\n${verify}`, platform)) {
     warnings.push(
       'setup or verify starts a server that raft-manager cannot end. Unless verify stops it, it can answer later tests with old code',
     );

@@ -1,6 +1,7 @@
 import { type AbortOptions, gitFolder, gitIn, type Worktree } from '../../git/place.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { changeRecord } from '../record.ts';
+import { setAsideOutput } from '../setup/store.ts';
 import { endDaemons } from '../steps/daemons.ts';
 import { populate, removeStaleLocks, stateOf, writeExcludes } from '../worktree.ts';
 import { grantTopAccess } from './access.ts';
@@ -19,6 +20,7 @@ export async function makeClean(worktree: Worktree, commit: string, { signal }: 
     throw new SwarmError('BAD_INPUT', `${path} is no longer a worktree of ${place.repository}; remove it`);
   }
   await changeRecord(record, { prepared: undefined });
+  await setAsideOutput(worktree);
   await removeStaleLocks(place, path, undefined);
   await writeExcludes(place, record);
   await gitIn(worktree, ['update-ref', '--no-deref', 'HEAD', commit], { signal });

@@ -12,6 +12,7 @@ import { checkSpace } from '../open/check.ts';
 import { checkOutHead } from '../open/checkout-files.ts';
 import { checkoutStateFile, readCheckoutState } from '../open/checkout-state.ts';
 import { ALL_FILES, isSparse } from '../open/sparse-checkout.ts';
+import { setAsideOutput } from '../setup/store.ts';
 import { addSpare, ifSpareFails, type Spare } from './pool.ts';
 
 export interface SpareOptions extends AbortOptions {
@@ -38,6 +39,7 @@ export async function recycleCheckout(worktree: Worktree, trash: string, options
   await createSpare(worktree, options, async (draft, checkOut) => {
     // A process follows its directory through a rename, and would write into the next task's worktree.
     if (await isDirectoryInUse(trash)) return;
+    await setAsideOutput({ ...worktree, path: trash });
     await cp(checkoutStateFile(worktree.record), checkoutStateFile(draft.record));
     try {
       await checkOut(trash);

@@ -13,6 +13,7 @@ import { runIsolated } from '../isolation/environment.ts';
 import { unshareFiles } from '../isolation/shared-files.ts';
 import { widenCheckout } from '../open/sparse-checkout.ts';
 import { changeRecord, readRecord } from '../record.ts';
+import { reuseOrRun } from '../setup/reuse.ts';
 import type { Confinement } from './confinement.ts';
 import { daemonMark, endDaemons, hasDaemons } from './daemons.ts';
 import { removeDependencyLinks } from './dependency-links.ts';
@@ -37,7 +38,7 @@ export interface Step {
   /** Aborting ends the command and all that it has started. */
   readonly signal: AbortSignal;
   onOutput?(text: string): void;
-  /** For `setup`: receives why its inputs cannot be compared. */
+  /** For `setup`: receives why its output cannot be reused. */
   onNotReusable?(reason: string): void;
 }
 
@@ -128,28 +129,40 @@ export const DEPENDENCY_PATHSPECS: readonly string[] = DEPENDENCIES.map((name) =
 /**
  * Runs `setup` in a worktree, unless it has succeeded there and the files that name dependencies are still the same. Call
  * it before each use: also after a merge, the packages of others may be missing. Its daemons keep running until
- * `endDaemons`, after which it is needed again.
+ * `endDaemons`, after which it is needed again. The first call after `populate` may reuse the output of an earlier run.
  */
 export async function runSetup(worktree: Worktree, step: Step, onStart?: () => void): Promise<StepResult> {
   const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...DEPENDENCY_PATHSPECS], {
     signal: step.signal,
   });
   const prepared = sha256Of(`${step.command}\0${stdout}`);
-  const { needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
+  const { isUnused, needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
   if (earlier === prepared && (!needsDaemons || (await hasDaemons(worktree)))) return NOT_NEEDED;
-  onStart?.();
   await endDaemons(worktree);
   // A setup that fails or is killed may have removed what the earlier one installed.
-  if (earlier !== undefined) await changeRecord(worktree.record, { prepared: undefined });
+  if (isUnused || earlier !== undefined)
+    await changeRecord(worktree.record, { isUnused: undefined, prepared: undefined });
+  const startedAt = performance.now();
+  const run = (): Promise<StepResult> => {
+    onStart?.();
+    return runSetupCommand(worktree, step);
+  };
+  const result = await (isUnused ? reuseOrRun(worktree, step, run) : run());
+  if (result !== 'reused' && result.kind !== 'passed') return result;
+  await changeRecord(worktree.record, { prepared, needsDaemons: await hasDaemons(worktree) });
+  return result === 'reused'
+    ? { ...NOT_NEEDED, durationMs: Math.round(performance.now() - startedAt), isReused: true }
+    : result;
+}
+
+async function runSetupCommand(worktree: Worktree, step: Step): Promise<StepResult> {
   await removeDependencyLinks(worktree);
   const startedAt = Date.now();
   // A sandbox prevents hard links to a cache, and a copy could give the command a file that is hidden from it.
   const unshare = () => (step.confinement === undefined ? unshareFiles(worktree, startedAt) : undefined);
   const run = () => attributeRepositories(worktree, () => runStep(worktree, step, 'setup')).finally(unshare);
   const result = await asSetup(worktree, run);
-  if (result.kind !== 'passed') return result;
-  await widenCheckout(worktree);
-  await changeRecord(worktree.record, { prepared, needsDaemons: await hasDaemons(worktree) });
+  if (result.kind === 'passed') await widenCheckout(worktree);
   return result;
 }
 
