@@ -2,16 +2,19 @@ import { accessSync, constants, existsSync, realpathSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { checkFilters } from '../../git/filter-check.ts';
+import { readIfPresent } from '../../git/git-hooks.ts';
 import { factAbout, isCommitId } from '../../git/known-facts.ts';
+import { machineFolder } from '../../git/locks.ts';
 import { omittedPaths } from '../../git/omitted-paths.ts';
 import { commitOf, gitAt, type RunPlace } from '../../git/place.ts';
 import { signingNote } from '../../git/signing.ts';
-import { SwarmError } from '../../protocol/errors.ts';
+import { ifSwarmError, isSystemError, SwarmError } from '../../protocol/errors.ts';
 import { DISK_RESERVE_BYTES } from '../../protocol/limits.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { isWithin } from '../../shell/files.ts';
 import { type GitAnswer, gitSettings, isGitFolder, runGit } from '../../shell/git.ts';
 import { BoundedMap } from '../../tasks/machine/state.ts';
+import { replaceFile } from '../shared-state/store.ts';
 import { isSparse } from './sparse-checkout.ts';
 import { checkOutsideCheckouts, usableRoot } from './worktree-root.ts';
 
@@ -39,7 +42,7 @@ export interface CheckedRepository extends Pick<RunPlace, 'repository' | 'root'>
 }
 
 /**
- * Finds the repository around `cwd`, and checks that worktrees can be made for it. Changes nothing.
+ * Finds the repository around `cwd`, and checks that worktrees can be made for it. Changes nothing in it.
  *
  * @throws SwarmError BAD_INPUT that says what is wrong and what to do; DISK_FULL.
  */
@@ -180,12 +183,25 @@ export async function checkSpace(place: Pick<RunPlace, 'repository' | 'root'>, b
   );
 }
 
+/** About 1,000 files. The size of a larger commit is stored if possible, or each worker would open every object again. */
+const LONG_LISTING_CHARS = 100_000;
+
 /** Bytes of all files of a commit; 0 for a partial clone, which would download them to know. */
 async function sizeOf(place: Pick<RunPlace, 'repository'>, commit: string): Promise<number> {
   if (await hasPromisorRemote(place)) return 0;
+  const file = join(machineFolder('sizes'), 'latest');
+  const [, measured, known] = /^(\w+) (\d+)\n$/.exec(readIfPresent(file)) ?? [];
+  if (measured === commit) return Number(known);
   const { stdout } = await gitAt(place, ['ls-tree', '-r', '-l', '-z', '--full-tree', commit]);
   let bytes = 0;
   for (const [, size] of stdout.matchAll(/(?:^|\0)\d+ blob \S+ +(\d+)\t/g)) bytes += Number(size);
+  if (isCommitId(commit) && stdout.length > LONG_LISTING_CHARS) {
+    try {
+      replaceFile(file, `${commit} ${bytes}\n`);
+    } catch (error) {
+      if (!isSystemError(error)) ifSwarmError(error);
+    }
+  }
   return bytes;
 }
 

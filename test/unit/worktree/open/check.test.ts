@@ -2,7 +2,7 @@ import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { checkRepository } from '../../../../src/worktree/open/check.ts';
-import { TestRepository, write } from '../../../support/worktree/repository.ts';
+import { read, TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const FILES = { 'a.txt': 'a' };
 
@@ -134,4 +134,15 @@ test('tells that the branch is behind its upstream', async () => {
   repository.commit({ 'b.txt': '' });
   repository.in(clone, 'fetch', '--quiet');
   expect((await checkRepository(clone)).notes).toEqual([expect.stringContaining('is 1 commit behind its upstream')]);
+});
+
+test('the size of a large commit is measured once per machine', async () => {
+  const names = Array.from({ length: 400 }, (_, at) => String(at).padEnd(200, 'x'));
+  const { folder, git, top } = TestRepository.withFiles(Object.fromEntries(names.map((name) => [name, 'ab'])));
+  const { base } = await checkRepository(top);
+  const file = 'state/worktrees/sizes/latest';
+  expect(read(folder, file)).toBe(`${base} 800\n`);
+  git('commit', '--quiet', '--allow-empty', '--message', 'measured by another process');
+  write(folder, { [file]: `${git('rev-parse', 'HEAD')} ${1e18}\n` });
+  await expect(checkRepository(top)).rejects.toThrow('not enough disk space');
 });
