@@ -7,6 +7,8 @@ interface SpareDemand {
   readonly usable: number;
   /** For the tasks that start next, less the checkouts that tasks in the merge queue are about to leave. */
   readonly needed: number;
+  /** A task is still queued. One that is starting does not wait for a checkout that is being recycled. */
+  readonly hasUnstarted: boolean;
   /** No task has a lease, so the others may wait for long. */
   readonly isIdle: boolean;
 }
@@ -29,6 +31,7 @@ export function spareDemand(machine: TaskMachine, { runId, spec }: TaskRecord): 
   return {
     usable: Math.min(agents, unstarted.length + starting.length),
     needed: isLocal ? Math.max(Math.min(agents, next.length) - merging.length, 0) : 0,
+    hasUnstarted: unstarted.length > 0,
     isIdle: leased.length === 0,
   };
 }

@@ -1,4 +1,5 @@
 /** Keeps as many spare checkouts as unstarted tasks can use. The workers of a machine share them. */
+
 import type { Worktree } from '../../git/place.ts';
 import { pause, systemClock } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
@@ -6,6 +7,7 @@ import type { Millis } from '../../protocol/ids.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import type { TaskRecord } from '../../tasks/task/task.ts';
 import { closeWorktree } from '../../worktree/cleanup/clean-up.ts';
+import { trimSetAside } from '../../worktree/setup/store.ts';
 import { prepareSpare } from '../../worktree/spares/create.ts';
 import { countSpares, removeSpares, STOP_WAIT_MS } from '../../worktree/spares/pool.ts';
 import type { TaskWorktree } from '../../worktree/worktree.ts';
@@ -42,8 +44,9 @@ export class SpareSupply {
   /** As `closeWorktree`, but the directory becomes a spare if a task can use it. */
   async recycle(task: TaskRecord, worktree: TaskWorktree): Promise<void> {
     const { signal } = this.#stopping;
-    const limit = signal.aborted ? 0 : spareDemand(this.#options.machine, task).usable;
-    await closeWorktree(worktree, limit === 0 ? {} : { spare: { base: task.spec.worktree?.base, limit, signal } });
+    const { hasUnstarted, usable: limit } = spareDemand(this.#options.machine, task);
+    const spare = { base: task.spec.worktree?.base, limit, signal };
+    await closeWorktree(worktree, hasUnstarted && !signal.aborted ? { spare } : {});
     this.#inBackground(this.#watchSurplus(task, worktree));
   }
 
@@ -62,23 +65,27 @@ export class SpareSupply {
       if (countSpares(worktree.place) >= limit) await this.#pause(until);
       else if (await prepareSpare(worktree, { ...options, limit }))
         this.#inBackground(this.#watchSurplus(task, worktree));
-      else return;
+      // Losing the race to another worker is no reason to give up, but a failure is.
+      else if (countSpares(worktree.place) < limit) return;
     }
   }
 
-  /** Removes the spares that no task can use any more, until none is left. */
-  async #watchSurplus(task: TaskRecord, { place }: Worktree): Promise<void> {
+  /** Removes the spares and copies of `setup`'s output that no task can use any more, until none is left. */
+  async #watchSurplus(task: TaskRecord, worktree: Worktree): Promise<void> {
+    const { place } = worktree;
     const { signal } = this.#stopping;
     if (this.#watched.has(place.run) && !signal.aborted) return;
     this.#watched.add(place.run);
     try {
-      let isLast: boolean;
-      do {
+      for (;;) {
         await this.#pause(signal);
-        isLast = signal.aborted;
+        const isLast = signal.aborted;
         const { isIdle, usable } = spareDemand(this.#options.machine, task);
-        await removeSpares(place, { keep: isLast || isIdle ? 0 : usable, waitMs: STOP_WAIT_MS });
-      } while (!isLast && countSpares(place) > 0);
+        const keep = isLast || isIdle ? 0 : usable;
+        await removeSpares(place, { keep, waitMs: STOP_WAIT_MS });
+        const copies = await trimSetAside(worktree, keep);
+        if (isLast || copies + countSpares(place) === 0) return;
+      }
     } finally {
       this.#watched.delete(place.run);
     }

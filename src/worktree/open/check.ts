@@ -167,8 +167,7 @@ function existingPart(path: string): string {
   return existsSync(path) ? path : existingPart(dirname(path));
 }
 
-/** Packages that `setup` installs come on top, and are not known. */
-/** @throws SwarmError DISK_FULL unless `count` checkouts of `base` fit. */
+/** Packages that `setup` installs come on top, and are not known. @throws SwarmError DISK_FULL */
 export async function checkSpace(place: Pick<RunPlace, 'repository' | 'root'>, base: string, count = 1): Promise<void> {
   const about = { repository: place.repository, question: 'size', commits: [base] };
   const size = Number(await factAbout(about, async () => String(await sizeOf(place, base))));

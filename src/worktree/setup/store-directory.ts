@@ -17,7 +17,7 @@ const MAX_ENTRIES = 8;
 /** `parent` is the directory of the run's worktrees. */
 const locationSchema = z.object({ parent: z.string(), run: z.string() });
 
-/** The store is only a cache, so its failures are not those of a task. */
+/** The store and the spare checkouts are only caches, so their failures are not those of a task. */
 export function ifStoreFails(error: unknown): undefined {
   return isSystemError(error) ? undefined : ifSwarmError(error);
 }

@@ -2,8 +2,9 @@
  * Keeps an original of the output of `setup`, in which no command runs, and gives each checkout a copy. It needs no lock:
  * directories have unique names and change hands by renaming, and files count only while they have their stamps.
  */
+
 import { randomUUID } from 'node:crypto';
-import { readdirSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
@@ -12,6 +13,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { settleStamps } from '../../shell/file-stamps.ts';
 import { mkdir, rename, rm, utimesSync } from '../../shell/files.ts';
+import { removeInBackground } from '../cleanup/remove-all.ts';
 import { hasDirectory } from '../open/directory.ts';
 import { readStored, writeStored } from '../record.ts';
 import { compareStamps, copyTrees, discardTree, isPresent, moveTrees, type Stamps, stampTrees } from './file-trees.ts';
@@ -24,7 +26,7 @@ const MAX_AGE_MS: Millis = 24 * 60 * 60_000;
 const MIN_FREE_COPIES = 4;
 
 const entrySchema = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('stored'), id: z.string(), roots: z.array(z.string()).readonly() }),
+  z.object({ kind: z.literal('stored'), id: z.string(), roots: z.array(z.string()).readonly(), bytes: z.number() }),
   z.object({ kind: z.literal('path-bound') }),
   z.object({ kind: z.literal('declined'), reason: z.string() }),
 ]);
@@ -63,9 +65,8 @@ export async function writeEntry(worktree: Worktree, key: string, entry: Entry |
 /** Copies the output of a `setup` that has just passed into the store. */
 export async function saveOutput(worktree: Worktree, key: string, output: Output, signal: AbortSignal): Promise<void> {
   const { bytes, roots } = output;
-  const { bavail, bsize } = await statfs(await createEntryDirectory(worktree, key));
-  if (bavail * bsize < MIN_FREE_COPIES * bytes) throw new SwarmError('DISK_FULL', 'disk space is short');
-  const stored = { key, id: `output-${randomUUID()}`, roots };
+  await requireRoom(await createEntryDirectory(worktree, key), bytes);
+  const stored = { key, id: `output-${randomUUID()}`, roots, bytes };
   const original = copyDirectory(worktree, stored, 'original');
   try {
     await copyTrees(roots, { from: worktree.path, to: filesOf(original) }, signal);
@@ -76,11 +77,16 @@ export async function saveOutput(worktree: Worktree, key: string, output: Output
     await settleStamps(original);
     await writeManifest(original, stored, stamps);
     await writeManifest(worktree.record, stored, output.stamps);
-    await writeEntry(worktree, key, { kind: 'stored', id: stored.id, roots });
+    await writeEntry(worktree, key, { kind: 'stored', id: stored.id, roots, bytes });
   } catch (error) {
     await discardTree(dirname(original));
     throw error;
   }
+}
+
+async function requireRoom(directory: string, bytes: number): Promise<void> {
+  const { bavail, bsize } = await statfs(directory);
+  if (bavail * bsize < MIN_FREE_COPIES * bytes) throw new SwarmError('DISK_FULL', 'disk space is short');
 }
 
 /** Puts an unchanged copy of the output into the checkout. If it returns false or throws, it has added no file there. */
@@ -130,6 +136,43 @@ export async function setAsideOutput(worktree: Worktree): Promise<void> {
     }
   };
   await setAside().catch(ifStoreFails);
+}
+
+/** Sets aside a new copy of the stored output that a task's worktree began with, unless tasks have `limit` copies. */
+export async function prepareOutput(worktree: Worktree, limit: number, signal: AbortSignal): Promise<void> {
+  const manifest = await readStored(manifestFile(worktree.record), manifestSchema);
+  const entry = manifest && (await readEntry(worktree, manifest.key));
+  if (manifest === undefined || entry?.kind !== 'stored' || listSetAside(worktree).length >= limit) return;
+  const stored = { ...entry, key: manifest.key };
+  await requireRoom(worktree.path, limit * stored.bytes);
+  const draft = copyDirectory(worktree, stored, `draft-${randomUUID()}`);
+  try {
+    await writeManifest(draft, stored, await copyOriginal(stored.roots, draft, signal));
+    await rename(draft, copyDirectory(worktree, stored, `${asidePrefix(worktree)}${randomUUID()}`));
+  } catch (error) {
+    await removeInBackground([draft], 0);
+    throw error;
+  }
+}
+
+/** Deletes in the background all but the newest `keep` copies that are set aside for tasks. Returns how many stay. */
+export async function trimSetAside(worktree: Worktree, keep: number): Promise<number> {
+  const timeOf = (copy: string): number => statSync(copy, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const copies = listSetAside(worktree).sort((one, other) => timeOf(other) - timeOf(one));
+  for (const copy of copies.slice(keep)) {
+    const trash = join(dirname(copy), `draft-${randomUUID()}`);
+    await rename(copy, trash).then(() => removeInBackground([trash], 0), ifStoreFails);
+  }
+  return Math.min(copies.length, keep);
+}
+
+/** Of all entries. */
+function listSetAside(worktree: Worktree): string[] {
+  const named = (prefix: string) => (parent: string) =>
+    pathsIn(parent).filter((path) => basename(path).startsWith(prefix));
+  return pathsIn(entryDirectory(worktree, ''))
+    .flatMap(named('output-'))
+    .flatMap(named(asidePrefix(worktree)));
 }
 
 /** Moves a used copy to `draft`, and deletes what was added to it, such as caches. Undefined unless the rest is intact. */

@@ -1,4 +1,5 @@
 /** Makes spare checkouts: new ones, and from the directories of finished tasks. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { linkFilterKeys } from '../../git/filter-keys.ts';
@@ -12,8 +13,9 @@ import { checkSpace } from '../open/check.ts';
 import { checkOutHead } from '../open/checkout-files.ts';
 import { checkoutStateFile, readCheckoutState } from '../open/checkout-state.ts';
 import { ALL_FILES, isSparse } from '../open/sparse-checkout.ts';
-import { setAsideOutput } from '../setup/store.ts';
-import { addSpare, ifSpareFails, type Spare } from './pool.ts';
+import { prepareOutput, setAsideOutput } from '../setup/store.ts';
+import { ifStoreFails } from '../setup/store-directory.ts';
+import { addSpare, type Spare } from './pool.ts';
 
 export interface SpareOptions extends AbortOptions {
   /** No spare is made if the run has this many. */
@@ -24,14 +26,18 @@ export interface SpareOptions extends AbortOptions {
 
 /**
  * Checks out the head of the result as a spare, beside a task's worktree and with the git settings that this began with.
+ * If the output of its `setup` is reusable, also makes a copy of that for the next `runSetup`.
  *
  * @returns false if there are enough, space is short, or it has failed.
  */
-export function prepareSpare(worktree: Worktree, options: SpareOptions): Promise<boolean> {
-  return createSpare(worktree, options, async (draft, checkOut) => {
+export async function prepareSpare(worktree: Worktree, options: SpareOptions): Promise<boolean> {
+  const { limit, signal = new AbortController().signal } = options;
+  const isAdded = await createSpare(worktree, options, async (draft, checkOut) => {
     await mkdir(draft.path, { recursive: true });
     await checkOut(draft.path);
   });
+  if (isAdded) await prepareOutput(worktree, limit, signal).catch(ifStoreFails);
+  return isAdded;
 }
 
 /** Turns the files of a removed worktree, which are at `trash`, into a spare. The caller deletes whatever stays there. */
@@ -75,7 +81,7 @@ async function createSpare(
     });
     if (existsSync(spare.path)) await rename(checkoutStateFile(record), checkoutStateFile(spare.record));
   };
-  return (await addSpare(worktree, limit, create).catch(ifSpareFails)) === true;
+  return (await addSpare(worktree, limit, create).catch(ifStoreFails)) === true;
 }
 
 /** Makes the record the git directory of a worktree, as in gitrepository-layout(5), but outside git's list of them. */

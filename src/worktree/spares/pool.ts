@@ -2,6 +2,7 @@
  * The spare checkouts of a run on this machine: directories with the files of a commit, which git does not list. A task
  * takes one by renaming it. That only saves time, because `checkOutHead` then replaces whatever is not right.
  */
+
 import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -9,7 +10,7 @@ import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import { lockOneOf } from '../../git/locks.ts';
 import { gitFolder, idOf, type RunPlace, refName, type Worktree } from '../../git/place.ts';
-import { ifCode, ifMissing, ifSwarmError, isSystemError, orElse } from '../../protocol/errors.ts';
+import { ifCode, ifMissing, ifSwarmError, orElse } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { sha256Of } from '../../shell/digest.ts';
 import { rename, renameSync, rm, writeFile } from '../../shell/files.ts';
@@ -18,6 +19,7 @@ import { removeAll, removeInBackground } from '../cleanup/remove-all.ts';
 import { removeEmptyParents, trashOf } from '../cleanup/remove-checkout.ts';
 import { checkoutStateFile } from '../open/checkout-state.ts';
 import { readStored, writeStored } from '../record.ts';
+import { ifStoreFails } from '../setup/store-directory.ts';
 
 type Run = Pick<RunPlace, 'repository' | 'run'>;
 
@@ -28,11 +30,6 @@ const locationSchema = z.object({ parent: z.string() });
 
 /** How long a stop waits for the deletion of spares, which then continues without it. */
 export const STOP_WAIT_MS: Millis = 500;
-
-/** For `catch`: a failure with a spare only means that a task checks out its own files. Bugs are thrown. */
-export function ifSpareFails(error: unknown): undefined {
-  return isSystemError(error) ? undefined : ifSwarmError(error);
-}
 
 /** The number of spares that are complete or being made. */
 export function countSpares(run: Run): number {
@@ -90,7 +87,7 @@ export async function takeSpare({ path, place, record: taker }: Worktree): Promi
     return true;
   };
   for (const record of recordsIn(place).filter(isComplete)) {
-    if (await withLock(record, () => take(record)).catch(ifSpareFails)) return;
+    if (await withLock(record, () => take(record)).catch(ifStoreFails)) return;
   }
 }
 
@@ -105,7 +102,7 @@ interface RemovalOptions {
 export async function removeSpares(run: Run, { keep = 0, waitMs }: RemovalOptions = {}): Promise<void> {
   const records = recordsIn(run).filter((record) => existsSync(locationFile(record)));
   const kept = records.filter(isComplete).slice(0, keep);
-  const remove = (record: string) => withLock(record, () => discard(record, waitMs)).catch(ifSpareFails);
+  const remove = (record: string) => withLock(record, () => discard(record, waitMs)).catch(ifStoreFails);
   await Promise.all(records.filter((record) => !kept.includes(record)).map(remove));
 }
 
@@ -167,5 +164,5 @@ function poolsOf(repository: string): string {
 }
 
 function namesIn(directory: string): readonly string[] {
-  return (orElse(() => readdirSync(directory), ifSpareFails) ?? []).sort();
+  return (orElse(() => readdirSync(directory), ifStoreFails) ?? []).sort();
 }

@@ -21,5 +21,10 @@ test.each([
     log.add(name, { remote }, { dependsOn: dependencies.map((id) => `r/${id}`) });
   }
   log.enqueue(...merging);
-  expect(spareDemand(log.machine, log.task('r/b'))).toEqual({ usable, needed, isIdle: false });
+  expect(spareDemand(log.machine, log.task('r/b'))).toEqual({
+    usable,
+    needed,
+    hasUnstarted: waiting.length > 0,
+    isIdle: false,
+  });
 });

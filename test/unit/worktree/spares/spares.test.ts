@@ -6,9 +6,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { RunPlace } from '../../../../src/git/place.ts';
 import { cleanWorktrees, closeWorktree, listWorktrees } from '../../../../src/worktree/cleanup/clean-up.ts';
 import { openCheckout } from '../../../../src/worktree/open/merge-checkout.ts';
+import { trimSetAside } from '../../../../src/worktree/setup/store.ts';
 import { prepareSpare } from '../../../../src/worktree/spares/create.ts';
 import { countSpares, removeSpares } from '../../../../src/worktree/spares/pool.ts';
+import { runSetup } from '../../../../src/worktree/steps/step.ts';
 import { openWorktree } from '../../../../src/worktree/worktree.ts';
+import { PATH } from '../../../support/shell/playground.ts';
 import { finish, read, startedRun, write } from '../../../support/worktree/repository.ts';
 
 const FILES = { 'src/same.txt': 'same', 'a.txt': 'a', '.gitignore': 'build\n' };
@@ -114,4 +117,26 @@ test('what a process leaves when it is killed during a preparation is neither us
   for (const worktree of [first, next]) worktree.release();
   expect(await cleanWorktrees(top)).toMatchObject({ kept: [], archived: [] });
   expect(existsSync(place.root)).toBe(false);
+});
+
+test('the output of setup is copied ahead from the store, renamed into the next task, and trimmed', async () => {
+  const { place } = await startedRun(FILES);
+  const step = {
+    command: 'mkdir build; cp -R src build',
+    inputs: ['src'],
+    environment: { PATH },
+    confinement: undefined,
+    timeoutMs: 60_000,
+    signal: new AbortController().signal,
+  };
+  const first = await openWorktree(place, 'first');
+  await runSetup(first, step);
+  write(first.path, { 'build/src/same.txt': 'edited' });
+  for (const limit of [1, 2]) await prepareSpare(first, { limit });
+  expect(await trimSetAside(first, 9)).toBe(2);
+  expect(await trimSetAside(first, 1)).toBe(1);
+  const next = await openWorktree(place, 'next');
+  expect(await runSetup(next, step)).toMatchObject({ isReused: true });
+  expect(read(next.path, 'build/src/same.txt')).toBe('same');
+  expect(await trimSetAside(first, 9)).toBe(0);
 });
