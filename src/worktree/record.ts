@@ -21,6 +21,8 @@ const recordSchema = z.object({
   isReady: z.boolean(),
   /** True from `populate` until `setup` starts or the worktree is opened again. */
   isUnused: z.boolean().optional(),
+  /** The output of its latest `setup` came from the store. */
+  isSetupReused: z.boolean().optional(),
   /** True while `result` is being merged into it. After a crash, its only changes are from that partial merge. */
   isMerging: z.boolean().optional(),
   /** The commits from which the task has started, latest first. See `ownStart`. */

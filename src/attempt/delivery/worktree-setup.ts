@@ -27,7 +27,17 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
     shown.add(text);
   };
   const onSetupOutput = (text: string): void => host.transcript?.record({ type: 'check', text });
-  const step = { confinement, environment, inputs: spec.setupInputs, onOutput, signal, ...present({ directory }) };
+  // Reused output may have caused an earlier failure, but unfinished work could make the command fail.
+  const isFresh = attempt.task.attempts > 1 && (await uncommittedWork(worktree)).length === 0;
+  const step = {
+    confinement,
+    environment,
+    inputs: spec.setupInputs,
+    isFresh,
+    onOutput,
+    signal,
+    ...present({ directory }),
+  };
   const check = { ...step, setup, setupKey, commit: state === 'fresh' ? await cleanCommitOf(attempt) : undefined };
   let leftovers: readonly string[] = [];
   const run = async (): Promise<CheckOutcome> => {

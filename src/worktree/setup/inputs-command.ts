@@ -75,7 +75,7 @@ function splitCommands(script: string, start: string): readonly SimpleCommand[] 
 function installOf({ directory, line }: SimpleCommand): Install | undefined {
   if (directory.startsWith('..')) return undefined;
   for (const [tool, command, argument] of COMMANDS) {
-    const args = new RegExp(`^(?:${command})((?: (?:${argument}))*)$`).exec(line)?.[1];
+    const args = new RegExp(`^(?:(?:CI|HUSKY)=\\w+ )*(?:${command})((?: (?:${argument}))*)$`).exec(line)?.[1];
     if (args !== undefined) return { tool, directory, args: args.split(' ').slice(1) };
   }
   return undefined;

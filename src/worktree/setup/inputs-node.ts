@@ -15,7 +15,7 @@ const OPAQUE_SETTING =
 const OPAQUE_FILES = ['.pnpmfile.cjs', '.pnpmfile.mjs', 'package.yaml', 'package.json5'];
 const INSTALL_SCRIPT = /^(?:(?:pre|post)?(?:install|prepare|dependencies)|prepublish|pnpm:devPreinstall)$/;
 /** Scripts that read only inputs. */
-const PLAIN_SCRIPT = /^(?:npx (?:-y )?)?(?:only-allow \w+|patch-package)$/;
+const PLAIN_SCRIPT = /^(?:npx (?:-y )?)?(?:only-allow \w+|patch-package|husky(?: install)?)$/;
 /** Packages whose own install script generates code from the project's sources. */
 const GENERATORS = ['prisma', '@prisma/client', '@sveltejs/kit'];
 const DEPENDENCY_KEYS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'];

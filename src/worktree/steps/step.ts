@@ -13,6 +13,7 @@ import { runIsolated } from '../isolation/environment.ts';
 import { unshareFiles } from '../isolation/shared-files.ts';
 import { widenCheckout } from '../open/sparse-checkout.ts';
 import { changeRecord, readRecord } from '../record.ts';
+import { inputPathspecs } from '../setup/inputs.ts';
 import { reuseOrRun } from '../setup/reuse.ts';
 import type { Confinement } from './confinement.ts';
 import { daemonMark, endDaemons, hasDaemons } from './daemons.ts';
@@ -132,12 +133,12 @@ export const DEPENDENCY_PATHSPECS: readonly string[] = DEPENDENCIES.map((name) =
  * `endDaemons`, after which it is needed again. The first call after `populate` may reuse the output of an earlier run.
  */
 export async function runSetup(worktree: Worktree, step: Step, onStart?: () => void): Promise<StepResult> {
-  const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...DEPENDENCY_PATHSPECS], {
-    signal: step.signal,
-  });
+  const pathspecs = [...DEPENDENCY_PATHSPECS, ...inputPathspecs(step.inputs)];
+  const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...pathspecs], { signal: step.signal });
   const prepared = sha256Of(`${step.command}\0${stdout}`);
-  const { isUnused, needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
-  if (earlier === prepared && (!needsDaemons || (await hasDaemons(worktree)))) return NOT_NEEDED;
+  const { isSetupReused, isUnused, needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
+  const isCurrent = earlier === prepared && !(step.isFresh && isSetupReused);
+  if (isCurrent && (!needsDaemons || (await hasDaemons(worktree)))) return NOT_NEEDED;
   await endDaemons(worktree);
   // A setup that fails or is killed may have removed what the earlier one installed.
   if (isUnused || earlier !== undefined)
@@ -149,7 +150,11 @@ export async function runSetup(worktree: Worktree, step: Step, onStart?: () => v
   };
   const result = await (isUnused ? reuseOrRun(worktree, step, run) : run());
   if (result !== 'reused' && result.kind !== 'passed') return result;
-  await changeRecord(worktree.record, { prepared, needsDaemons: await hasDaemons(worktree) });
+  await changeRecord(worktree.record, {
+    prepared,
+    isSetupReused: result === 'reused' || undefined,
+    needsDaemons: await hasDaemons(worktree),
+  });
   return result === 'reused'
     ? { ...NOT_NEEDED, durationMs: Math.round(performance.now() - startedAt), isReused: true }
     : result;

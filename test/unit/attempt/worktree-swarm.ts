@@ -27,6 +27,7 @@ interface Plan {
   readonly files?: Readonly<Record<string, string>>;
   readonly verify?: string;
   readonly setup?: string;
+  readonly setupInputs?: readonly string[];
   /** The script of the agent's pre hook. */
   readonly preHook?: string;
   readonly agents?: number;

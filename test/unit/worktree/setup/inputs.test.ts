@@ -32,7 +32,7 @@ function checkout(files: Files, step: { command: string; inputs?: readonly strin
 }
 
 test.each([
-  ['npm install --no-package-lock --omit dev', 'node .'],
+  ['HUSKY=0 npm install --no-package-lock --omit dev', 'node .'],
   ['yarn install --frozen-lockfile --mutex "file:$(FORCE_COLOR=0 yarn -s cache dir)/.mutex"', 'node .'],
   ['(cd ./web/ && pnpm install --no-frozen-lockfile) && uv sync --locked --group tests', 'node web, uv .'],
   ['cd web\nbun install\n', 'node web'],

@@ -32,6 +32,16 @@ test('setup runs once, and again when the dependencies have changed', async () =
   worktree.release();
 });
 
+test('setup runs again when one of its listed inputs has changed', async () => {
+  const { worktree } = await startedTask();
+  const setup = step('cat a.txt >> ../log', { inputs: ['*.txt'] });
+  await runSetup(worktree, setup);
+  write(worktree.path, { 'a.txt': 'b' });
+  await commitWork(worktree);
+  for (const _ of [1, 2]) await runSetup(worktree, setup);
+  expect(read(worktree.path, '../log')).toBe('ab');
+});
+
 test('setup runs again after a failure, even if the dependencies are back at their earlier state', async () => {
   const { worktree } = await startedTask();
   await runSetup(worktree, step('echo run >> ../log'));
