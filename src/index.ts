@@ -122,3 +122,4 @@ export type {
 } from './tasks/task/evidence.ts';
 export type { TaskDetail, TaskJson, TaskState, WorkPhase } from './tasks/task/task.ts';
 export type { Usage } from './tasks/task/usage.ts';
+export type { RunTiming } from './views/timing.ts';

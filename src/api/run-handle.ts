@@ -9,6 +9,7 @@ import type { Told } from '../runs/act/tell.ts';
 import { planResume } from '../runs/host/resume.ts';
 import { landEndedRun } from '../runs/land/land-ended.ts';
 import { progressOf } from '../runs/read/progress.ts';
+import { readTiming } from '../runs/read/timing/timing.ts';
 import type { NamedRun } from '../runs/run.ts';
 import { submitTasks } from '../runs/submit/submit.ts';
 import { allCompleted } from '../tasks/run/completion.ts';
@@ -17,6 +18,7 @@ import type { Decision } from '../tasks/task/decision.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import { bareId } from '../tasks/task/task-id.ts';
 import { resumeArguments } from '../views/interruption.ts';
+import type { RunTiming } from '../views/timing.ts';
 import type { Hosting } from './run-hosting.ts';
 import { checkOptions, limitsFrom } from './run-options.ts';
 import type {
@@ -78,6 +80,11 @@ export class RunHandle implements Run {
   async status(): Promise<RunStatus> {
     const run = await this.#run();
     return { ...summaryOf(run.record), tasks: await run.tasks() };
+  }
+
+  async timing(): Promise<RunTiming | null> {
+    const run = await this.#run();
+    return readTiming(run, await run.tasks());
   }
 
   async *events({ signal }: Options<'events'> = {}): AsyncGenerator<RunProgress, void, undefined> {

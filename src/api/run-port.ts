@@ -4,6 +4,7 @@ import type { Millis } from '../protocol/ids.ts';
 import type { Told } from '../runs/act/tell.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
+import type { RunTiming } from '../views/timing.ts';
 import type { ExecutorChoice } from './executor.ts';
 import type { PlanTask, TaskPlan } from './task-plan.ts';
 import type { Work } from './work.ts';
@@ -146,6 +147,9 @@ export interface Run {
 
   /** Reads the run and its tasks. Needs no running swarm. */
   status(): Promise<RunStatus>;
+
+  /** Reads where its time went. Null until a task has started, and if this machine has not recorded the run. */
+  timing(): Promise<RunTiming | null>;
 
   /**
    * Yields the current state of every task and of the run, and then their changes. Ends when the run has stopped and all

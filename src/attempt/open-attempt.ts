@@ -7,10 +7,11 @@ import { outlastingStalls } from '../executors/stall.ts';
 import type { RunPlace } from '../git/place.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
-import { type Measure, unmeasured } from '../merge-queue/measure.ts';
+import { type Measure, unmeasured, withTimeline } from '../merge-queue/measure.ts';
 import { Merger } from '../merge-queue/merger.ts';
 import { setupKeyOf } from '../merge-queue/setup-outage.ts';
 import { present } from '../protocol/present.ts';
+import { type Timeline, timed, timelineIn } from '../shell/timeline.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import type { CheckedTask } from '../tasks/queue/queue-view.ts';
 import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
@@ -44,6 +45,7 @@ export interface OpenedAttempt {
   readonly worktree: TaskWorktree;
   readonly merger: Merger;
   readonly measure: Measure;
+  readonly timeline?: Timeline | undefined;
 }
 
 /** An attempt whose work has begun. */
@@ -77,14 +79,16 @@ export interface Attempt
  */
 export async function openAttempt(lease: TaskLease, host: AttemptHost, task: WorktreeTask): Promise<OpenedAttempt> {
   const { claimant } = host;
-  const measure = host.trace?.measure ?? unmeasured;
-  const merger = mergerOf(lease, host, task);
-  const open = () => openTaskWorktree(lease, host, task, merger);
+  const timeline = timelineIn(host.swarmRoot, host.variables(), bareId(task.id));
+  const measure = withTimeline(host.trace?.measure ?? unmeasured, timeline);
+  const merger = mergerOf(lease, host, task, timeline);
+  const open = () =>
+    timed(timeline, claimant ? 'claim' : 'worktree', () => openTaskWorktree(lease, host, task, merger));
   // During an outage a worker waits, and a claimant is told.
   const worktree = await measure('worktree', claimant === undefined ? () => merger.patiently(open) : open, () => ({}));
   try {
     for (const pattern of worktree.missing) lease.showProgress(missingIncludeText(pattern));
-    return { host, lease, measure, merger, task, worktree };
+    return { host, lease, measure, merger, task, timeline, worktree };
   } catch (error) {
     worktree.release();
     throw error;
@@ -137,7 +141,7 @@ function checkedTaskOf(task: WorktreeTask): CheckedTask {
   return { taskId, attempts, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(task) };
 }
 
-function mergerOf(lease: TaskLease, host: AttemptHost, task: WorktreeTask): Merger {
+function mergerOf(lease: TaskLease, host: AttemptHost, task: WorktreeTask, timeline: Timeline | undefined): Merger {
   const { claim, holder, mergeLock, signal } = lease;
   const spec = task.worktree;
   const openWorkspace = (place: RunPlace) => new GitWorkspace({ ...host, place: async () => place });
@@ -145,6 +149,7 @@ function mergerOf(lease: TaskLease, host: AttemptHost, task: WorktreeTask): Merg
     claim,
     signal,
     spec,
+    timeline,
     log: lease.queueLog(spec.run),
     level: () => lease.level(),
     measure: host.trace?.measure ?? unmeasured,

@@ -5,6 +5,7 @@ import { isId } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
 import { Project } from '../runs/project.ts';
 import { relativeTo } from '../runs/read/relative-paths.ts';
+import { readTiming } from '../runs/read/timing/timing.ts';
 import { openTranscript, readTranscript } from '../runs/read/transcript.ts';
 import { publicRun } from '../tasks/run/run.ts';
 import { bareId, fullIdOf } from '../tasks/task/task-id.ts';
@@ -99,6 +100,12 @@ const RUN_ROUTES: Routes = {
     async GET({ name = '' }, { actor }) {
       const { run, tasks } = await (await new Project(actor.context).run(name)).read();
       return { run: publicRun(run), tasks };
+    },
+  },
+  'timing/': {
+    async GET({ name = '' }, { actor }) {
+      const run = await new Project(actor.context).run(name);
+      return { timing: readTiming(run, await run.tasks()) };
     },
   },
   'resume/': { POST: runHandler(resumeRun) },

@@ -21,6 +21,7 @@
  * | GET  /api/runs             | the records of all runs, newest first |
  * | POST /api/runs             | a plan and options (`newRun` in `run-actions.ts`) → the record, with `warnings` |
  * | GET  /api/runs/RUN         | `{run, tasks}` |
+ * | GET  /api/runs/RUN/timing  | `{timing}`: `RunTiming` or null |
  * | POST /api/runs/RUN/resume  | `ResumeRequest` → the record, with `warnings` |
  * | POST /api/runs/RUN/cancel  | `{}` → the record of the run |
  * | POST /api/runs/RUN/land    | `LandRequest` → `Landed` |

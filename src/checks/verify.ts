@@ -1,5 +1,6 @@
 /** Runs `verify`, and reads the results of its tests. */
 import type { Worktree } from '../git/place.ts';
+import { timed } from '../shell/timeline.ts';
 import { endDaemons } from '../worktree/steps/daemons.ts';
 import { runStep, type Step, type StepResult } from '../worktree/steps/step.ts';
 import { Checkout } from './test-results/checkout.ts';
@@ -21,15 +22,17 @@ export interface VerifyResult extends StepResult {
  * @throws SwarmError STOPPED after `signal` while it waits.
  */
 export async function runVerify(worktree: Worktree, step: Step & { readonly jobs?: number }): Promise<VerifyResult> {
-  const { jobs = 1, signal } = step;
-  const release = await takeVerifySeat(jobs, {
-    signal,
-    onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
-  });
+  const { jobs = 1, signal, timeline } = step;
+  const release = await timed(timeline, 'seat', () =>
+    takeVerifySeat(jobs, {
+      signal,
+      onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
+    }),
+  );
   try {
-    return await (step.report === undefined
-      ? runAndReadOutput(worktree, step)
-      : runAndReadReports(worktree, step, step.report));
+    return await timed(timeline, 'verify', () =>
+      step.report === undefined ? runAndReadOutput(worktree, step) : runAndReadReports(worktree, step, step.report),
+    );
   } finally {
     await endDaemons(worktree, 'verify').finally(release);
   }

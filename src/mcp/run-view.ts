@@ -10,6 +10,7 @@ import { evidenceLines } from '../views/evidence-text.ts';
 import { interruptionLines, runCountsText, shownQueue } from '../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../views/queue-text.ts';
 import { remainingBranch, setupLines } from '../views/run-result.ts';
+import { type RunTiming, timingLines } from '../views/timing.ts';
 import { queueRow, queueText } from './queue-view.ts';
 import type { Answer } from './tool.ts';
 
@@ -21,6 +22,7 @@ const MAX_EVIDENCE_LINES = 4;
 const MAX_EVIDENCE_CHARS = 200;
 
 export interface RunSnapshot {
+  readonly timing?: RunTiming;
   readonly run: RunJson;
   /** With bare ids. */
   readonly tasks: readonly TaskJson[];
@@ -38,7 +40,7 @@ export function listAnswer(runs: readonly RunJson[]) {
   return withInterruptions({ data, text: [...lines, `Next: ${next}`].join('\n') }, shown);
 }
 
-export function runAnswer({ cursor, run, tasks }: RunSnapshot, warnings: readonly string[]) {
+export function runAnswer({ cursor, run, tasks, timing }: RunSnapshot, warnings: readonly string[]) {
   const needsReview = (task: TaskJson): boolean => run.state !== 'cancelled' && waitsForPerson(task, 'run');
   const shown = tasks.toSorted((a, b) => Number(needsReview(b)) - Number(needsReview(a))).slice(0, MAX_TASKS);
   const rows = shown.map((task) => taskRow(run, task, needsReview(task) ? choicesOf(task) : []));
@@ -53,9 +55,16 @@ export function runAnswer({ cursor, run, tasks }: RunSnapshot, warnings: readonl
         `${taskId} ${stateAndPhase({ state, phase, ...present({ interrupted }) })}: ${asData(rest)}`,
     ),
     ...(more === undefined ? [] : [more]),
+    ...(timing === undefined ? [] : [`Critical path: ${timingLines(timing).join('; ')}`]),
     `Next: ${next}`,
   ];
-  const data = { ...rowOf(run), ...present({ queue: queue && queueRow(queue), more }), tasks: rows, cursor, next };
+  const data = {
+    ...rowOf(run),
+    ...present({ queue: queue && queueRow(queue), more, timing }),
+    tasks: rows,
+    cursor,
+    next,
+  };
   return withWarnings({ data, text: lines.join('\n') }, warnings);
 }
 

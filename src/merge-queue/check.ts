@@ -12,7 +12,7 @@ import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktr
 import { firstLine, MAX_FEEDBACK_CHARS, outputTail, verifyHeading } from './output.ts';
 import type { CheckOutcome, WaitListener } from './port.ts';
 
-export interface CheckOptions extends Pick<Step, 'confinement' | 'inputs' | 'isFresh'> {
+export interface CheckOptions extends Pick<Step, 'confinement' | 'inputs' | 'isFresh' | 'timeline'> {
   /** Relative to the top of the worktree. Default: the top. */
   readonly directory?: string;
   /** `testReport`: a path or glob from `directory`. */

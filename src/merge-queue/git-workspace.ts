@@ -7,6 +7,7 @@ import { ifSwarmError, isTransient } from '../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { clip } from '../protocol/text.ts';
+import { timelineIn } from '../shell/timeline.ts';
 import { type Batch, hasAddedTests, UNCHECKED } from '../tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '../tasks/queue/queue-view.ts';
 import { bareId } from '../tasks/task/task-id.ts';
@@ -121,7 +122,8 @@ export class GitWorkspace implements MergeWorkspace {
       FENCE: String(task.lease?.fence ?? 0),
     };
     const confinement = confinementOf(task, { environment: own, swarmRoot, workspace: checkout.place.repository });
-    const step = { ...options, confinement, environment, ...present({ directory, report }) };
+    const timeline = timelineIn(swarmRoot, variables(task));
+    const step = { ...options, confinement, environment, timeline, ...present({ directory, report }) };
     const outcome = await checkCleanUnlessOutage(checkout, {
       ...step,
       setupKey: setupKeyOf(task),

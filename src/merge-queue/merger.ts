@@ -5,6 +5,7 @@ import { retry } from '../node/retry.ts';
 import { ifCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import type { Outage } from '../protocol/outage.ts';
 import { present } from '../protocol/present.ts';
+import { type Timeline, timed } from '../shell/timeline.ts';
 import type { CommandFields, TaskFence } from '../tasks/commands/command.ts';
 import type { Rejection } from '../tasks/commands/queue-command.ts';
 import { isDecided, isInQueue, isQueuedForMerge, QUEUE_LEVEL } from '../tasks/queue/queue-record.ts';
@@ -30,6 +31,7 @@ export interface MergerOptions extends Pick<OutageWaitOptions, 'clock' | 'random
   readonly spec: WorktreeSpec;
   readonly signal: AbortSignal;
   readonly measure: Measure;
+  readonly timeline?: Timeline | undefined;
   /** The level of the log now. */
   level(): Promise<number>;
   /** Merges at a level that has no queues. */
@@ -165,7 +167,8 @@ export class Merger {
 
   /** Waits until the attempt may use an agent again after a rejection. */
   async untilResumed(place: RunPlace): Promise<void> {
-    if ((await this.#options.level()) >= QUEUE_LEVEL) await this.#until(place, ({ status }) => status !== 'returned');
+    if ((await this.#options.level()) < QUEUE_LEVEL) return;
+    await timed(this.#options.timeline, 'returned', () => this.#until(place, ({ status }) => status !== 'returned'));
   }
 
   async #until(place: RunPlace, isReached: (request: RequestView) => boolean): Promise<RequestView> {

@@ -5,6 +5,7 @@ import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
 import type { Diffstat } from '../tasks/task/worktree.ts';
 import { costUsdOf } from './cost-rows.ts';
+import type { RunTiming } from './timing.ts';
 
 /** A task with its results. */
 export interface TaskHistoryJson extends TaskJson {
@@ -24,6 +25,7 @@ export interface TaskHistoryJson extends TaskJson {
 export interface RunHistory {
   readonly run: RunJson;
   readonly tasks: readonly TaskHistoryJson[];
+  readonly timing?: RunTiming | null;
   /** Of all tasks; null if no usage was reported or a price is unknown. */
   readonly costUsd: number | null;
 }

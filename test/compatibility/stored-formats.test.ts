@@ -97,7 +97,8 @@ function checksOfProjectRuns(repository: string, { ids, runs }: ProjectRunsFacts
       for (const run of runs) expect(settingsOf(project, run)).toMatchObject(settings);
     },
     transcript() {
-      const path = onlyFileIn(join(state, 'transcripts', keyOf(ids.unlanded)));
+      const directory = join(state, 'transcripts', keyOf(ids.unlanded));
+      const path = join(directory, readdirSync(directory).find((name) => name.endsWith('.jsonl')) ?? '');
       const [_header, ...lines] = readFileSync(path, 'utf8').trim().split('\n');
       expect(readTranscriptFile(path)).toMatchObject(lines.map((line) => JSON.parse(line)));
     },

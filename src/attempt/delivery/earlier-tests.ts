@@ -33,7 +33,10 @@ export type EarlierTestsCheck =
   /** Nothing has run. The merge queue must check these files, to which the task has only added lines. */
   | { readonly addedTests: readonly string[] };
 
-type Options = Pick<Attempt, 'confinement' | 'environment' | 'report' | 'setupKey' | 'signal' | 'spec' | 'worktree'> & {
+type Options = Pick<
+  Attempt,
+  'confinement' | 'environment' | 'report' | 'setupKey' | 'signal' | 'spec' | 'timeline' | 'worktree'
+> & {
   readonly host: Pick<Attempt['host'], 'verifyJobs'>;
   readonly lease: Pick<Attempt['lease'], 'level'>;
   readonly merger: Pick<Attempt['merger'], 'patiently' | 'showWait'>;
@@ -128,12 +131,20 @@ async function runChecks(
   checkout: Worktree,
   check: Record<'commit' | 'verify', string> & { readonly isFresh: boolean },
 ): Promise<Trial<Failure>> {
-  const { confinement, host, report: onOutput, setupKey, signal, spec } = options;
+  const { confinement, host, report: onOutput, setupKey, signal, spec, timeline } = options;
   const { directory, setup, setupInputs: inputs, testReport: report } = spec;
   // The wrapper of the task's worktree would apply what its agent has configured.
   const environment = withGitWrapper(withoutGitWrapper(options.environment), checkout);
   const onWait = (reason: string | undefined) => options.merger.showWait(reason);
-  const step = { confinement, environment, inputs, onOutput, onWait, signal, ...present({ directory, report }) };
+  const step = {
+    confinement,
+    environment,
+    inputs,
+    onOutput,
+    onWait,
+    signal,
+    ...present({ directory, report, timeline }),
+  };
   const outcome = await checkCleanUnlessOutage(checkout, { ...step, setupKey, ...check, jobs: host.verifyJobs, setup });
   const { isSetupReused, tests } = outcome;
   return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, isSetupReused, tests };

@@ -47,7 +47,7 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
     let failure: Failure | undefined;
     let hasPassed = false;
     try {
-      failure = await checkSetup(worktree, setup, { ...step, onSetupOutput });
+      failure = await checkSetup(worktree, setup, { ...step, onSetupOutput, timeline: attempt.timeline });
       hasPassed = failure === undefined;
     } finally {
       // Now, because a user may add files during the wait. A full disk throws.

@@ -64,7 +64,6 @@ class WorkerAttempt {
   readonly #lease: LocalLease;
   readonly #host: AttemptHost;
   readonly #hooks: HookRecord[] = [];
-  readonly #measure: Measure;
   /** Undefined for a task without a worktree. */
   #attempt: OpenedAttempt | undefined;
   #sandbox: AttemptSandbox | undefined;
@@ -96,7 +95,6 @@ class WorkerAttempt {
         return { ...limitsOf(budgetOver(run, machine.settings)), ...budgetOwner(run) };
       },
     };
-    this.#measure = this.#host.trace?.measure ?? unmeasured;
   }
 
   async run(): Promise<AttemptOutcome & Cleanup> {
@@ -182,6 +180,10 @@ class WorkerAttempt {
   get #cwd(): string {
     if (this.#worktree === undefined) return this.#options.workspace;
     return enterDirectory(this.#worktree, this.#record.spec.worktree?.directory);
+  }
+
+  get #measure(): Measure {
+    return this.#attempt?.measure ?? this.#host.trace?.measure ?? unmeasured;
   }
 
   get #worktree(): TaskWorktree | undefined {

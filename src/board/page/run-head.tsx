@@ -1,8 +1,11 @@
 /** The header of the displayed run: its goal, state, progress, cost and result, and the actions on it. */
 import { computed } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
+import { type RunTiming, timingLines } from '../../views/timing.ts';
 import type { Budget, RunEntry } from '../wire.ts';
+import { Fold, Verbatim } from './fold.tsx';
 import { amount, clock, cost, dollars, duration, visible } from './format.ts';
+import { useFetch } from './requests.ts';
 import { RUN_DIALOGS } from './run-dialog.tsx';
 import { cards, currentRun, dialog, foot, nameOf, now, type RunChoice, setPaused } from './state.ts';
 import { runStatusOf, type StatusKind, statusOf } from './status.ts';
@@ -37,8 +40,22 @@ export function RunHead(): JSX.Element | null {
           </Figure>
         )}
       </dl>
+      {run.id !== null && (
+        <Fold name="Critical path">
+          <CriticalPath run={run} />
+        </Fold>
+      )}
     </section>
   );
+}
+
+const TIMING_REFRESH_MS = 5_000;
+
+function CriticalPath({ run: { id, state } }: { run: RunEntry }): JSX.Element {
+  const version = state === 'running' ? now.value : state;
+  const { error, value } = useFetch<{ timing: RunTiming | null }>(`/api/runs/${id}/timing`, version, TIMING_REFRESH_MS);
+  if (value === undefined) return <Verbatim text={error ?? 'Loading…'} />;
+  return <Verbatim text={value.timing === null ? 'No times are recorded.' : timingLines(value.timing).join('\n')} />;
 }
 
 function Period({ run: { createdAt, endedAt, state } }: { run: RunEntry }): JSX.Element | null {

@@ -115,7 +115,9 @@ async function showRun(name: string | undefined, options: ReachOptions): Promise
   if (run === undefined) {
     throw new SwarmError('UNKNOWN_RUN', `this project has no runs; start one with "${ownCommand()} run FILE"`);
   }
-  const history = describeRun({ run: run.record, tasks: await run.tasks() });
+  const { readTiming } = await import('../../runs/read/timing/timing.ts');
+  const tasks = await run.tasks();
+  const history = { ...describeRun({ run: run.record, tasks }), timing: readTiming(run, tasks) };
   const view = { command: ownCommand(), now: Date.now(), ...tableOptions() };
   printResult(options, { ...history, run: publicRun(history.run) }, () => historyLines(history, view));
 }

@@ -13,6 +13,7 @@ import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../views
 import { resumeArguments, runCountsText, shownQueue } from '../../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../../views/queue-text.ts';
 import { isResultEmpty, remainingBranch, setupLines } from '../../views/run-result.ts';
+import { timingLines } from '../../views/timing.ts';
 import { costCell } from './costs.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { queueLines } from './queue.ts';
@@ -65,7 +66,7 @@ function resultText(run: RunJson): string {
 }
 
 /** The output of `runs show`. */
-export function historyLines({ run, tasks }: RunHistory, options: RunViewOptions): readonly string[] {
+export function historyLines({ run, tasks, timing }: RunHistory, options: RunViewOptions): readonly string[] {
   const facts = factsOf(run, options.now).flatMap(([name, value]) =>
     value === null ? [] : `${name.padEnd(10)}${plain(value)}`,
   );
@@ -77,6 +78,7 @@ export function historyLines({ run, tasks }: RunHistory, options: RunViewOptions
     ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
     ...section('evidence', evidenceSummaryLines(tasks)),
     ...(isQueueNotable(queue) ? queueLines(queue) : []),
+    ...section('critical path', timing == null ? [] : timingLines(timing)),
     ...nextLines(nextSteps(run, hasWork), options),
   ];
 }

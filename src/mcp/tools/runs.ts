@@ -194,9 +194,13 @@ async function showRun(
   name: string,
   { call, warnings }: { readonly call: Call; readonly warnings: readonly string[] },
 ) {
-  const { run, tasks } = await (await project.run(name)).read();
+  const found = await project.run(name);
+  const { run, tasks } = await found.read();
+  const { readTiming } = await import('../../runs/read/timing/timing.ts');
+  // A model polls a run until it ends, and pays for every answer.
+  const timing = found.record.state === 'finished' ? readTiming(found, tasks) : null;
   const holds = run.state === 'running' ? await call.session.accountWarnings() : [];
-  return runAnswer({ run, tasks, cursor: run.settledIndex }, [...warnings, ...holds]);
+  return runAnswer({ run, tasks, cursor: run.settledIndex, ...(timing && { timing }) }, [...warnings, ...holds]);
 }
 
 /** @throws SwarmError BAD_INPUT */

@@ -11,6 +11,7 @@ import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import { rmSync } from '../../shell/files.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { createTimeline, timelinePath } from '../../shell/timeline.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import { saveRunCosts } from '../../swarm/data-dir/run-costs.ts';
@@ -54,6 +55,7 @@ import {
   tasksInRun,
 } from './start.ts';
 import { watchStopRequest } from './stop-request.ts';
+import { recordWaits } from './wait-recorder.ts';
 
 export interface RunOptions {
   /** Limits for all tasks together; an absent limit keeps its stored value. */
@@ -168,6 +170,7 @@ class HostedRun {
   readonly #stopping = new AbortController();
   readonly #outages: OutageWatch;
   #stopReason: string | undefined;
+  #recordWaits: RunListener | undefined;
 
   constructor(run: PlannedRun, execution: Execution) {
     this.#run = run;
@@ -184,6 +187,7 @@ class HostedRun {
     });
     const onEvent: RunListener = (event) => {
       this.#outages.onEvent(event);
+      this.#recordWaits?.(event);
       if (event.type === 'outage' && this.#stopReason === undefined) void this.#recordReason(event.reason ?? '');
       execution.onEvent(event);
     };
@@ -281,6 +285,9 @@ class HostedRun {
     const opening = open();
     const held = await Promise.race([opening, follower.settled.then(() => opening)]);
     this.#parts = { client, host, held };
+    const timeline = timelinePath(context.project.state, run.key);
+    if (run.resumedIn === undefined) createTimeline(timeline);
+    this.#recordWaits = recordWaits(timeline);
     return { client, follower, held, host, swarm };
   }
 

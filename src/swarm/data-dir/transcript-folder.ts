@@ -12,6 +12,7 @@ import {
   TRANSCRIPT_PRUNE_INTERVAL_MS,
 } from '../../protocol/limits.ts';
 import { rm, rmdir, rmSync, writeFile } from '../../shell/files.ts';
+import { TIMELINE_FILE } from '../../shell/timeline.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 
 /** Identifies a task on this machine. Its id alone does not: runs and later swarms reuse ids. */
@@ -113,7 +114,9 @@ export class TranscriptFolder {
     const namesIn = async (folder: string) => (await readdir(folder).catch(ifCode('ENOENT', 'ENOTDIR'))) ?? [];
     const files: StoredFile[] = [];
     for (const run of (await namesIn(this.#root)).filter(isRunFolder)) {
-      for (const name of (await namesIn(join(this.#root, run))).filter((one) => FILE.test(one))) {
+      for (const name of (await namesIn(join(this.#root, run))).filter(
+        (one) => FILE.test(one) || one === TIMELINE_FILE,
+      )) {
         const path = join(this.#root, run, name);
         const found = await lstat(path).catch(ifMissing);
         if (found !== undefined) files.push({ path, size: found.size, writtenAt: found.mtimeMs });

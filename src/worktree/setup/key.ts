@@ -36,6 +36,11 @@ export async function outputKey(worktree: Worktree, step: SetupStep): Promise<st
   return sha256Of(JSON.stringify([inputs, command, directory, variables.sort(), programs, hosts]));
 }
 
+/** For a command without a key: whether `setupInputs` would give it one. */
+export function lacksInputs({ command, inputs }: SetupStep): boolean {
+  return inputs === undefined && !VARYING.test(command) && !startsUnmarkedServer(command);
+}
+
 /** The key of output that contains the path of this checkout, or of the files of its slot. */
 export function pathBoundKey({ path, slot }: Worktree, key: string): string {
   return sha256Of(JSON.stringify([key, path, slot]));

@@ -4,16 +4,21 @@ import { lockOneOf } from '../../git/locks.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { messageOf } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
+import { type Timeline, timed } from '../../shell/timeline.ts';
 import { isDependencyPath } from '../commit/dependency-folders.ts';
 import { attributeRepositories } from '../commit/nested-repositories.ts';
 import { asSetup, uncommittedWork } from '../commit/provenance.ts';
 import { pythonLayer } from '../isolation/python.ts';
-import { outputKey, pathBoundKey, type SetupStep } from './key.ts';
+import { lacksInputs, outputKey, pathBoundKey, type SetupStep } from './key.ts';
 import { type Observation, watchSetup } from './output.ts';
 import { hasRecurringPath, readEntry, restoreOutput, saveOutput, writeEntry } from './store.ts';
 import { createEntryDirectory, ifStoreFails } from './store-directory.ts';
 
-type ReusableStep = SetupStep & { readonly isFresh?: boolean | undefined; readonly timeoutMs: Millis };
+type ReusableStep = SetupStep & {
+  readonly isFresh?: boolean | undefined;
+  readonly timeoutMs: Millis;
+  readonly timeline?: Timeline | undefined;
+};
 
 interface Request {
   readonly worktree: Worktree;
@@ -34,7 +39,7 @@ export async function reuseOrRun<T extends { readonly kind: string }>(
   run: () => Promise<T>,
 ): Promise<T | 'reused'> {
   const key = await outputKey(worktree, step);
-  if (key === undefined) return run();
+  if (key === undefined) return lacksInputs(step) ? timed(step.timeline, 'unknown-inputs', run) : run();
   const request = { worktree, step, key };
   const reportFailure = (error: unknown): undefined => {
     ifStoreFails(error);

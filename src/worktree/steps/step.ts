@@ -7,6 +7,7 @@ import { withSandboxCause } from '../../sandbox/blocked.ts';
 import { runBash } from '../../shell/bash.ts';
 import { sha256Of } from '../../shell/digest.ts';
 import { failureOf, type ProgramResult } from '../../shell/program.ts';
+import { type Timeline, timed } from '../../shell/timeline.ts';
 import { attributeRepositories } from '../commit/nested-repositories.ts';
 import { asSetup } from '../commit/provenance.ts';
 import { runIsolated } from '../isolation/environment.ts';
@@ -36,6 +37,7 @@ export interface Step {
   /** Undefined only for a task without `sandbox: strict`. */
   readonly confinement: Confinement | undefined;
   readonly timeoutMs: Millis;
+  readonly timeline?: Timeline | undefined;
   /** Aborting ends the command and all that it has started. */
   readonly signal: AbortSignal;
   onOutput?(text: string): void;
@@ -148,7 +150,7 @@ export async function runSetup(worktree: Worktree, step: Step, onStart?: () => v
     onStart?.();
     return runSetupCommand(worktree, step);
   };
-  const result = await (isUnused ? reuseOrRun(worktree, step, run) : run());
+  const result = await timed(step.timeline, 'setup', async () => (isUnused ? reuseOrRun(worktree, step, run) : run()));
   if (result !== 'reused' && result.kind !== 'passed') return result;
   await changeRecord(worktree.record, {
     prepared,

@@ -209,6 +209,8 @@ async function reopenReverted({ card, dialog, page }: Job): Promise<void> {
     .locator('.run-head')
     .getByRole('heading', { name: /^Revert: / })
     .waitFor();
+  await page.getByText('Critical path').click();
+  await page.getByText(/ through revert-parser-follow-up/).waitFor();
   await page.getByRole('button', { name: 'All runs' }).click();
   await dialog.getByText('Follow-up: Also parse times.').click();
   await card('done', 'parser-follow-up').locator('.face').click();

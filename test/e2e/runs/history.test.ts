@@ -1,9 +1,12 @@
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { openRun } from '../../../src/index.ts';
 import type { FollowUp } from '../../../src/runs/act/follow-up.ts';
 import type { TaskTranscript } from '../../../src/runs/read/transcript.ts';
+import { readTimeline, timelinePath } from '../../../src/shell/timeline.ts';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
+import type { RunTiming } from '../../../src/views/timing.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { allGone, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
@@ -61,6 +64,12 @@ test('a landed run keeps its history, is followed up, and is counted once until 
   expect(await json(project, ['runs', 'show', run.id])).toMatchObject({
     tasks: [{ summary: 'The roses are pruned.', diffstat, commit, verify: 'passed', costUsd: expect.any(Number) }],
   });
+  const { timing } = await json<{ timing: RunTiming }>(project, ['runs', 'show', run.id]);
+  expect(timing).toMatchObject({ path: ['prune'], elapsedMs: (run.endedAt ?? 0) - run.createdAt });
+  expect(timing.partsMs.agent).toBeGreaterThan(0);
+  expect(await (await openRun(run.id, { dir: project.state })).timing()).toEqual(timing);
+  const activities = readTimeline(timelinePath(project.state, run.key)).map(({ activity }) => activity);
+  expect(activities).toEqual(expect.arrayContaining(['host', 'worktree', 'work', 'batch', 'verify', 'returned']));
   const round = ['tool-call', 'tool-result', 'text', 'check'];
   expect(typesIn(await json(project, ['task', 'logs', 'prune']))).toEqual(['prompt', ...round, 'feedback', ...round]);
   const text = await ok(project, ['task', 'logs', `${run.id}/prune`]);

@@ -1,0 +1,34 @@
+/** Writes to a run's timeline what its host learns from the log, which keeps no times of phases. */
+import { isOutageReason } from '../../protocol/reasons.ts';
+import { type Activity, openTimeline } from '../../shell/timeline.ts';
+import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
+import type { RunEvent, RunListener } from './events.ts';
+
+/** Call when the log has the run's start. A wait that outlasts the host stays open. */
+export function recordWaits(path: string): RunListener {
+  const endHost = openTimeline(path)('host');
+  const waits = new Map<string | undefined, { readonly activity: Activity; end(): void }>();
+  const enter = (task: string | undefined, activity: Activity | undefined): void => {
+    if (waits.get(task)?.activity === activity) return;
+    waits.get(task)?.end();
+    if (activity === undefined) waits.delete(task);
+    else waits.set(task, { activity, end: openTimeline(path, task)(activity) });
+  };
+  return (event) => {
+    if (event.type === 'stopped') endHost();
+    if (event.type === 'outage') enter(undefined, event.reason === undefined ? undefined : 'outage');
+    for (const task of tasksIn(event)) enter(task.id, waitOf(task));
+  };
+}
+
+function tasksIn(event: RunEvent): readonly TaskJson[] {
+  if (event.type === 'tasks') return event.tasks;
+  return event.type === 'notice' && event.notice.type === 'applied' ? event.notice.tasks : [];
+}
+
+function waitOf({ phase, reason, state }: TaskJson): Activity | undefined {
+  if (state === 'parked' || state === 'failed') return 'person';
+  if (!isSettled(state) && isOutageReason(reason)) return 'outage';
+  if (phase === 'queued-for-merge') return 'queued';
+  return phase === 'verifying' ? 'batch' : undefined;
+}

@@ -1,0 +1,105 @@
+/** Follows a run backwards from the attempt that ended last, through whatever each attempt waited for. Pure. */
+import type { Millis } from '../../../protocol/ids.ts';
+import type { Activity } from '../../../shell/timeline.ts';
+import type { AttemptJson, TaskJson } from '../../../tasks/task/task.ts';
+import type { ClosedTimeline, Interval } from './periods.ts';
+
+/** An attempt, up to the time at which the path leaves it. */
+export interface Leg extends Interval {
+  readonly task: TaskJson;
+  /** Present if it could have started at this time, had an agent been free. */
+  readonly readyAt?: number;
+}
+
+interface LinkedAttempt extends Leg, Pick<AttemptJson, 'outcome'> {
+  /** Its task's previous attempt or last dependency, whichever ended later. */
+  readonly prerequisite: LinkedAttempt | undefined;
+  readonly previousOfAgent: LinkedAttempt | undefined;
+  /** The attempt that ended last among those that were assigned before it. */
+  readonly latestBefore: LinkedAttempt | undefined;
+  /** The longest sum of its own duration and those of a chain of prerequisites. */
+  readonly chainMs: Millis;
+}
+
+export interface CriticalPath {
+  /** In order, without overlap. */
+  readonly legs: readonly Leg[];
+  /** How long the attempts would take with any number of agents. */
+  readonly longestChainMs: Millis;
+}
+
+/** A free agent starts a ready task within this time. A longer gap has another cause, such as a pause. */
+export const HANDOVER_MS: Millis = 2_000;
+/** A shorter wait is the time that any assignment takes. */
+const MIN_WAIT_MS: Millis = 250;
+
+export function criticalPathOf(tasks: readonly TaskJson[], timeline: ClosedTimeline): CriticalPath {
+  const attempts = linkAttempts(tasks, timeline);
+  const legs: Leg[] = [];
+  let attempt = attempts.reduce(laterOf, undefined);
+  while (attempt !== undefined) {
+    const { from, latestBefore, prerequisite, previousOfAgent, task, to } = attempt;
+    // The clocks of two coordinators may differ.
+    const limit = legs.at(-1)?.from ?? timeline.to;
+    const leg = { task, from: Math.min(from, limit), to: Math.min(Math.max(from, to), limit) };
+    const readyAt = waitedForAgentSince(attempt, timeline);
+    const wasAddedLater = (task.submittedAt ?? 0) > (prerequisite?.to ?? timeline.from + HANDOVER_MS);
+    legs.push(readyAt === undefined ? leg : { ...leg, readyAt });
+    if (readyAt !== undefined) attempt = previousOfAgent;
+    else attempt = wasAddedLater ? addedDuring(latestBefore, task) : prerequisite;
+  }
+  return { legs: legs.reverse(), longestChainMs: attempts.reduce((most, { chainMs }) => Math.max(most, chainMs), 0) };
+}
+
+/** What the run was doing when a task was added to it. */
+function addedDuring(latest: LinkedAttempt | undefined, { submittedAt = 0 }: TaskJson): LinkedAttempt | undefined {
+  let attempt = latest;
+  while (attempt !== undefined && attempt.from >= submittedAt) attempt = attempt.latestBefore;
+  return attempt;
+}
+
+/** Links lead only to lower fences, so they have no cycles. */
+function linkAttempts(tasks: readonly TaskJson[], { hosts, to: end }: ClosedTimeline): readonly LinkedAttempt[] {
+  const [ofTask, ofAgent] = [new Map<string, LinkedAttempt>(), new Map<string, LinkedAttempt>()];
+  let latestBefore: LinkedAttempt | undefined;
+  return tasks
+    .flatMap((task) => (task.history ?? []).map((attempt) => ({ ...attempt, task })))
+    .sort((a, b) => a.fence - b.fence)
+    .flatMap(({ agent, endedAt, outcome, startedAt: from, task }) => {
+      if (from === null) return [];
+      // Work in the merge queue outlives its lease.
+      const isLast = from === task.startedAt;
+      const loggedEnd = (isLast && task.state === 'completed' ? task.endedAt : endedAt) ?? end;
+      // The lease of a killed worker ends only when the run is resumed.
+      const host = outcome === 'lost' ? hosts.find((one) => one.to >= from) : undefined;
+      const to = Math.min(loggedEnd, host?.to ?? end);
+      const before = [task.id, ...task.dependsOn].flatMap((id) => ofTask.get(id) ?? []);
+      const chainMs = to - from + Math.max(0, ...before.map((one) => one.chainMs));
+      const links = {
+        prerequisite: before.reduce(laterOf, undefined),
+        previousOfAgent: ofAgent.get(agent),
+        latestBefore,
+      };
+      const attempt = { task, from, to, outcome, chainMs, ...links };
+      ofTask.set(task.id, attempt);
+      ofAgent.set(agent, attempt);
+      latestBefore = laterOf(latestBefore, attempt);
+      return attempt;
+    });
+}
+
+function laterOf(latest: LinkedAttempt | undefined, attempt: LinkedAttempt): LinkedAttempt | undefined {
+  return latest !== undefined && latest.to > attempt.to ? latest : attempt;
+}
+
+/** When the task became ready, if it then waited until its agent had finished another one. */
+function waitedForAgentSince(attempt: LinkedAttempt, { periods }: ClosedTimeline): number | undefined {
+  const { from, prerequisite, previousOfAgent: previous, task } = attempt;
+  if (previous === undefined || previous.outcome === 'lost') return undefined;
+  const latest = ({ id }: TaskJson, activity: Activity) =>
+    periods.get(id)?.findLast((period) => period.activity === activity && period.from <= from);
+  const readyAt = Math.max(task.submittedAt ?? 0, prerequisite?.to ?? 0, latest(task, 'person')?.to ?? 0);
+  const queuedAt = latest(previous.task, 'queued')?.from ?? 0;
+  const freeAt = Math.min(from, queuedAt > previous.from ? queuedAt : previous.to);
+  return freeAt - readyAt > MIN_WAIT_MS && from - freeAt < HANDOVER_MS ? readyAt : undefined;
+}

@@ -1,0 +1,57 @@
+/** Where the time of a run went. */
+import { elapsed } from '../protocol/duration.ts';
+
+const WORK = {
+  agent: 'agent',
+  review: 'review',
+  setup: 'setup',
+  verify: 'verify',
+  hooks: 'hooks',
+  landing: 'landing',
+  overhead: 'overhead',
+  unrecorded: 'not recorded here',
+} as const;
+
+const WAITS = {
+  freeAgent: 'free agent',
+  mergeQueue: 'merge queue',
+  person: 'a person',
+  outage: 'outage',
+  stopped: 'run stopped',
+  otherWait: 'other',
+} as const;
+
+export type TimePart = keyof typeof WORK | keyof typeof WAITS;
+export const TIME_PARTS = Object.keys({ ...WORK, ...WAITS }) as readonly TimePart[];
+
+/** The critical path of a run: the tasks that determined how long it took. */
+export interface RunTiming {
+  /** From the start of the run to its latest stop, or to now. */
+  readonly elapsedMs: number;
+  /** Task ids in order. Each task waited for the result or the agent of the one before. */
+  readonly path: readonly string[];
+  /** They add up to `elapsedMs`. */
+  readonly partsMs: Readonly<Record<TimePart, number>>;
+  /** The setting that would help most, and the time on the path that it affects. Null if none would help much. */
+  readonly advice: { readonly setting: string; readonly atStakeMs: number; readonly text: string } | null;
+}
+
+const MAX_NAMED_TASKS = 6;
+/** Less would be printed as `0.0s`. */
+const MIN_SHOWN_MS = 50;
+
+/** At most four lines. */
+export function timingLines({ advice, elapsedMs, partsMs, path }: RunTiming): readonly string[] {
+  const listOf = (labels: Partial<Record<TimePart, string>>): string =>
+    TIME_PARTS.filter((part) => part in labels && partsMs[part] >= MIN_SHOWN_MS)
+      .map((part) => `${labels[part]} ${elapsed(partsMs[part])}`)
+      .join(', ');
+  const names =
+    path.length > MAX_NAMED_TASKS ? [...path.slice(0, 2), `(${path.length - 4} more)`, ...path.slice(-2)] : path;
+  return [
+    `${elapsed(elapsedMs)} through ${names.join(' → ')}`,
+    listOf(WORK),
+    listOf(WAITS) && `waiting: ${listOf(WAITS)}`,
+    advice?.text ?? 'no setting would make this run much faster',
+  ].filter((line) => line !== '');
+}
