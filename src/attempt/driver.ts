@@ -50,7 +50,9 @@ export class AttemptDriver {
   }
 
   run(): Promise<AttemptOutcome> {
-    return this.#run().finally(() => this.#delivery.endDaemons());
+    return this.#run()
+      .finally(() => this.#attempt.capacity.endChecks())
+      .finally(() => this.#delivery.endDaemons());
   }
 
   async #run(): Promise<AttemptOutcome> {

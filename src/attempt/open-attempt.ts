@@ -17,6 +17,7 @@ import type { CheckedTask } from '../tasks/queue/queue-view.ts';
 import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import { bareId } from '../tasks/task/task-id.ts';
+import { UNATTENDED_LEVEL } from '../tasks/task/unattended-level.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 import { withOwnMoves } from '../worktree/commit/reflog.ts';
 import { checkWorktrees, findRepository } from '../worktree/open/check.ts';
@@ -27,6 +28,7 @@ import { requireSpace } from '../worktree/steps/outages.ts';
 import { detachSubmodules } from '../worktree/steps/planted-submodules.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
 import { openWorktree, type TaskWorktree } from '../worktree/worktree.ts';
+import { AttemptCapacity } from './capacity.ts';
 import { missingIncludeText } from './delivery/worktree-feedback.ts';
 import type { AttemptHost, TaskLease } from './port.ts';
 import { chooseReviewer } from './reviewer/choice.ts';
@@ -60,6 +62,7 @@ export interface Attempt
     readonly source: string | undefined;
   };
   readonly spec: WorktreeSpec;
+  readonly capacity: AttemptCapacity;
   /** See `setupKeyOf`. */
   readonly setupKey: string;
   /** Present if `spec.review` is. */
@@ -101,6 +104,14 @@ export function beginAttempt(opened: OpenedAttempt): Attempt {
   const { confinement, transcript } = host;
   const attempt = {
     ...opened,
+    capacity: new AttemptCapacity({
+      claim: lease.claim,
+      log: lease.queueLog(task.worktree.run),
+      signal: lease.signal,
+      timeline: opened.timeline,
+      // A claimant decides by itself how much it does concurrently.
+      isEnabled: async () => host.claimant === undefined && (await lease.level()) >= UNATTENDED_LEVEL,
+    }),
     confinement,
     signal: lease.signal,
     spec: task.worktree,

@@ -12,7 +12,7 @@ import { present } from '../protocol/present.ts';
 import { conflictReason, isOutageReason } from '../protocol/reasons.ts';
 import { clip } from '../protocol/text.ts';
 import type { Rejection } from '../tasks/commands/queue-command.ts';
-import { type Batch, type Failure, isWaiting, MergePolicy } from '../tasks/queue/merge-policy.ts';
+import { type Batch, type Failure, isWaiting, MergePolicy, type PolicyStep } from '../tasks/queue/merge-policy.ts';
 import { isMergeable } from '../tasks/queue/queue-record.ts';
 import type { QueueView, RequestView } from '../tasks/queue/queue-view.ts';
 import { UNATTENDED_LEVEL } from '../tasks/task/unattended-level.ts';
@@ -65,7 +65,10 @@ class Driver {
   readonly #outage: OutageWait;
   /** The outage has kept a build from reaching `verify`, so it is over when one does. */
   #endsWithSetup = false;
-  readonly #pastSetup = new WeakSet<Build>();
+  /** For builds that have reached `verify`: when its latest run began. */
+  readonly #verifyStarts = new WeakMap<Build, Millis>();
+  readonly #verifyDurations = new WeakMap<Build, Millis>();
+  readonly #clock: Clock;
   /** As of the latest reading. An earlier holder may have reported it. */
   #isOutageShown = false;
   readonly #showWait = (waitsFor = '') => this.#hold.report({ waitsFor }).catch(ifSwarmError);
@@ -73,6 +76,7 @@ class Driver {
   constructor(hold: QueueHold, options: DriverOptions) {
     this.#hold = hold;
     this.#options = options;
+    this.#clock = options.clock ?? systemClock;
     // A queue has one holder, so its tries need no jitter.
     this.#outage = new OutageWait({
       clock: options.clock,
@@ -111,6 +115,7 @@ class Driver {
       if (view !== undefined) await this.#recover(view);
       return 'stop';
     }
+    this.#policy.observe(view, this.#clock.now());
     return this.#advance(view, reading);
   }
 
@@ -132,13 +137,13 @@ class Driver {
     if (step?.kind === 'reject') return this.#reject(step.request, step.rejection);
     const unable = step?.kind === 'verify' ? workspace.whyUnable(step.batch.task) : undefined;
     if (step?.kind === 'verify' && unable === undefined) return this.#start(step.batch, view);
-    if (first !== undefined) return this.#wait(reading);
+    if (first !== undefined) return this.#wait(reading, step);
     if (unable !== undefined && view.requests.some(isWaiting)) {
       await this.#explain(view, unable);
       return 'stop';
     }
     await this.#recover(view);
-    return this.#wait(reading);
+    return this.#wait(reading, step);
   }
 
   async #start(batch: Batch, view: QueueView): Promise<undefined> {
@@ -157,9 +162,20 @@ class Driver {
       if (batch.requests.length > 0) write(text);
       onOutput?.(text);
       if (text !== verifyHeading(batch.task.worktree.verify ?? '')) return;
-      this.#pastSetup.add(build);
+      this.#verifyStarts.set(build, this.#clock.now());
       if (this.#endsWithSetup) void this.#outage.end();
     }, ahead);
+    void build.done.then(() => {
+      const startedAt = this.#verifyStarts.get(build);
+      if (startedAt !== undefined) this.#verifyDurations.set(build, Math.round(this.#clock.now() - startedAt));
+    });
+  }
+
+  /** Sends pending output, and the duration of a pass for this holder and later ones. */
+  #reportEnd(build: Build, { level = 0 }: QueueView): Promise<void> {
+    const durationMs = build.end?.kind === 'passed' ? this.#verifyDurations.get(build) : undefined;
+    if (durationMs === undefined || level < UNATTENDED_LEVEL) return this.#hold.flush();
+    return this.#hold.report({ verifyTime: { taskId: build.batch.task.taskId, durationMs } });
   }
 
   /** Work that conflicts with other work of its batch stays in the queue, because that work may yet be rejected. */
@@ -174,7 +190,7 @@ class Driver {
   async #conclude(build: Build, view: QueueView): Promise<undefined> {
     const { batch, end, stacked } = build;
     if (end?.kind === 'error') throw end.error;
-    await this.#hold.flush();
+    await this.#reportEnd(build, view);
     const failed = end?.kind === 'failed' ? end : undefined;
     const failure = failed?.failure;
     if (batch.requests.length === 0) {
@@ -222,11 +238,13 @@ class Driver {
     await log.execute({ kind: 'reject-merge', ...fence, taskId, index, rejection }).catch(ifCode('WRONG_STATE'));
   }
 
-  /** Until the queue has changed or a build has ended. */
-  async #wait({ changed }: QueueReading): Promise<undefined> {
+  /** Until the queue has changed, a build has ended, or the time of `step` is over. */
+  async #wait({ changed }: QueueReading, step?: PolicyStep): Promise<undefined> {
     const over = new AbortController();
     const running = this.#builds.filter(({ end }) => end === undefined).map(({ done }) => done);
-    await Promise.race([changed(AbortSignal.any([this.#hold.signal, over.signal])), ...running]);
+    const timeouts =
+      step?.kind === 'wait' && step.forMs !== undefined ? [pause(this.#clock, step.forMs, over.signal)] : [];
+    await Promise.race([changed(AbortSignal.any([this.#hold.signal, over.signal])), ...running, ...timeouts]);
     over.abort();
   }
 
@@ -238,14 +256,13 @@ class Driver {
 
   /** Builds that have passed are kept, so an unreachable remote costs no further run of `verify`. */
   async #backOff(error: unknown): Promise<'stop' | undefined> {
-    const { clock = systemClock } = this.#options;
     const { report, signal } = this.#hold;
     if (signal.aborted || hasCode(error, 'STALE_FENCE')) return 'stop';
     const outage = outageOf(error);
     if (outage === undefined && !(error instanceof SwarmError)) throw error;
     const broken = this.#builds.findIndex(({ end }) => end === undefined || end.kind === 'error');
     const [first] = this.#builds;
-    const isPastSetup = first !== undefined && this.#pastSetup.has(first);
+    const isPastSetup = first !== undefined && this.#verifyStarts.has(first);
     if (broken !== -1) await this.#abortFrom(broken);
     this.#endsWithSetup = broken === 0 && !isPastSetup && outage?.cause !== 'disk';
     if (outage !== undefined) return (await this.#outage.pause(outage)) ? undefined : 'stop';
@@ -255,7 +272,7 @@ class Driver {
     const keepsReason = this.#isOutageShown && isRetriable(error);
     // The log rejects a decision for work that has just left the queue, which is no delay.
     if (!keepsReason && !hasCode(error, 'WRONG_STATE')) await report({ waitsFor }).catch(() => undefined);
-    await pause(clock, outageDelayMs(this.#errors, 0), signal);
+    await pause(this.#clock, outageDelayMs(this.#errors, 0), signal);
     // No other worker can take the queue while the log does not answer.
     return this.#errors < MAX_ERRORS || isRetriable(error) ? undefined : 'stop';
   }

@@ -63,3 +63,6 @@ export const AND_RETRY = 'and retry the task';
 export function withoutWorkerSteps(reason: string): string {
   return reason.replace(` ${AND_RESTART}`, '').replace(` ${AND_RETRY}`, '');
 }
+
+/** Of a task that has released its agent for checks, and needs one again. */
+export const WAITING_FOR_AGENT = 'waiting for a free agent';

@@ -26,7 +26,7 @@ import { whyNoDirectory } from '../../worktree/open/directory.ts';
 import { readRecord } from '../../worktree/record.ts';
 import { pushTask } from '../../worktree/result/remote.ts';
 import { guardCommit, takeSharedStateNotes } from '../../worktree/shared-state/guard.ts';
-import { endDaemons } from '../../worktree/steps/daemons.ts';
+import { endDaemons, hasDaemons } from '../../worktree/steps/daemons.ts';
 import { requireSpace } from '../../worktree/steps/outages.ts';
 import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
 import { ownStart } from '../../worktree/task-start.ts';
@@ -68,6 +68,11 @@ type RoundResult = Partial<ExecutionResult> & Pick<ExecutionResult, 'output'>;
 
 /** Conflicts in a row that are resolved without the agent, such as those in lock files. */
 const MAX_AUTOMATIC_MERGES = 20;
+/**
+ * How long checks keep the agent if a model may be needed next: for a refused commit, or for the review. A task that
+ * released it for a moment could wait for the whole round of another one.
+ */
+const KEEP_AGENT_MS = { forCommit: 2_000, forReview: 10_000 } as const;
 
 /** Takes the work in a task's worktree through the merge queue. Instances and claimants both use it. */
 export class Delivery {
@@ -172,6 +177,7 @@ export class Delivery {
     const { task } = this.#attempt;
     let passed: Pass | undefined;
     for (let merges = 0; ; merges += 1) {
+      await this.#beginChecks(round);
       await this.#refresh();
       const commit = await despiteOutages(this.#attempt, () => this.#commit(round));
       await this.noteSharedState();
@@ -187,12 +193,20 @@ export class Delivery {
     }
   }
 
+  async #beginChecks({ usage }: RoundResult): Promise<void> {
+    const { capacity, reviewer, worktree } = this.#attempt;
+    await capacity.beginChecks(usage);
+    // Daemons may hold ports that the `setup` of the next task needs.
+    if ((await readRecord(worktree.record))?.needsDaemons && (await hasDaemons(worktree))) return;
+    capacity.releaseAfter(reviewer === undefined ? KEEP_AGENT_MS.forCommit : KEEP_AGENT_MS.forReview);
+  }
+
   async #submitRound(commit: string, round: RoundResult, passed: Pass | undefined): Promise<Verdict> {
     this.#result = this.#submitted = resultOfCommit(round.result, this.#submitted);
     const result = { ...round, ...present({ result: this.#result }) };
     let verdict = await this.#submit(commit, result, passed);
     if (isUnchecked(verdict)) {
-      // The gate may now need the reviewer or the agent.
+      // Otherwise all tasks of a returned batch would run their earlier tests at once.
       await this.#attempt.merger.untilResumed(this.#attempt.worktree.place);
       verdict = await this.#submit(commit, result);
     }
@@ -216,8 +230,9 @@ export class Delivery {
     rejection,
     message,
   }: Pick<Retry, 'rejection'> & { readonly message: string | undefined }): Promise<string | undefined> {
-    const { merger, worktree } = this.#attempt;
+    const { capacity, merger, worktree } = this.#attempt;
     if (rejection) await merger.untilResumed(worktree.place);
+    await capacity.acquire('round');
     const conflicts = (rejection && (await this.#catchUp(rejection))) || [];
     const failure = await setUpWorktree(this.#attempt, 'used');
     const texts = conflicts.length > 0 ? [conflictText(conflicts)] : [message, failure && setupText(failure)];
@@ -228,8 +243,9 @@ export class Delivery {
 
   /** For a command: waits for free capacity, and discards its work so that it can run on the merged files. */
   async beginAgain(): Promise<void> {
-    const { merger, signal, spec, worktree } = this.#attempt;
+    const { capacity, merger, signal, spec, worktree } = this.#attempt;
     await merger.untilResumed(worktree.place);
+    await capacity.acquire('round');
     const head = await this.#refresh();
     await this.endDaemons();
     await beginAgain(worktree, { head, base: spec.base, signal });
@@ -278,8 +294,9 @@ export class Delivery {
 
   /** `known`: the decision of the gate, if it still applies. */
   async #submit(tip: string, result: RoundResult, known?: Pass): Promise<Verdict> {
-    const { lease, merger, signal, spec, task, worktree } = this.#attempt;
+    const { capacity, lease, merger, reviewer, signal, spec, task, worktree } = this.#attempt;
     const { base, remote } = spec;
+    await this.#beginChecks(result);
     const start = await ownStart(worktree, tip);
     const {
       commit,
@@ -288,6 +305,7 @@ export class Delivery {
     } = await despiteOutages(this.#attempt, () => holdBack(this.#attempt, { commit: tip, start }));
     if (commit !== tip) await setCheckpoint(worktree);
     if (warning !== undefined) return { kind: 'retry', about: 'held', code: 'COMMIT_REFUSED', ...warning };
+    if (reviewer === undefined) await capacity.release();
     const described = await this.#describe(start, commit);
     if (remote !== undefined && held === undefined) {
       await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
@@ -299,6 +317,7 @@ export class Delivery {
       (await passGate(this.#attempt, { ...order, mayDefer: this.#mayDefer, work: described }));
     if (gate.kind !== 'pass') return gate;
     this.#passed = gate;
+    await capacity.release();
     const work = { ...described, checks: gate.checks };
     const files = () => changedPaths(worktree, commit);
     const reserved = await lease.mergeLock.waitForFiles(files, { signal, timeoutMs: this.#reservedTimeoutMs });
@@ -330,6 +349,7 @@ export class Delivery {
     const result = { ...reportOfRound(round), hooks: [...host.hooks], work: round.work, requested: request };
     // Watchers should read the verdict before the work is queued.
     if (this.#attempt.reviewer !== undefined) await lease.flushProgress();
+    await this.#attempt.capacity.endChecks();
     const merge = () => merger.merge(worktree.place, { ...result, commentsUpTo: lease.commentsUpTo });
     const errorOf = (verdict: MergeVerdict) => ({
       error: verdict.kind === 'merged' ? undefined : verdict.rejection.reason,

@@ -14,6 +14,7 @@ import type { Review } from '../../tasks/task/evidence.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
 import { exhaustion, type Usage } from '../../tasks/task/usage.ts';
 import { diffId, isRestackOf } from '../../worktree/diff/review-diff.ts';
+import type { AttemptCapacity } from '../capacity.ts';
 import { budgetOf, type CallSetting, callReviewer, newCallId, type ReviewCall } from './call.ts';
 import type { ConsultedAgent } from './consultation.ts';
 import { changesMessage, verdictLine, verdictText } from './messages.ts';
@@ -40,6 +41,7 @@ export class ReviewerOnHold extends Error {
 export interface TaskReviewerOptions extends Omit<CallSetting, 'fence'> {
   readonly claim: TaskFence;
   readonly log: CommandLog;
+  readonly capacity: Pick<AttemptCapacity, 'acquire'>;
   readonly measure: Measure;
   /** What a usage limit or a missing login does. `release` throws `ReviewerOnHold`. */
   readonly onHold: 'escalate' | 'release';
@@ -130,6 +132,8 @@ export class TaskReviewer implements Reviewer {
       const task = await this.#options.task();
       const exhausted = exhaustion(spent, budgetOf(task));
       if (exhausted !== undefined) return { error: `the task's budget is exhausted: ${exhausted}` };
+      // After `start-review`, so that the agent's work is not redone if the lease ends during this wait.
+      await this.#options.capacity.acquire('checks');
       missing = await this.#call({ order, task, spent, error: missing?.error }, diff).catch((error: unknown) => {
         if (signal.aborted || !hasCode(error, 'BAD_INPUT')) throw error;
         return { error: error.message, isFinal: isGitRefusal(error) };

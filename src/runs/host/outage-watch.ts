@@ -2,7 +2,7 @@
 import type { Clock } from '../../node/port.ts';
 import { durationText } from '../../protocol/duration.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { isOutageReason } from '../../protocol/reasons.ts';
+import { isOutageReason, WAITING_FOR_AGENT } from '../../protocol/reasons.ts';
 import { isActive } from '../../tasks/run/completion.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import type { RunEvent } from './events.ts';
@@ -73,7 +73,9 @@ export class OutageWatch {
     const { limitMs, onLimit, readQueued } = this.#options;
     const queued = this.#overdueReason() !== undefined && this.#working.size > 0 ? await readQueued() : [];
     // With a reason, such a task waits for an agent or for another repair, which the outage may hold up.
-    const areBlocked = [...this.#working].every(([id, why]) => why !== '' && queued.includes(id));
+    const areBlocked = [...this.#working].every(
+      ([id, why]) => why === WAITING_FOR_AGENT || (why !== '' && queued.includes(id)),
+    );
     const isIdle = areBlocked && !this.#hasWorkedSinceCheck;
     const reason = this.#overdueReason();
     this.#hasWorkedSinceCheck = false;

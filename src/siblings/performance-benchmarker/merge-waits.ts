@@ -24,7 +24,7 @@ export class MergeWaits {
 
   /** Undefined if neither the queue nor a delay of its attempt holds up the task. */
   of(task: TaskRecord): MergeWait | undefined {
-    const { id, merge, reason, stage } = task;
+    const { capacity, id, merge, reason, stage } = task;
     const queue = this.#queueOf(task);
     if (merge?.status === 'deferred')
       return {
@@ -42,9 +42,13 @@ export class MergeWaits {
       const what = `the base to pass: ${queue?.view.failure ?? reason}`;
       return { cause: 'merge', what, advice: 'add a task that fixes the base: raft-manager task add' };
     }
-    if (merge?.status === 'returned' && leaseOf(task) !== undefined) {
+    if ((merge?.status === 'returned' && leaseOf(task) !== undefined) || capacity?.isAwaited) {
       const advice = 'it gets the next free agent, before any new task';
-      return { cause: 'instance', what: 'a free agent to revise rejected work', advice };
+      return {
+        cause: 'instance',
+        what: `a free agent to ${stage === 'review' ? 'review its' : 'revise rejected'} work`,
+        advice,
+      };
     }
     // While its agent revises, the reason of a task is that of the rejection.
     if (stage === undefined || reason === '' || reason === merge?.rejection?.reason) return undefined;

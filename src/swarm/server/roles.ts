@@ -63,6 +63,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'release-reservation': 'work',
   'session-open': 'work',
   'report-phase': 'work',
+  'report-capacity': 'work',
   'start-review': 'work',
   'record-review': 'work',
   'record-delivery': 'work',

@@ -6,7 +6,7 @@ import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from '../t
 import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
 import { agentResult, checks, review, reviewSpec, testCounts } from './evidence-codec.ts';
-import { REJECTION_CODES, type Rejection, type RequestedWork, type Rewrite } from './queue-command.ts';
+import { REJECTION_CODES, type Rejection, type RequestedWork, type Rewrite, type VerifyTime } from './queue-command.ts';
 import {
   binary,
   type FieldShapes,
@@ -152,6 +152,7 @@ const rejection = record<Rejection>(
   { code: oneOf(...REJECTION_CODES), reason: text, output: text, head: text },
   { ignored: texts, isBaseRed: (value) => value === true, isUnchecked: (value) => value === true },
 );
+const verifyTime = record<VerifyTime>({ taskId: text, durationMs: natural });
 const base = record<{ commit: string; failure?: string }>({ commit: text }, { failure: text });
 
 /** The required and the optional fields of each kind of command; the compiler checks that none is missing. */
@@ -227,6 +228,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'land-run': [{ runId: text, result: runResult }],
   'delete-run': [{ runId: text }],
   'report-phase': [{ ...fenced, phase: oneOf('setup', 'working', 'review') }, { waitsFor: text }],
+  'report-capacity': [{ ...fenced, use: oneOf('checks', 'none', 'round') }, { usage }],
   enqueue: [{ ...fenced, ...attempt, work, requested, commentsUpTo: natural }, reported],
   'start-review': [
     { ...fenced, commit: text, output: text, commentsUpTo: natural },
@@ -239,7 +241,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   withdraw: [fenced],
   'start-queue': [{ queue: text, head: text }, { task: taskFence }],
   'take-queue': [{ queue: text, holder: text }],
-  'report-queue': [queueFence, { verifying: texts, waitsFor: text, base, output: text }],
+  'report-queue': [queueFence, { verifying: texts, waitsFor: text, base, verifyTime, output: text }],
   'release-queue': [queueFence],
   'expire-queue': [{ ...queueFence, renewedAt: positive }],
   'decide-merge': [

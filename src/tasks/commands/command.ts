@@ -6,7 +6,7 @@ import type { ReviewCommandFields, ReviewResultValues } from '../task/review-rec
 import type { SandboxSpec } from '../task/sandbox.ts';
 import type { Usage, UsageLimits } from '../task/usage.ts';
 import type { WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
-import type { QueueCommandFields, QueueResultValues, RequestedWork, RequestId } from './queue-command.ts';
+import type { CapacityUse, QueueCommandFields, QueueResultValues, RequestedWork, RequestId } from './queue-command.ts';
 
 /**
  * The commands in the task log, and the machine's answers.
@@ -190,6 +190,8 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
   readonly progress: TaskFence & { readonly text: string };
   /** What an attempt is doing. `waitsFor`: why it cannot progress. Also renews the lease. */
   readonly 'report-phase': TaskFence & { readonly phase: 'setup' | 'working' | 'review'; readonly waitsFor?: string };
+  /** Releases an attempt's agent, or asks for one. It has none while `QueueView.awaitingAgent` lists its task. */
+  readonly 'report-capacity': TaskFence & { readonly use: CapacityUse; readonly usage?: Usage };
   /** Puts the work of an attempt into its merge queue. `commentsUpTo`: the log index of the last comment it has received. */
   readonly enqueue: TaskFence &
     AttemptResult & { readonly work: WorktreeResult; readonly requested: RequestedWork; readonly commentsUpTo: number };
@@ -395,6 +397,7 @@ export interface ResultValues extends QueueResultValues, ReviewResultValues {
   readonly 'save-turn': TaskFence & { readonly state: 'running' | 'parked' };
   readonly progress: TaskFence;
   readonly 'report-phase': TaskFence;
+  readonly 'report-capacity': TaskFence;
   readonly enqueue: RequestId;
   readonly withdraw: TaskFence;
   /** `next`: a lease on another task, which the holder works on from now on. Absent: none was asked for, or is ready for it. */

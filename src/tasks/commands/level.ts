@@ -45,6 +45,7 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'land-run': RUN_LEVEL,
   'delete-run': RUN_LEVEL,
   'report-phase': QUEUE_LEVEL,
+  'report-capacity': UNATTENDED_LEVEL,
   'start-review': QUEUE_LEVEL,
   'record-review': QUEUE_LEVEL,
   enqueue: QUEUE_LEVEL,
@@ -117,6 +118,8 @@ function usesUnattendedFields(command: TaskCommand): boolean {
       return 'hardBudget' in command;
     case 'report-phase':
       return command.phase === 'review';
+    case 'report-queue':
+      return 'verifyTime' in command;
     case 'land-run':
       return 'setup' in command.result;
     default:

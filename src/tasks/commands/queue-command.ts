@@ -71,6 +71,21 @@ export interface Rejection {
   readonly isUnchecked?: true;
 }
 
+/**
+ * What an attempt needs an agent for.
+ *
+ * - `checks`: its agent has finished, but a review or quick feedback may follow.
+ * - `none`: it is in checks that call no model.
+ * - `round`: its agent works again.
+ */
+export type CapacityUse = 'checks' | 'none' | 'round';
+
+/** How long the latest passing run of `verify` in a queue took, and whose command it was. From level 7. */
+export interface VerifyTime {
+  readonly taskId: string;
+  readonly durationMs: number;
+}
+
 /** A commit and the commit that replaces it. */
 export interface Rewrite {
   readonly from: string;
@@ -95,6 +110,7 @@ export interface QueueCommandFields {
     readonly waitsFor?: string;
     /** The outcome of verifying the head alone. */
     readonly base?: { readonly commit: string; readonly failure?: string };
+    readonly verifyTime?: VerifyTime;
     /** Output of `setup` and `verify`, for watchers; not stored. */
     readonly output?: string;
   };

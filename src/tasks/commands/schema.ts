@@ -215,6 +215,12 @@ const queueCommands = [
     waitsFor: line.exactOptional(),
   }),
   z.strictObject({
+    kind: z.literal('report-capacity'),
+    ...fenced,
+    use: z.enum(['checks', 'none', 'round']),
+    usage: usageSchema.exactOptional(),
+  }),
+  z.strictObject({
     kind: z.literal('enqueue'),
     ...fenced,
     ...attemptResult,
@@ -260,6 +266,7 @@ const queueCommands = [
     ...fencedQueue,
     verifying: z.array(taskId).max(limits.MAX_LIVE_TASKS).exactOptional(),
     waitsFor: line.exactOptional(),
+    verifyTime: z.strictObject({ taskId, durationMs: z.int().min(0) }).exactOptional(),
     base: z.strictObject({ commit: commitId, failure: line.exactOptional() }).exactOptional(),
     output: z.string().min(1).max(limits.MAX_PROGRESS_CHARS).exactOptional(),
   }),

@@ -164,6 +164,7 @@ function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.notes !== after.notes) hash.value(after.notes.at(-1));
   if (before?.granted !== after.granted) hash.value({ granted: after.granted });
   if (before?.reviewDropped !== after.reviewDropped) hash.value({ reviewDropped: after.reviewDropped });
+  if (before?.capacity !== after.capacity) hash.value({ capacity: after.capacity });
   foldWork(hash, before, after);
 }
 

@@ -3,8 +3,9 @@ import type { Entry } from '../../protocol/state.ts';
 import { decodeEnvelope } from '../commands/codec.ts';
 import type { AccountHold, CommandOf, Envelope, TaskCommand, TaskResult } from '../commands/command.ts';
 import { isKnownAt, raiseLevel } from '../commands/level.ts';
+import { grantCapacity, reportCapacity } from '../queue/capacity.ts';
 import { decideLanding, decideMerge, recordMerge, rejectMerge } from '../queue/merge-decision.ts';
-import { enqueue, reportPhase, resumeReturned, withdraw } from '../queue/merge-request.ts';
+import { enqueue, reportPhase, withdraw } from '../queue/merge-request.ts';
 import { endIdleDelays, expireQueue, releaseQueue, reportQueue, startQueue, takeQueue } from '../queue/queue-lease.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from '../queue/queue-view.ts';
@@ -267,7 +268,7 @@ export class TaskMachine {
     return this.#state.index.heldBy(holder);
   }
 
-  /** The number of tasks that use the capacity of an instance: its own, except those in a merge queue. */
+  /** The number of tasks that use the capacity of an instance. See `MergeIndex.loadOf`. */
   loadOf(instanceId: string): number {
     return this.#state.index.merges.loadOf(instanceId);
   }
@@ -369,7 +370,7 @@ function perform(change: Change, command: TaskCommand): TaskResult {
   const handle = HANDLERS[command.kind] as (change: Change, command: TaskCommand) => TaskResult;
   const resolved = resolveTasks(change.state, command);
   const result = 'ok' in resolved ? resolved : handle(change, resolved);
-  resumeReturned(change);
+  grantCapacity(change);
   updateRepairTurns(change);
   endIdleDelays(change);
   forgetOldest(change);
@@ -420,6 +421,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'land-run': landRun,
   'delete-run': deleteRun,
   'report-phase': reportPhase,
+  'report-capacity': reportCapacity,
   'start-review': startReview,
   'record-review': recordReview,
   'record-delivery': recordDelivery,

@@ -1,6 +1,6 @@
 import { MAX_BATCH } from '../../protocol/limits.ts';
 import type { CommandOf, NextTask, Refusal, ResultValues, TaskFence, TaskResult } from '../commands/command.ts';
-import { resumeReturned } from '../queue/merge-request.ts';
+import { grantCapacity } from '../queue/capacity.ts';
 import { isInQueue } from '../queue/queue-record.ts';
 import { RUN_LEVEL } from '../run/run.ts';
 import { grantLease } from '../task/lease.ts';
@@ -258,7 +258,7 @@ export function grantNext(
 ): ResultValues['claim'] | undefined {
   const { state, index: fence } = change;
   if (whyHeldBack(state, runId) !== undefined || isFull(change)) return undefined;
-  resumeReturned(change);
+  grantCapacity(change);
   const instance = state.instances.get(holder);
   const able = capabilities === undefined ? instance?.capabilities : [...capabilities, PROMPT_WORK];
   const record = state.tasks.get((able && bestReady(state, able, runId)) ?? '');

@@ -4,13 +4,14 @@ const NO_IDS: ReadonlySet<string> = new Set();
 
 /** The part of `TaskIndex` that concerns merge queues and the capacity of instances. Its sets have no defined order. */
 export class MergeIndex {
-  /** Tasks whose attempts wait for capacity to revise rejected work. */
-  readonly returned = new Set<string>();
+  /** Tasks whose attempts wait for capacity for a review or another round. */
+  readonly awaitingAgent = new Set<string>();
   readonly #requests = new Map<string, Set<string>>();
   readonly #repairs = new Map<string, number>();
   readonly #unfinished = new Map<string, number>();
   readonly #tasks = { strict: new Map<string, number>(), other: new Map<string, number>() };
   readonly #load = new Map<string, number>();
+  readonly #released = new Map<string, number>();
 
   /** The tasks of a queue that have a request. */
   requestsIn(queue: string): ReadonlySet<string> {
@@ -36,22 +37,35 @@ export class MergeIndex {
     return this.#tasks[sandbox].get(queue) ?? 0;
   }
 
-  /** The number of tasks that use the capacity of an instance. Work in a merge queue uses none. */
+  /**
+   * The number of tasks that use the capacity of an instance. Work in a merge queue uses none, and neither does one task
+   * that has released its agent for checks. Further ones do, or slow checks would pile up, each with a checkout.
+   */
   loadOf(instanceId: string): number {
-    return this.#load.get(instanceId) ?? 0;
+    return (this.#load.get(instanceId) ?? 0) - (this.#released.has(instanceId) ? 1 : 0);
   }
 
   /** Adds a record (1) or removes it (-1). */
   count(record: TaskRecord, sign: 1 | -1): void {
-    const { merge, phase, spec } = record;
-    const holder = leaseOf(record)?.holder;
-    const isWorking = merge === undefined || merge.status === 'revising';
-    if (holder !== undefined && isWorking) add(this.#load, merge?.slot ?? holder, sign);
+    const { phase, spec } = record;
+    this.#countLoad(record, sign);
     if (spec.worktree === undefined) return;
     const queue = spec.worktree.run;
     add(this.#tasks[spec.sandbox === 'strict' ? 'strict' : 'other'], queue, sign);
     if (!isFinished(phase.state)) add(this.#unfinished, queue, sign);
     this.#countRequest(record, queue, sign);
+  }
+
+  #countLoad(record: TaskRecord, sign: 1 | -1): void {
+    const { capacity, id, merge } = record;
+    const holder = leaseOf(record)?.holder;
+    if (holder === undefined) return;
+    if (capacity?.isAwaited || merge?.status === 'returned') this.awaitingAgent[sign === 1 ? 'add' : 'delete'](id);
+    else if (merge === undefined || merge.status === 'revising') {
+      const slot = capacity?.slot ?? merge?.slot ?? holder;
+      add(this.#load, slot, sign);
+      if (capacity?.use === 'none') add(this.#released, slot, sign);
+    }
   }
 
   #countRequest(record: TaskRecord, queue: string, sign: 1 | -1): void {
@@ -61,7 +75,6 @@ export class MergeIndex {
     const requests = this.#requests.get(queue) ?? new Set();
     const change = sign === 1 ? 'add' : 'delete';
     requests[change](id);
-    if (leaseOf(record) !== undefined && merge.status === 'returned') this.returned[change](id);
     if (requests.size === 0) this.#requests.delete(queue);
     else this.#requests.set(queue, requests);
   }

@@ -1,5 +1,6 @@
 /** Chooses what the holder of a merge queue verifies or rejects next. */
 
+import type { Millis } from '../../protocol/ids.ts';
 import { MAX_MERGE_BATCH } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { hasHeldPort } from '../../protocol/reasons.ts';
@@ -24,7 +25,8 @@ export interface Batch {
 export type PolicyStep =
   | { readonly kind: 'verify'; readonly batch: Batch }
   | { readonly kind: 'reject'; readonly request: RequestView; readonly rejection: Rejection }
-  | { readonly kind: 'wait' };
+  /** `forMs`: ask again after this time, even if the queue has not changed. */
+  | { readonly kind: 'wait'; readonly forMs?: Millis };
 
 /** Whether `candidate` shows no failure that `base` lacks. */
 type FailsAlike = (base: Failure, candidate: Failure) => boolean;
@@ -39,6 +41,8 @@ interface Trial {
 
 const FIRST_WINDOW = 32;
 const GROWTH = 1.5;
+/** The share of the duration of `verify` for which a request may wait for others. */
+const WAIT_SHARE = 0.5;
 /** On a failing base, each request of a set up to this size is left out once. */
 const MAX_LEFT_OUT = 8;
 /** A command that reads one of these variables checks one task. */
@@ -55,14 +59,17 @@ export const UNCHECKED: Failure = {
 };
 
 /**
- * Batches whatever waits, halves a batch that fails or loses tests, and rejects work that fails twice alone on a base that
- * passes. The size of a batch is halved after a failure and grows after a pass, so frequent failures cost about what a serial
- * queue costs. Nothing here is replicated: a new holder starts with a new policy.
+ * Batches whatever waits or is about to, halves a batch that fails or loses tests, and rejects work that fails twice alone on
+ * a base that passes. The size of a batch is halved after a failure and grows after a pass, so frequent failures cost about
+ * what a serial queue costs. Nothing here is replicated: a new holder starts with a new policy.
  */
 export class MergePolicy {
   readonly #failsAlike: FailsAlike;
   #window = FIRST_WINDOW;
   #hasCheckedBase = false;
+  #now: Millis = 0;
+  /** By the index of a request: when it was first seen, until it is part of a batch. */
+  #arrivals = new Map<number, Millis | 'batched'>();
   /** The groups whose base was verified after the latest failure of their work. */
   readonly #recentBases = new Set<string>();
   /** The head that the next three fields are about. */
@@ -74,6 +81,12 @@ export class MergePolicy {
 
   constructor(failsAlike: FailsAlike) {
     this.#failsAlike = failsAlike;
+  }
+
+  /** Must be called for every reading of the queue, also while batches run. `now`: of any monotonic clock. */
+  observe({ requests }: QueueView, now: Millis): void {
+    this.#now = now;
+    this.#arrivals = new Map(requests.map(({ index }) => [index, this.#arrivals.get(index) ?? now]));
   }
 
   /** `running`: the batches being verified, each on top of the one before. The next batch is stacked on them. */
@@ -93,8 +106,30 @@ export class MergePolicy {
     // A batch on top of one that is likely to fail is wasted.
     if (running.length > 0 && (hasFailed || isRed)) return WAIT;
     if (isRed) return withFreshSetup(this.#onRedBase(queue, { base, first }));
-    if (!hasFailed) return verify(batchFrom(waiting, this.#window));
+    if (!hasFailed) return this.#gather(queue, waiting);
     return base === undefined ? { kind: 'verify', batch: batchOf(first, []) } : this.#split(queue, first);
+  }
+
+  #gather(queue: QueueView, waiting: readonly RequestView[]): PolicyStep {
+    const requests = batchFrom(waiting, this.#window);
+    // Work that cannot join this batch would be delayed for nothing.
+    const forMs = requests.length < waiting.length ? 0 : this.#remainingWait(queue, requests);
+    if (forMs > 0) return { kind: 'wait', forMs };
+    for (const { index } of requests) this.#arrivals.set(index, 'batched');
+    return verify(requests);
+  }
+
+  /** Counts from the arrival of the oldest request, so later ones cannot extend it, and time behind a batch is included. */
+  #remainingWait({ checking = [], timed, verifyTime, waitsFor }: QueueView, requests: readonly RequestView[]): Millis {
+    const [first] = requests;
+    if (first === undefined || verifyTime === undefined || timed === undefined) return 0;
+    const arrivedAt = this.#arrivals.get(first.index);
+    const isFull = requests.length >= Math.min(this.#window, first.worktree.batch ?? MAX_MERGE_BATCH);
+    // A repair defers other work, and an outage ends only with a try.
+    const isUrgent = waitsFor !== undefined || requests.some(({ repair }) => repair !== undefined);
+    if (typeof arrivedAt !== 'number' || isFull || isUrgent || checkKey(timed) !== checkKey(first)) return 0;
+    const mayGrow = checking.some((task) => groupOf({ ...task, work: first.work }) === groupOf(first));
+    return mayGrow ? arrivedAt + Math.floor(verifyTime.durationMs * WAIT_SHARE) - this.#now : 0;
   }
 
   /**

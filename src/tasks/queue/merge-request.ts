@@ -6,7 +6,6 @@ import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import type { Rejection } from '../commands/queue-command.ts';
 import { accept, type Change, findHeld, putTask, refuse } from '../machine/change.ts';
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
-import type { Instance, MachineState } from '../machine/state.ts';
 import { renewed } from '../task/lease.ts';
 import { hasMessageAfter } from '../task/note.ts';
 import { whyUnreviewed } from '../task/review.ts';
@@ -42,7 +41,8 @@ export function enqueue(change: Change, command: CommandOf<'enqueue'>): TaskResu
     result,
     ...present({ repair: earlier?.repair }),
   };
-  const counted = usage === undefined ? held.record : countUsage(change, held.record, { fence, usage });
+  const { capacity: _freed, ...counted } =
+    usage === undefined ? held.record : countUsage(change, held.record, { fence, usage });
   const record = {
     ...withoutPendingReview(counted),
     phase: renewed(phase, index),
@@ -104,29 +104,4 @@ export function returnWork(change: Change, record: Requester, rejection: Rejecti
   }
   const returned = { ...withRepairTurn(merge, rejection), status: 'returned', rejection } as const;
   putTask(change, { ...record, merge: returned, reason: rejection.reason });
-}
-
-/**
- * Lets attempts with rejected work continue, as far as capacity is free. Runs after every command, so no new task is
- * assigned first. The conversation stays on its instance, even if the capacity is that of an idle one.
- */
-export function resumeReturned(change: Change): void {
-  const { index, tasks } = change.state;
-  if (index.merges.returned.size === 0) return;
-  const records = [...index.merges.returned].flatMap((id) => tasks.get(id) ?? []);
-  for (const record of records.sort((a, b) => a.order - b.order)) {
-    const holder = leaseOf(record)?.holder;
-    const slot = holder === undefined ? undefined : freeSlotFor(change.state, holder);
-    if (record.merge === undefined || slot === undefined) continue;
-    const merge = { ...record.merge, status: 'revising', ...(slot === holder ? {} : { slot }) } as const;
-    putTask(change, { ...record, merge });
-  }
-}
-
-function freeSlotFor({ index, instances }: MachineState, holder: string): string | undefined {
-  const own = instances.get(holder);
-  const hasRoom = ({ capacity, id }: Instance): boolean => index.merges.loadOf(id) < capacity;
-  // A claimant decides by itself how much it does concurrently.
-  if (own === undefined || own.capacity === 0 || hasRoom(own)) return holder;
-  return [...instances.values()].find((other) => other.runKey === own.runKey && hasRoom(other))?.id;
 }

@@ -40,13 +40,13 @@ export function takeQueue(change: Change, { holder, queue: name }: CommandOf<'ta
 export function reportQueue(change: Change, command: CommandOf<'report-queue'>): TaskResult<'report-queue'> {
   const held = findQueue(change.state, command);
   if ('ok' in held) return held;
-  const { base, output, verifying, waitsFor = held.waitsFor ?? '' } = command;
+  const { base, output, verifying, verifyTime, waitsFor = held.waitsFor ?? '' } = command;
   if (verifying !== undefined) markVerifying(change, held.name, verifying);
   if (output !== undefined) emitOutput(change, held, output);
   const isDelayNew = waitsFor !== (held.waitsFor ?? '');
   if (isDelayNew) explainDelay(change, held.name, waitsFor);
   const { waitsFor: _replaced, ...rest } = held;
-  const queue = { ...rest, ...present({ waitsFor: waitsFor || undefined }) };
+  const queue = { ...rest, ...present({ verifyTime, waitsFor: waitsFor || undefined }) };
   const renewed = { ...queue, lease: { ...held.lease, renewedAt: change.index } };
   if (base?.commit === held.head) putBase(change, renewed, base.failure);
   else putQueue(change, renewed, isDelayNew ? {} : undefined);

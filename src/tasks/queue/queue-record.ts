@@ -1,6 +1,6 @@
 /** A merge queue, and the request of a task to be merged, as the log stores them. */
 import type { AttemptResult } from '../commands/command.ts';
-import type { Rejection, RequestedWork, Rewrite } from '../commands/queue-command.ts';
+import type { CapacityUse, Rejection, RequestedWork, Rewrite, VerifyTime } from '../commands/queue-command.ts';
 import type { WorktreeResult } from '../task/worktree.ts';
 
 /** First level with merge queues. */
@@ -27,6 +27,7 @@ export interface QueueRecord {
   readonly verified: boolean;
   /** How `head` fails `verify`. */
   readonly failure?: string;
+  readonly verifyTime?: VerifyTime;
   /** The head before the latest restack. */
   readonly replaced?: string;
   /** `fence` and `renewedAt` are log indexes, as in the lease of a task. */
@@ -89,6 +90,15 @@ export interface MergeRequest {
   };
   /** When it was first deferred, in the time of the log. */
   readonly deferredAt?: number;
+}
+
+/** The latest `report-capacity` of an attempt, until its work enters the queue or its lease ends. */
+export interface CapacityRecord {
+  readonly use: CapacityUse;
+  /** It has released its agent, and waits for another. */
+  readonly isAwaited?: true;
+  /** The instance whose capacity it was granted after waiting. Overrides `MergeRequest.slot`. */
+  readonly slot?: string;
 }
 
 /** True for work in the queue that is not being verified. */

@@ -1,6 +1,7 @@
 /** What readers of the log see of a merge queue. */
 
 import { present } from '../../protocol/present.ts';
+import { isOutageReason } from '../../protocol/reasons.ts';
 import type { TaskSpec } from '../commands/command.ts';
 import type { RequestId } from '../commands/queue-command.ts';
 import { MERGE } from '../machine/glob.ts';
@@ -36,8 +37,14 @@ export interface QueueView extends QueueRecord {
   readonly active?: CheckedTask;
   /** Who has reserved `merge`, which pauses the queue. Absent if that is a claimant whose work waits in it. */
   readonly reservedBy?: string;
-  /** The log level. Absent in the answer of a release that does not know level 7. */
+  /** The log level. Absent in the answer of a release that does not know level 7, as are the following. */
   readonly level?: number;
+  /** Tasks whose agents have finished, and whose checks are under way. */
+  readonly checking?: readonly CheckedTask[];
+  /** Ids of the tasks whose attempts wait for capacity. */
+  readonly awaitingAgent?: readonly string[];
+  /** The task of `verifyTime`. */
+  readonly timed?: CheckedTask;
 }
 
 /** A queue as printed by `--json`. */
@@ -73,19 +80,28 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
     const delay = request.status === 'deferred' && { waitsFor: record.reason };
     return checkedTask(record).map((task): RequestView => ({ ...task, ...request, ...delay, outcome: result.work }));
   });
-  let first: TaskRecord | undefined;
-  for (const id of state.index.leased()) {
-    const record = state.tasks.get(id);
-    if (record?.spec.worktree?.run === name && record.order < (first?.order ?? Number.POSITIVE_INFINITY))
-      first = record;
-  }
+  const leased = [...state.index.leased()]
+    .flatMap((id) => state.tasks.get(id) ?? [])
+    .filter(({ spec }) => spec.worktree?.run === name)
+    .sort((a, b) => a.order - b.order);
+  const awaitsAgent = ({ id }: TaskRecord): boolean => state.index.merges.awaitingAgent.has(id);
+  const awaitingAgent = leased.filter(awaitsAgent).map(({ id }) => id);
+  const checking = leased.filter((record) => isChecking(record) && !awaitsAgent(record)).flatMap(checkedTask);
+  const [timed] = checkedTask(state.tasks.get(queue.verifyTime?.taskId ?? ''));
   const lock = [...state.reservations.values()].find(({ paths }) => paths.includes(MERGE))?.holder;
   const isOwn = !state.instances.get(lock ?? '')?.capacity && requests.some(({ lease }) => lease?.holder === lock);
-  const [active] = first === undefined ? [] : checkedTask(first);
-  return { ...queue, level: state.level, requests, ...present({ active, reservedBy: isOwn ? undefined : lock }) };
+  const [active] = checkedTask(leased[0]);
+  const optional = present({ active, timed, reservedBy: isOwn ? undefined : lock });
+  return { ...queue, level: state.level, awaitingAgent, checking, requests, ...optional };
 }
 
-function checkedTask(record: TaskRecord): readonly CheckedTask[] {
+/** A claimant reports only its review. */
+function isChecking({ capacity, reason, stage }: TaskRecord): boolean {
+  return (capacity === undefined ? stage === 'review' : capacity.use !== 'round') && !isOutageReason(reason);
+}
+
+function checkedTask(record: TaskRecord | undefined): readonly CheckedTask[] {
+  if (record === undefined) return [];
   const { attempts, id: taskId, runId } = record;
   const { env, envFrom, worktree } = record.spec;
   const held = leaseOf(record);

@@ -241,7 +241,11 @@ export function endLease(
     ...present({ code, work: result?.work, result: result?.result, denied: result?.denied }),
     ...present({ ungrantable: result?.ungrantable }),
   };
-  const { stage: _ended, ...counted } = usage === undefined ? record : countUsage(change, record, { fence, usage });
+  const {
+    stage: _ended,
+    capacity: _unused,
+    ...counted
+  } = usage === undefined ? record : countUsage(change, record, { fence, usage });
   if (counted.merge?.status !== 'revising') return { ...counted, last };
   const { slot: _freed, ...merge } = counted.merge;
   return { ...counted, last, merge: { ...merge, status: 'returned' } };

@@ -1,7 +1,13 @@
 import { MAX_EARLIER_ATTEMPTS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from '../commands/command.ts';
-import { isDecided, isInQueue, isQueuedForMerge, type MergeRequest } from '../queue/queue-record.ts';
+import {
+  type CapacityRecord,
+  isDecided,
+  isInQueue,
+  isQueuedForMerge,
+  type MergeRequest,
+} from '../queue/queue-record.ts';
 import type { Ungrantable } from './denial.ts';
 import type { AgentResult, Approval, Evidence, Review } from './evidence.ts';
 import { hasMessageAfter, type MessageJson, messagesIn, type Note } from './note.ts';
@@ -147,6 +153,7 @@ export interface TaskRecord {
   readonly changedIndex?: number;
   /** Of an attempt in a worktree that began at level 6, outside the merge queue. */
   readonly stage?: 'setup' | 'working' | 'review';
+  readonly capacity?: CapacityRecord;
   readonly merge?: MergeRequest;
   /** Tasks in the longest chain of its dependents, at most `MAX_CHAIN_LENGTH`. Absent: none was submitted at level 6. */
   readonly chain?: number;

@@ -72,7 +72,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'rejected-work-needs-no-capacity',
     bug: 'an agent revises rejected work although its instance is busy',
-    file: 'tasks/queue/merge-request.ts',
+    file: 'tasks/queue/capacity.ts',
     find: 'index.merges.loadOf(id) < capacity',
     replace: 'index.merges.loadOf(id) <= capacity',
     killedBy: SIMULATOR,

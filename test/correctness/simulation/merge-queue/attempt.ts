@@ -1,5 +1,6 @@
 /** An attempt whose agent is a model: it commits, waits for the verdict of the queue, and revises rejected work. */
 
+import { AttemptCapacity } from '../../../../src/attempt/capacity.ts';
 import type { AttemptOutcome } from '../../../../src/attempt/outcome.ts';
 import type { AttemptRunner } from '../../../../src/attempt/worker/worker-attempt.ts';
 import type { QueueLog } from '../../../../src/merge-queue/port.ts';
@@ -46,6 +47,7 @@ class ModelAttempt {
   readonly #signal: AbortSignal;
   readonly #log: QueueLog;
   readonly #steps: AttemptSteps;
+  readonly #capacity: AttemptCapacity;
   #effect: Effect;
   #feedback: string | undefined;
   #commentsUpTo = 0;
@@ -62,6 +64,13 @@ class ModelAttempt {
     this.#signal = signal;
     this.#log = queues.logOf(QUEUE);
     this.#steps = new AttemptSteps({ ...setting, claim: this.#task, log: this.#log, signal });
+    this.#capacity = new AttemptCapacity({
+      claim: this.#task,
+      clock: setting.host.clock,
+      isEnabled: async () => true,
+      log: this.#log,
+      signal,
+    });
     this.#effect = planned.effect;
   }
 
@@ -74,7 +83,7 @@ class ModelAttempt {
     });
     const told = new Set<Rejection['code']>();
     for (;;) {
-      const { outcome: work, rejection, status } = await this.#deliver(await this.#work());
+      const { outcome: work, rejection, status } = await this.#deliver(await this.#checkedWork());
       if (status === 'merged' || rejection === undefined) {
         await host.step(200, this.#signal);
         return { kind: 'completed', work };
@@ -91,6 +100,29 @@ class ModelAttempt {
       if (code === 'VERIFY_FAILED' && !this.#planned.isStubborn) this.#effect = harmless;
       const { alters: _restored, ...lossless } = this.#effect;
       if (code === 'TESTS_LOST') this.#effect = lossless;
+    }
+  }
+
+  /** Rounds of the agent until one passes its checks, which may outlast the time for which the agent is kept. */
+  async #checkedWork(): Promise<RequestedWork> {
+    const { host, ledger, world } = this.#setting;
+    for (;;) {
+      const requested = await this.#work();
+      if (!world.plan.hasChecks) return requested;
+      await this.#capacity.beginChecks();
+      this.#capacity.releaseAfter(world.chance.pick([0, MAX_AGENT_MS / 2]));
+      await host.step(MAX_AGENT_MS, this.#signal);
+      if (world.chance.happens(0.5)) {
+        await this.#capacity.acquire('checks');
+        const end = ledger.onAgent(this.#task, { name: `review of ${requested.commit}`, commentsUpTo: 0 });
+        await host.step(MAX_AGENT_MS, this.#signal);
+        end();
+      }
+      if (world.chance.happens(0.8)) {
+        await this.#capacity.endChecks();
+        return requested;
+      }
+      await this.#capacity.acquire('round');
     }
   }
 

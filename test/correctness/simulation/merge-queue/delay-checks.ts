@@ -122,7 +122,8 @@ export class DelayChecks {
   }
 }
 
-/** Rejected work that waits for an agent shows its rejection. */
+/** Work that waits for an agent shows that, or its rejection. */
 function isUnderWay(record: TaskRecord): boolean {
+  if (record.capacity?.isAwaited) return false;
   return isInQueue(record.merge) || (leaseOf(record) !== undefined && record.merge?.status !== 'returned');
 }

@@ -77,6 +77,7 @@ export class QueueLedger {
     if (recalled !== undefined) this.#submitted.delete(recalled);
     if (events.length === 0) return;
     this.#checkTasks();
+    if (command.kind === 'report-capacity') this.#checkReleased(command);
     if (events.some((event) => event.type === 'task' && this.#isNewWork(event))) this.#checkReturnedFirst();
   }
 
@@ -191,10 +192,22 @@ export class QueueLedger {
     return spec.worktree !== undefined && merge === undefined;
   }
 
+  #checkReleased({ taskId }: TaskFence): void {
+    const { capacities, faultRate } = this.#world.plan;
+    if (this.#task(taskId).capacity?.isAwaited) this.#world.note('log', 'agent awaited');
+    const released = this.#machine()
+      .leased()
+      .filter(({ capacity }) => capacity?.use === 'none');
+    // An instance that is stopping lets all its attempts continue.
+    if (faultRate === 0 && released.length > capacities.reduce((sum, one) => sum + one + 1, 0)) {
+      throw new Violation('Capacity', `the checks of ${released.map(({ id }) => id)} run at once`);
+    }
+  }
+
   #checkReturnedFirst(): void {
     const returned = this.#machine()
       .leased()
-      .find(({ merge }) => merge?.status === 'returned');
+      .find(({ capacity, merge }) => capacity?.isAwaited || merge?.status === 'returned');
     if (returned !== undefined) throw new Violation('Rejected work goes first', `a new task passed ${returned.id}`);
   }
 

@@ -45,6 +45,8 @@ export interface QueuePlan {
   readonly jobs: number;
   /** Requests name their files, which those of level 6 do not. */
   readonly hasRepairTurns?: true;
+  /** Attempts release their agents for checks, which those of level 6 do not. */
+  readonly hasChecks?: true;
   /** Of each worker. */
   readonly capacities: readonly number[];
   /** Tests of `MAIN_VERIFY` that fail on the base. */

@@ -99,6 +99,8 @@ const COMMANDS = [
     key: 'k',
     tasks: [{ id: 'a', worktree: { run: 'r', base: from, history: 'merge', batch: 1, reverts: to } }],
   },
+  { kind: 'report-capacity', ...fence, use: 'none' },
+  { kind: 'report-queue', queue: 'r', fence: 2, verifyTime: { taskId: 'a', durationMs: 0 } },
   { kind: 'report-phase', ...fence, phase: 'setup', waitsFor: 'a lock' },
   { kind: 'start-review', ...fence, commit: to, output: 'done', commentsUpTo: 0 },
   {

@@ -107,6 +107,10 @@ const unattendedStep = fc.oneof(
     ([pick, waitsFor]): Step =>
       (log) => ({ kind: 'report-phase', ...pickLease(log, pick), phase: 'review', waitsFor }),
   ),
+  fc.tuple(fc.nat(5), fc.constantFrom('checks', 'none', 'round')).map(
+    ([pick, use]): Step =>
+      (log) => ({ kind: 'report-capacity', ...pickLease(log, pick), use }),
+  ),
   fc.tuple(taskId, fc.constantFrom(0, 1_000)).map(([id, stallMs]): Step => {
     const worktree = { run: 'r', base: 'a'.repeat(40), review: { when: 'findings' } };
     return (log) => ({ kind: 'submit', key: `s${log.index}`, tasks: [{ id, prompt: 'work', stallMs, worktree }] });
