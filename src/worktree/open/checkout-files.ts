@@ -21,6 +21,9 @@ import { widenCheckout } from './sparse-checkout.ts';
 /** By relative path, the directories that have a file to keep, with the stamps of their entries by name. */
 type Stamps = Map<string, Map<string, string>>;
 
+/** The mode and object id of each path. */
+type Entries = ReadonlyMap<string, string>;
+
 interface Move {
   readonly kept: Stamps;
   /** The files and links that git has to write. */
@@ -75,12 +78,23 @@ export async function checkOutHead(worktree: Worktree, signal: AbortSignal | und
   } satisfies CheckoutState);
 }
 
-/** The paths that differ between the index and HEAD, and those of them that are files or links in HEAD. */
-async function listChanges(git: Git): Promise<Record<'changed' | 'written', string[]>> {
-  const { stdout } = await git(['diff-index', '--cached', '--raw', '-z', '--ignore-submodules=none', 'HEAD', '--']);
-  const fields = stdout.split('\0');
-  const changed = fields.filter((_, at) => at % 2 === 1);
-  return { changed, written: changed.filter((_, at) => /^:1[02]/.test(fields[2 * at] ?? '')) };
+/**
+ * The paths that differ between the entries of an index and HEAD, and those of them that are files or links in HEAD.
+ * Not `git diff-index`, for which git 2.25 downloads the omitted files of a partial clone.
+ */
+async function listChanges(git: Git, index: Entries = new Map()): Promise<Record<'changed' | 'written', string[]>> {
+  const head = await listEntries(git, ['ls-tree', '-r', '-z', 'HEAD']);
+  const different = [...head.keys()].filter((path) => head.get(path) !== index.get(path));
+  return {
+    changed: [...different, ...[...index.keys()].filter((path) => !head.has(path))],
+    written: different.filter((path) => /^1[02]/.test(head.get(path) ?? '')),
+  };
+}
+
+/** Reads the output of `ls-tree` or `ls-files --stage`. */
+async function listEntries(git: Git, args: readonly string[]): Promise<Entries> {
+  const lines = (await git(args)).stdout.matchAll(/(\d+) (?:blob |commit )?(\w+)(?: \d)?\t([^\0]+)\0/g);
+  return new Map(Array.from(lines, ([, mode, object, path = '']) => [path, `${mode} ${object}`]));
 }
 
 /** Restores the index, and finds the files that are as git wrote them and the same in HEAD. Undefined if none can stay. */
@@ -90,7 +104,7 @@ async function planMove(
   git: Git,
 ): Promise<Move | undefined> {
   await writeFile(indexFile, index, 'base64');
-  const { changed, written: missing } = await listChanges(git);
+  const { changed, written: missing } = await listChanges(git, await listEntries(git, ['ls-files', '--stage', '-z']));
   if (changed.some((path) => /\.gitattributes$/i.test(path))) return undefined;
   // Names that differ in case may be one file.
   const [exact, folded] = [new Set(changed), new Set(changed.map((path) => path.toLowerCase()))];
