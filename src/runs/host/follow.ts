@@ -48,7 +48,8 @@ export class RunFollower {
   #resolveSettled: () => void = () => undefined;
   #rejectSettled: (error: unknown) => void = () => undefined;
   #onIdle: (() => void) | undefined;
-  #isExhausted = false;
+  /** Undefined while it is being read, unless a notice arrives, which is newer than that reading. */
+  #isExhausted: boolean | undefined;
   #leadership = NO_LEADERSHIP;
 
   constructor(options: FollowerOptions) {
@@ -155,13 +156,14 @@ export class RunFollower {
     const { client, onEvent } = this.#options;
     const received: TaskJson[] = [];
     this.#received = received;
+    this.#isExhausted = undefined;
     const { holds } = await client.query({ kind: 'overview' }, PATIENT);
     const [run] = await client.query({ kind: 'runs', runId: this.#held?.runId ?? '' }, PATIENT);
     const listed = await client.query({ kind: 'tasks' }, PATIENT);
     // A later query supersedes this one: after a reconnection, `received` has a gap and may be older than the list.
     if (this.#received !== received) return;
     this.#received = undefined;
-    this.#isExhausted = run?.budget.exhausted != null;
+    this.#isExhausted ??= run?.budget.exhausted != null;
     // Notices that arrive before the list are newer than it.
     const tasks = [...listed, ...received];
     onEvent({ type: 'tasks', tasks, holds });
