@@ -7,7 +7,7 @@ import { populate, removeStaleLocks, stateOf, writeExcludes } from '../worktree.
 import { grantTopAccess } from './access.ts';
 
 /**
- * Leaves exactly the files of `commit` and of `.worktreeinclude` in a worktree, with a detached HEAD, whoever has used it.
+ * Leaves exactly the files of `commit` and of `.worktreeinclude` in a worktree, with a detached HEAD, after any use.
  * The next `runSetup` is not skipped, because the output of the last one is gone.
  *
  * @throws SwarmError BAD_INPUT if a command has replaced its `.git`; as `runGit` does.
