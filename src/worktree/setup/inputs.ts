@@ -50,6 +50,23 @@ async function listedDigest(worktree: Checkout, step: SetupCommand): Promise<str
 }
 
 async function inferredDigest(worktree: Checkout, step: SetupCommand): Promise<string | undefined> {
+  const inputs = await inferInputs(worktree, step);
+  return inputs && digestOf(worktree, step, inputs);
+}
+
+/**
+ * The inferred inputs of a command that installs Node packages, whose scripts can find the project. Python packages are
+ * built elsewhere.
+ */
+export async function unconfirmedInputs(
+  worktree: Checkout,
+  step: SetupCommand,
+): Promise<ReadonlySet<string> | undefined> {
+  if (step.inputs !== undefined || !parseInstalls(step)?.some(({ tool }) => tool === 'node')) return undefined;
+  return (await inferInputs(worktree, step))?.files;
+}
+
+async function inferInputs(worktree: Checkout, step: SetupCommand): Promise<InputSet | undefined> {
   const installs = parseInstalls(step);
   if (installs === undefined) return undefined;
   const inputs = new InputSet(worktree.path, await listFiles(worktree, step));
@@ -64,7 +81,7 @@ async function inferredDigest(worktree: Checkout, step: SetupCommand): Promise<s
     step.onNotReusable?.(`${error.message}; list what it reads in setupInputs`);
     return undefined;
   }
-  return digestOf(worktree, step, inputs);
+  return inputs;
 }
 
 async function listFiles(worktree: Checkout, { inputs, signal }: SetupCommand): Promise<readonly string[]> {

@@ -9,8 +9,10 @@ import { isDependencyPath } from '../commit/dependency-folders.ts';
 import { attributeRepositories } from '../commit/nested-repositories.ts';
 import { asSetup, uncommittedWork } from '../commit/provenance.ts';
 import { pythonLayer } from '../isolation/python.ts';
+import { unconfirmedInputs } from './inputs.ts';
 import { lacksInputs, outputKey, pathBoundKey, type SetupStep } from './key.ts';
 import { type Observation, watchSetup } from './output.ts';
+import { SourceReads } from './source-reads.ts';
 import { hasRecurringPath, readEntry, restoreOutput, saveOutput, writeEntry } from './store.ts';
 import { createEntryDirectory, ifStoreFails } from './store-directory.ts';
 
@@ -26,6 +28,11 @@ interface Request {
   readonly key: string;
 }
 
+interface Watch {
+  readonly reads: SourceReads | undefined;
+  observe(): Promise<Observation>;
+}
+
 /** These write the checkout's path into their output, so waiting for another checkout would gain nothing. */
 const WRITES_OWN_PATH = /\b(?:pnpm|venv|virtualenv|uv|poetry|pipenv|pdm|pip3?)\b/;
 
@@ -36,7 +43,7 @@ const WRITES_OWN_PATH = /\b(?:pnpm|venv|virtualenv|uv|poetry|pipenv|pdm|pip3?)\b
 export async function reuseOrRun<T extends { readonly kind: string }>(
   worktree: Worktree,
   step: ReusableStep,
-  run: () => Promise<T>,
+  run: (reads?: SourceReads) => Promise<T>,
 ): Promise<T | 'reused'> {
   const key = await outputKey(worktree, step);
   if (key === undefined) return lacksInputs(step) ? timed(step.timeline, 'unknown-inputs', run) : run();
@@ -49,10 +56,10 @@ export async function reuseOrRun<T extends { readonly kind: string }>(
   try {
     const lookup = step.isFresh ? 'missing' : await tryRestore(request).catch(reportFailure);
     if (lookup === 'reused') return lookup;
-    const observe = lookup === 'not-reusable' ? undefined : await startWatching(request).catch(reportFailure);
-    if (observe === undefined) unlock?.();
-    const result = await run();
-    if (result.kind === 'passed' && observe !== undefined) await store(request, observe).catch(reportFailure);
+    const watch = lookup === 'not-reusable' ? undefined : await startWatching(request).catch(reportFailure);
+    if (watch === undefined) unlock?.();
+    const result = await run(watch?.reads);
+    if (result.kind === 'passed' && watch !== undefined) await store(request, watch).catch(reportFailure);
     return result;
   } finally {
     unlock?.();
@@ -92,7 +99,7 @@ async function tryRestore(request: Request): Promise<'missing' | 'not-reusable' 
 }
 
 /** Undefined if the command could build on packages that were included, or on the files of a pre hook. */
-async function startWatching({ step, worktree }: Request): ReturnType<typeof watchSetup> {
+async function startWatching({ step, worktree }: Request): Promise<Watch | undefined> {
   const { command, confinement, directory = '', environment, signal } = step;
   const untracked = (await gitIn(worktree, ['ls-files', '-z', '--others'], { signal })).stdout.split('\0').slice(0, -1);
   if (untracked.some(isDependencyPath)) return undefined;
@@ -100,20 +107,25 @@ async function startWatching({ step, worktree }: Request): ReturnType<typeof wat
   // Its creation must not count as an effect of the command.
   const cwd = join(worktree.path, directory);
   await pythonLayer(worktree, { cwd, environment: confinement?.environment ?? environment, signal });
-  return watchSetup(worktree, command);
+  const inputs = await unconfirmedInputs(worktree, step);
+  const observe = await watchSetup(worktree, command);
+  return observe && { observe, reads: inputs && new SourceReads(worktree, inputs) };
 }
 
-async function store({ key, step, worktree }: Request, observe: () => Promise<Observation>): Promise<void> {
+async function store({ key, step, worktree }: Request, { observe, reads }: Watch): Promise<void> {
   const ownKey = pathBoundKey(worktree, key);
   // Suspect output goes even if the new one cannot be stored.
   for (const suspect of step.isFresh ? [key, ownKey] : []) {
     if ((await readEntry(worktree, suspect))?.kind === 'stored') await writeEntry(worktree, suspect, undefined);
   }
   const output = await observe();
-  if ('reason' in output) {
-    step.onNotReusable?.(output.reason);
-    return writeEntry(worktree, key, { kind: 'declined', reason: output.reason });
-  }
+  const decline = (reason: string): Promise<void> => {
+    step.onNotReusable?.(reason);
+    return writeEntry(worktree, key, { kind: 'declined', reason });
+  };
+  if ('reason' in output) return decline(output.reason);
+  const otherInput = reads?.findOtherInput(output.stamps.keys());
+  if (otherInput !== undefined) return decline(`${otherInput}; list its inputs in setupInputs`);
   if (!output.isPathBound) return saveOutput(worktree, key, output, step.signal);
   await writeEntry(worktree, key, { kind: 'path-bound' });
   if (hasRecurringPath(worktree)) await saveOutput(worktree, ownKey, output, step.signal);

@@ -16,6 +16,7 @@ import { widenCheckout } from '../open/sparse-checkout.ts';
 import { changeRecord, readRecord } from '../record.ts';
 import { inputPathspecs } from '../setup/inputs.ts';
 import { reuseOrRun } from '../setup/reuse.ts';
+import type { SourceReads } from '../setup/source-reads.ts';
 import type { Confinement } from './confinement.ts';
 import { daemonMark, endDaemons, hasDaemons } from './daemons.ts';
 import { removeDependencyLinks } from './dependency-links.ts';
@@ -146,9 +147,9 @@ export async function runSetup(worktree: Worktree, step: Step, onStart?: () => v
   if (isUnused || earlier !== undefined)
     await changeRecord(worktree.record, { isUnused: undefined, prepared: undefined });
   const startedAt = performance.now();
-  const run = (): Promise<StepResult> => {
+  const run = (reads?: SourceReads): Promise<StepResult> => {
     onStart?.();
-    return runSetupCommand(worktree, step);
+    return runSetupCommand(worktree, step, reads);
   };
   const result = await timed(step.timeline, 'setup', async () => (isUnused ? reuseOrRun(worktree, step, run) : run()));
   if (result !== 'reused' && result.kind !== 'passed') return result;
@@ -162,12 +163,13 @@ export async function runSetup(worktree: Worktree, step: Step, onStart?: () => v
     : result;
 }
 
-async function runSetupCommand(worktree: Worktree, step: Step): Promise<StepResult> {
+async function runSetupCommand(worktree: Worktree, step: Step, reads: SourceReads | undefined): Promise<StepResult> {
   await removeDependencyLinks(worktree);
   const startedAt = Date.now();
   // A sandbox prevents hard links to a cache, and a copy could give the command a file that is hidden from it.
   const unshare = () => (step.confinement === undefined ? unshareFiles(worktree, startedAt) : undefined);
-  const run = () => attributeRepositories(worktree, () => runStep(worktree, step, 'setup')).finally(unshare);
+  const command = () => runStep(worktree, step, 'setup');
+  const run = () => attributeRepositories(worktree, () => reads?.watch(command) ?? command()).finally(unshare);
   const result = await asSetup(worktree, run);
   if (result.kind === 'passed') await widenCheckout(worktree);
   return result;
