@@ -74,7 +74,7 @@ export async function checkVerify(
   if (failure !== undefined) requireSpace(worktree, failure.output);
   const tests = present({ tests: result.tests });
   if (failure !== undefined) return { kind: 'failed', failure, ...tests };
-  return { kind: 'passed', output: outputTail(result.output), ...tests };
+  return { kind: 'passed', durationMs: Math.round(result.durationMs), output: outputTail(result.output), ...tests };
 }
 
 function missingDirectory(

@@ -65,9 +65,7 @@ class Driver {
   readonly #outage: OutageWait;
   /** The outage has kept a build from reaching `verify`, so it is over when one does. */
   #endsWithSetup = false;
-  /** For builds that have reached `verify`: when its latest run began. */
-  readonly #verifyStarts = new WeakMap<Build, Millis>();
-  readonly #verifyDurations = new WeakMap<Build, Millis>();
+  readonly #pastSetup = new WeakSet<Build>();
   readonly #clock: Clock;
   /** As of the latest reading. An earlier holder may have reported it. */
   #isOutageShown = false;
@@ -115,7 +113,6 @@ class Driver {
       if (view !== undefined) await this.#recover(view);
       return 'stop';
     }
-    this.#policy.observe(view, this.#clock.now());
     return this.#advance(view, reading);
   }
 
@@ -133,7 +130,7 @@ class Driver {
     const running = this.#builds.map(({ batch }) => batch);
     const hasRoom =
       running.length < jobs && !this.#builds.some(({ end }) => end !== undefined && end.kind !== 'passed');
-    const step = hasRoom ? this.#policy.next(view, running) : undefined;
+    const step = hasRoom ? this.#policy.next(view, running, this.#clock.now()) : undefined;
     if (step?.kind === 'reject') return this.#reject(step.request, step.rejection);
     const unable = step?.kind === 'verify' ? workspace.whyUnable(step.batch.task) : undefined;
     if (step?.kind === 'verify' && unable === undefined) return this.#start(step.batch, view);
@@ -162,18 +159,14 @@ class Driver {
       if (batch.requests.length > 0) write(text);
       onOutput?.(text);
       if (text !== verifyHeading(batch.task.worktree.verify ?? '')) return;
-      this.#verifyStarts.set(build, this.#clock.now());
+      this.#pastSetup.add(build);
       if (this.#endsWithSetup) void this.#outage.end();
     }, ahead);
-    void build.done.then(() => {
-      const startedAt = this.#verifyStarts.get(build);
-      if (startedAt !== undefined) this.#verifyDurations.set(build, Math.round(this.#clock.now() - startedAt));
-    });
   }
 
   /** Sends pending output, and the duration of a pass for this holder and later ones. */
   #reportEnd(build: Build, { level = 0 }: QueueView): Promise<void> {
-    const durationMs = build.end?.kind === 'passed' ? this.#verifyDurations.get(build) : undefined;
+    const durationMs = build.end?.kind === 'passed' ? build.end.durationMs : undefined;
     if (durationMs === undefined || level < UNATTENDED_LEVEL) return this.#hold.flush();
     return this.#hold.report({ verifyTime: { taskId: build.batch.task.taskId, durationMs } });
   }
@@ -262,7 +255,7 @@ class Driver {
     if (outage === undefined && !(error instanceof SwarmError)) throw error;
     const broken = this.#builds.findIndex(({ end }) => end === undefined || end.kind === 'error');
     const [first] = this.#builds;
-    const isPastSetup = first !== undefined && this.#verifyStarts.has(first);
+    const isPastSetup = first !== undefined && this.#pastSetup.has(first);
     if (broken !== -1) await this.#abortFrom(broken);
     this.#endsWithSetup = broken === 0 && !isPastSetup && outage?.cause !== 'disk';
     if (outage !== undefined) return (await this.#outage.pause(outage)) ? undefined : 'stop';

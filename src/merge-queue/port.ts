@@ -35,6 +35,8 @@ export type CheckOutcome = { readonly tests?: TestResults; readonly isSetupReuse
       readonly kind: 'passed';
       /** Present if the candidate has work with `addedTests`. */
       readonly passesEarlierTests?: true;
+      /** Of `verify` alone, in whole milliseconds. Absent if there is none. */
+      readonly durationMs?: Millis;
       readonly output: string;
     }
   | { readonly kind: 'failed'; readonly failure: Failure }

@@ -32,6 +32,8 @@ export type PolicyStep =
 type FailsAlike = (base: Failure, candidate: Failure) => boolean;
 
 interface Trial {
+  /** Of the batch that has failed. */
+  readonly requests: readonly RequestView[];
   readonly failure: Failure;
   /** How often these files have failed. */
   readonly count: number;
@@ -41,7 +43,7 @@ interface Trial {
 
 const FIRST_WINDOW = 32;
 const GROWTH = 1.5;
-/** The share of the duration of `verify` for which a request may wait for others. */
+/** The share of the duration of `verify` for which a batch may wait for more work. */
 const WAIT_SHARE = 0.5;
 /** On a failing base, each request of a set up to this size is left out once. */
 const MAX_LEFT_OUT = 8;
@@ -67,9 +69,10 @@ export class MergePolicy {
   readonly #failsAlike: FailsAlike;
   #window = FIRST_WINDOW;
   #hasCheckedBase = false;
-  #now: Millis = 0;
-  /** By the index of a request: when it was first seen, until it is part of a batch. */
-  #arrivals = new Map<number, Millis | 'batched'>();
+  /** The highest index of a request that was part of a batch. Older ones have had their wait. */
+  #lastBatched = 0;
+  /** The first request of the next batch, and when that batch could have started. */
+  #ready: { readonly index: number; readonly since: Millis } | undefined;
   /** The groups whose base was verified after the latest failure of their work. */
   readonly #recentBases = new Set<string>();
   /** The head that the next three fields are about. */
@@ -83,14 +86,11 @@ export class MergePolicy {
     this.#failsAlike = failsAlike;
   }
 
-  /** Must be called for every reading of the queue, also while batches run. `now`: of any monotonic clock. */
-  observe({ requests }: QueueView, now: Millis): void {
-    this.#now = now;
-    this.#arrivals = new Map(requests.map(({ index }) => [index, this.#arrivals.get(index) ?? now]));
-  }
-
-  /** `running`: the batches being verified, each on top of the one before. The next batch is stacked on them. */
-  next(queue: QueueView, running: readonly Batch[]): PolicyStep {
+  /**
+   * @param running the batches being verified, each on top of the one before. The next batch is stacked on them.
+   * @param now of any monotonic clock.
+   */
+  next(queue: QueueView, running: readonly Batch[], now: Millis): PolicyStep {
     this.#moveTo(queue.head);
     const taken = new Set(running.flatMap(({ requests }) => requests.map(({ index }) => index)));
     const waiting = waitingIn(queue).filter(({ index }) => !taken.has(index));
@@ -106,30 +106,34 @@ export class MergePolicy {
     // A batch on top of one that is likely to fail is wasted.
     if (running.length > 0 && (hasFailed || isRed)) return WAIT;
     if (isRed) return withFreshSetup(this.#onRedBase(queue, { base, first }));
-    if (!hasFailed) return this.#gather(queue, waiting);
+    if (!hasFailed) return this.#gather(queue, waiting, this.#readyFor(first, now));
     return base === undefined ? { kind: 'verify', batch: batchOf(first, []) } : this.#split(queue, first);
   }
 
-  #gather(queue: QueueView, waiting: readonly RequestView[]): PolicyStep {
+  /** Time behind another batch does not count: a task that misses this one by a moment costs a whole run. */
+  #readyFor({ index }: RequestView, now: Millis): Millis {
+    if (this.#ready?.index !== index) this.#ready = { index, since: now };
+    return now - this.#ready.since;
+  }
+
+  #gather(queue: QueueView, waiting: readonly RequestView[], waitedMs: Millis): PolicyStep {
     const requests = batchFrom(waiting, this.#window);
     // Work that cannot join this batch would be delayed for nothing.
-    const forMs = requests.length < waiting.length ? 0 : this.#remainingWait(queue, requests);
+    const forMs = requests.length < waiting.length ? 0 : this.#longestWait(queue, requests) - waitedMs;
     if (forMs > 0) return { kind: 'wait', forMs };
-    for (const { index } of requests) this.#arrivals.set(index, 'batched');
+    this.#lastBatched = Math.max(this.#lastBatched, ...requests.map(({ index }) => index));
     return verify(requests);
   }
 
-  /** Counts from the arrival of the oldest request, so later ones cannot extend it, and time behind a batch is included. */
-  #remainingWait({ checking = [], timed, verifyTime, waitsFor }: QueueView, requests: readonly RequestView[]): Millis {
+  #longestWait({ checking = [], timed, verifyTime, waitsFor }: QueueView, requests: readonly RequestView[]): Millis {
     const [first] = requests;
     if (first === undefined || verifyTime === undefined || timed === undefined) return 0;
-    const arrivedAt = this.#arrivals.get(first.index);
     const isFull = requests.length >= Math.min(this.#window, first.worktree.batch ?? MAX_MERGE_BATCH);
     // A repair defers other work, and an outage ends only with a try.
     const isUrgent = waitsFor !== undefined || requests.some(({ repair }) => repair !== undefined);
-    if (typeof arrivedAt !== 'number' || isFull || isUrgent || checkKey(timed) !== checkKey(first)) return 0;
+    if (first.index <= this.#lastBatched || isFull || isUrgent || checkKey(timed) !== checkKey(first)) return 0;
     const mayGrow = checking.some((task) => groupOf({ ...task, work: first.work }) === groupOf(first));
-    return mayGrow ? arrivedAt + Math.floor(verifyTime.durationMs * WAIT_SHARE) - this.#now : 0;
+    return mayGrow ? Math.floor(verifyTime.durationMs * WAIT_SHARE) : 0;
   }
 
   /**
@@ -138,10 +142,12 @@ export class MergePolicy {
    */
   #needsOwnCheck(request: RequestView): boolean {
     if (!hasAddedTests(request)) return false;
-    const key = keyOf([request]);
-    if (this.#trials.get(key)?.failure.isUnchecked) return true;
+    if (this.#trials.get(keyOf([request]))?.failure.isUnchecked) return true;
     const isBaseRed = typeof this.#bases.get(groupOf(request)) === 'object';
-    return isBaseRed && [...this.#trials.keys()].some((failed) => failed.split(',').includes(key));
+    return (
+      isBaseRed &&
+      [...this.#trials.values()].some(({ requests }) => requests.some(({ index }) => index === request.index))
+    );
   }
 
   /** The base is verified while the first agents work, so that a failure is known before it is blamed on them. */
@@ -203,7 +209,7 @@ export class MergePolicy {
     const count = typeof known === 'object' ? known.count + 1 : 1;
     this.#hasCheckedBase ||= failure === undefined || count > 1;
     this.#recentBases.add(group);
-    this.#bases.set(group, failure === undefined ? 'passed' : { failure, count });
+    this.#bases.set(group, failure === undefined ? 'passed' : { failure, count, requests: [] });
     if (failure === undefined) return;
     // On a failing base, one failure can be final.
     for (const [key, { isSetupReused }] of this.#trials) if (isSetupReused) this.#trials.delete(key);
@@ -213,7 +219,7 @@ export class MergePolicy {
   onFailed(batch: Batch, stacked: readonly RequestView[], failure: Failure, { isSetupReused = false } = {}): void {
     for (const key of new Set([keyOf(batch.requests), keyOf(stacked)])) {
       const count = isSetupReused ? 1 : (this.#trials.get(key)?.count ?? 0) + 1;
-      this.#trials.set(key, { count, failure, isSetupReused });
+      this.#trials.set(key, { count, failure, isSetupReused, requests: batch.requests });
     }
     // Nothing was verified, because all of it had conflicts.
     if (stacked[0] === undefined) return;

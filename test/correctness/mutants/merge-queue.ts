@@ -99,7 +99,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
     id: 'base-is-never-red',
     bug: 'the failures of the base are blamed on tasks',
     file: 'tasks/queue/merge-policy.ts',
-    find: "failure === undefined ? 'passed' : { failure, count }",
+    find: "failure === undefined ? 'passed' : { failure, count, requests: [] }",
     replace: "'passed'",
     killedBy: SIMULATOR,
   },

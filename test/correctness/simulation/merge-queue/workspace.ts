@@ -119,7 +119,7 @@ export class ModelWorkspace implements MergeWorkspace {
     const tests = present({ tests: this.tests.resultsOf(verify, changes, failures) });
     if (failures.length === 0) {
       repository.markPassed(verify, commit);
-      return { kind: 'passed', output: 'ok', ...tests };
+      return { kind: 'passed', durationMs: MAX_VERIFY_MS, output: 'ok', ...tests };
     }
     const output = failures.map((test) => `not ok - ${test}`).join('\n');
     return {

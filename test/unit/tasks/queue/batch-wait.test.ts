@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { MergePolicy } from '../../../../src/tasks/queue/merge-policy.ts';
 import { MergeLog } from '../../../support/tasks/merge-log.ts';
 
-/** `a` has arrived at time 0, and an earlier holder has measured 10 s for the `verify` of `timed`. */
+/** `a` waits, and an earlier holder has measured 10 s for the `verify` of `timed`. */
 function queueWith({ checking = ['b', 'c'], timed = ['a'], waiting = ['a'], worktree = {} } = {}) {
   const log = new MergeLog();
   log.ok({ kind: 'raise-level', level: 7 });
@@ -14,10 +14,8 @@ function queueWith({ checking = ['b', 'c'], timed = ['a'], waiting = ['a'], work
   for (const name of checking) log.ok({ kind: 'report-capacity', ...log.held(name), use: 'none' });
   log.enqueue(...waiting);
   const policy = new MergePolicy(() => false);
-  policy.observe(log.view, 0);
   const stepAt = (now: number) => {
-    policy.observe(log.view, now);
-    const step = policy.next(log.view, []);
+    const step = policy.next(log.view, [], now);
     return step.kind === 'verify' ? step.batch.requests.map(({ taskId }) => taskId) : step;
   };
   return { log, stepAt };
@@ -29,6 +27,14 @@ test('a batch waits for half the duration of verify, which arrivals do not exten
   log.enqueue('b');
   expect(stepAt(4_000)).toEqual({ kind: 'wait', forMs: 1_000 });
   expect(stepAt(5_000)).toEqual(['r/a', 'r/b']);
+});
+
+test('a batch waits from the time when it could start', () => {
+  const { log, stepAt } = queueWith();
+  expect([stepAt(0), stepAt(5_000)]).toEqual([{ kind: 'wait', forMs: 5_000 }, ['r/a']]);
+  log.enqueue('b');
+  log.ok({ kind: 'cancel', taskId: 'r/a' });
+  expect(stepAt(15_000)).toEqual({ kind: 'wait', forMs: 5_000 });
 });
 
 test('a batch starts when the last task has left its checks, and does not wait again', () => {

@@ -29,7 +29,7 @@ class Holder {
   /** Executes rejections until there is a batch to verify; undefined if the policy waits. */
   next(): Batch | undefined {
     for (;;) {
-      const step = this.#policy.next(this.#log.view, []);
+      const step = this.#policy.next(this.#log.view, [], 0);
       if (step.kind !== 'reject') return step.kind === 'verify' ? step.batch : undefined;
       const name = bareId(step.request.taskId);
       this.story.push(`reject ${name}: ${step.rejection.code}`);
@@ -180,21 +180,21 @@ describe('the policy', () => {
     const log = new MergeLog('a');
     log.enqueue('a');
     const policy = new MergePolicy(failsAlike);
-    policy.next(log.view, []);
+    policy.next(log.view, [], 0);
     const { requests } = log.view;
     for (const task of requests) {
       policy.onBase({ task, requests: [] }, undefined);
       const reason = heldPortReason(3000, 'a server');
       policy.onFailed({ task, requests }, requests, { code: 'VERIFY_FAILED', reason, output: '' });
     }
-    expect(policy.next(log.view, [])).toMatchObject({ batch: { requests: [] } });
+    expect(policy.next(log.view, [], 0)).toMatchObject({ batch: { requests: [] } });
   });
 
   test('stacks a further batch on one that is running, but not after a failure', () => {
     const log = new MergeLog('a', 'b', 'c');
     const policy = new MergePolicy(failsAlike);
     const next = (...running: readonly Batch[]): readonly Batch[] => {
-      const step = policy.next(log.view, running);
+      const step = policy.next(log.view, running, 0);
       return step.kind === 'verify' ? [step.batch] : [];
     };
     log.enqueue('a', 'b');
