@@ -12,7 +12,8 @@ const SETTINGS_FILES = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml
 /** Settings that run code of the project, copy its workspaces, or move the output. */
 const OPAQUE_SETTING =
   /^[\s"-]*(plugins|pnpmfile|inject-?workspace|install-links|[\w.-]*(?:modules|virtual-?store)-?(?:dir|folder))/im;
-const OPAQUE_FILES = ['.pnpmfile.cjs', '.pnpmfile.mjs', 'package.yaml', 'package.json5'];
+const OTHER_MANIFESTS = ['package.yaml', 'package.json5'];
+const OPAQUE_FILES = ['.pnpmfile.cjs', '.pnpmfile.mjs', ...OTHER_MANIFESTS];
 const INSTALL_SCRIPT = /^(?:(?:pre|post)?(?:install|prepare|dependencies)|prepublish|pnpm:devPreinstall)$/;
 /** Scripts that read only inputs. */
 const PLAIN_SCRIPT = /^(?:npx (?:-y )?)?(?:only-allow \w+|patch-package|husky(?: install)?)$/;
@@ -50,7 +51,7 @@ function addPackage(inputs: InputSet, path: string, manifest: Table): readonly s
   const patterns = stringsIn(nestedValues([manifest.workspaces, pnpmPatterns]));
   const settings = [manifest, tableAt(manifest, 'pnpm') ?? {}, workspace];
   return [
-    ...inputs.members(path, { manifest: 'package.json', patterns }),
+    ...inputs.members(path, { manifests: ['package.json', ...OTHER_MANIFESTS], patterns }),
     ...settings.flatMap((table) => addLocalPackages(inputs, path, table)),
   ];
 }

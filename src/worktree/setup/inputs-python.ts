@@ -40,7 +40,7 @@ export function addPythonInputs(inputs: InputSet, { args, directory, tool }: Ins
 function addLocalPackages(inputs: InputSet, directory: string, manifest: Table): readonly string[] {
   const { uv, poetry } = tableAt(manifest, 'tool') ?? {};
   const projects = inputs.members(directory, {
-    manifest: MANIFEST,
+    manifests: [MANIFEST],
     patterns: stringsIn(tableAt(uv, 'workspace')?.members),
   });
   for (const value of nestedValues([tableAt(uv, 'sources'), { ...tableAt(poetry), include: [] }])) {

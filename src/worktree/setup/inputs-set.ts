@@ -1,5 +1,5 @@
 /** Collects the inferred inputs of `setup`. All paths are relative to the top of the checkout. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { type Table, tableAt } from '../../protocol/table.ts';
 import { mayMean } from '../../tasks/machine/glob.ts';
@@ -21,7 +21,7 @@ export class InputSet {
   /** `paths`: all files of the checkout at `root`. */
   constructor(root: string, paths: readonly string[]) {
     this.#root = root;
-    this.#paths = paths;
+    this.#paths = paths.toSorted();
     this.addMatching(TOOL_FILES);
   }
 
@@ -31,16 +31,25 @@ export class InputSet {
 
   /** The file `path`, or the files in that directory. */
   list(path: string): readonly string[] {
-    const prefix = path === '.' ? '' : `${path}/`;
-    return this.#paths.filter((file) => file === path || file.startsWith(prefix));
+    if (path === '.') return this.#paths;
+    // `0` is the character after `/`.
+    return this.isFile(path) ? [path] : this.#paths.slice(this.#countBefore(`${path}/`), this.#countBefore(`${path}0`));
+  }
+
+  isFile(path: string): boolean {
+    return this.#paths[this.#countBefore(path)] === path;
   }
 
   add(path: string): void {
     for (const file of this.list(path)) this.files.add(file);
   }
 
+  /** @throws UnknownInputs if an installer finds the file, but git does not. */
   has(directory: string, name: string): boolean {
-    return this.#paths.includes(posix.join(directory, name));
+    const path = posix.join(directory, name);
+    if (this.isFile(path)) return true;
+    if (existsSync(join(this.#root, path))) throw new UnknownInputs(`${path} is behind a link or in a submodule`);
+    return false;
   }
 
   /** @throws UnknownInputs unless `reference` leads from `directory` to files of the checkout. */
@@ -67,13 +76,40 @@ export class InputSet {
     }
   }
 
-  /** The directories with a `manifest` that the `patterns` of a workspace may match. Exclusions are ignored. */
-  members(directory: string, { manifest, patterns }: { manifest: string; patterns: readonly string[] }): string[] {
-    const globs = patterns.filter((one) => !one.startsWith('!')).map((one) => posix.join(directory, one, manifest));
-    if (globs.length === 0) return [];
-    if (globs.some((glob) => glob.startsWith('../'))) throw new UnknownInputs('a workspace is outside the repository');
-    const manifests = this.#paths.filter((path) => posix.basename(path) === manifest);
-    return manifests.filter((path) => globs.some((glob) => mayMean(glob, path))).map((path) => posix.dirname(path));
+  /** The directories with one of `manifests` that the `patterns` of a workspace may match. Exclusions are ignored. */
+  members(directory: string, { manifests, patterns }: Record<'manifests' | 'patterns', readonly string[]>): string[] {
+    const globs = patterns.filter((one) => !one.startsWith('!')).map((one) => posix.join(directory, one, '.'));
+    if (globs.some((glob) => glob.startsWith('..'))) throw new UnknownInputs('a workspace is outside the repository');
+    return globs.flatMap((glob) =>
+      this.#candidates('.', glob.split('/')).filter((path) =>
+        manifests.some((name) => mayMean(`${glob}/${name}`, `${path}/${name}`) && this.has(path, name)),
+      ),
+    );
+  }
+
+  /** Includes all directories that match the segments of a glob. Unlike git, installers follow links and enter submodules. */
+  #candidates(directory: string, [segment, ...rest]: readonly string[]): readonly string[] {
+    if (segment === undefined) return [directory];
+    if (!/[*?[{(\\]/.test(segment)) return this.#candidates(posix.join(directory, segment), rest);
+    const absolute = join(this.#root, directory, '/');
+    const isDeep = /\*\*|[{(]/.test(segment);
+    const below = (existsSync(absolute) ? readdirSync(absolute, { withFileTypes: true }) : [])
+      .filter((entry) => !entry.isFile() && !['.git', '.venv', 'node_modules'].includes(entry.name))
+      // Links may form a cycle.
+      .flatMap((entry) =>
+        this.#candidates(posix.join(directory, entry.name), isDeep && entry.isDirectory() ? [segment, ...rest] : rest),
+      );
+    return isDeep ? [directory, ...below] : below;
+  }
+
+  #countBefore(path: string): number {
+    let [low, high] = [0, this.#paths.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#paths[middle] ?? '') < path) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 }
 

@@ -135,6 +135,11 @@ test.each<[reason: string, command: string, files: Files]>([
     'npm ci --ignore-scripts',
     { ...manifest({ workspaces: ['a'] }), 'a/package.json': json({ scripts: { prepare: 'tsc' } }) },
   ],
+  [
+    'p/q/a has package.yaml',
+    'pnpm i',
+    { ...manifest({}), 'pnpm-workspace.yaml': 'packages: [p/**]', 'p/q/a/package.yaml': '' },
+  ],
   ['has prisma', 'npm ci', manifest({ devDependencies: { prisma: '6' } })],
   ['../a is not in the repository', 'npm ci', manifest({ overrides: { b: { a: 'file:../a' } } })],
   ['package.json is invalid', 'npm ci', { 'package.json': '{' }],
@@ -148,6 +153,17 @@ test.each<[reason: string, command: string, files: Files]>([
   ['"b" is built from sources', 'uv sync', { 'pyproject.toml': 'tool.uv.sources.b.path = "b"' }],
 ])('nothing is inferred: %s', async (reason, command, files) => {
   expect(await checkout(files, { command }).digest()).toContain(reason);
+});
+
+test.each([
+  { command: 'npm ci', workspaces: ['link/*'], reason: 'link/a/package.json is behind a link' },
+  { command: 'cd link/a && npm ci', workspaces: [], reason: 'link/a/package.json is behind a link' },
+  { command: 'yarn', workspaces: ['**'], reason: 'p/a/package.json is behind a link or in a submodule' },
+])('nothing is inferred for $command if git does not list a package', async ({ command, reason, workspaces }) => {
+  const { digest, path } = checkout({ ...manifest({ workspaces }), 'p/a/package.json': '{}' }, { command });
+  execFileSync('git', ['init', '--quiet', '--template=', join(path, 'p')]);
+  symlinkSync('p', join(path, 'link'));
+  expect(await digest()).toContain(reason);
 });
 
 test.each([
