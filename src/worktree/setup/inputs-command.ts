@@ -30,7 +30,7 @@ const COMMANDS: readonly (readonly [Install['tool'], command: string, argument: 
 
 /** Variables that move the output, or make an installer read more of the project. */
 const REDIRECTING =
-  /^(?:UV_(?:PROJECT\w*|NO_EDITABLE|WORKING_DIR\w*)|PIP_(?:TARGET|PREFIX|CONSTRAINT|REQUIREMENT|EDITABLE)|p?npm_config_(?:global|inject\w+))$/i;
+  /^(?:UV_(?:PROJECT\w*|NO_EDITABLE\w*|WORKING_DIR\w*)|PIP_(?:TARGET|PREFIX|CONSTRAINT|REQUIREMENT|EDITABLE)|p?npm_config_(?:global|inject\w+|install_links|\w*pnpmfile))$/i;
 
 /** The last alternative is a character with a meaning for the shell. */
 const TOKEN = /&&|[()\n]|(?:[\w@%+=:,./[\]-]|'[^'\s]*'|"[^"\s$`\\]*")+|(\S)/g;

@@ -7,11 +7,16 @@ import type { Install } from './inputs-command.ts';
 import { type InputSet, nestedValues, projectName, UnknownInputs } from './inputs-set.ts';
 
 const INPUT_FILES =
-  /(?:^|\/)(?:package(?:-lock)?\.json|npm-shrinkwrap\.json|pnpm-lock\.yaml|(?:yarn|bun)\.lockb?|\.npmrc|\.yarnclean|bunfig\.toml|(?:patches|\.yarn\/(?:releases|patches))\/.+)$|\.tgz$/;
+  /(?:^|\/)(?:package(?:-lock)?\.json|npm-shrinkwrap\.json|pnpm-lock[^/]*\.yaml|(?:yarn|bun)\.lockb?|\.npmrc|\.yarnclean|bunfig\.toml|(?:patches|\.yarn\/(?:releases|patches))(?:\/.+)?)$|\.tgz$/;
+/** Bun and Yarn take variables from these. */
+const VARIABLE_FILES = /(?:^|\/)\.env(?:\.yarn|\.production)?(?:\.local)?$/;
 const SETTINGS_FILES = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml'];
-/** Settings that run code of the project, copy its workspaces, or move the output. */
-const OPAQUE_SETTING =
-  /^[\s"-]*(plugins|pnpmfile|inject-?workspace|install-links|[\w.-]*(?:modules|virtual-?store)-?(?:dir|folder))/im;
+/** Settings that run or read other files of the project, copy its workspaces, or move the output. */
+const OPAQUE_SETTING = new RegExp(
+  String.raw`(?:^|[{,])[ \t"'-]*(plugins|[\w-]*pnpmfile|yarn-?path(?!.*\.yarn/releases/)|(?:user|global)config` +
+    String.raw`|inject-?(?:workspace|environment)|install-links|[\w.-]*(?:modules|virtual-?store|lockfile)-?(?:dir|folder))`,
+  'im',
+);
 const OTHER_MANIFESTS = ['package.yaml', 'package.json5'];
 const OPAQUE_FILES = ['.pnpmfile.cjs', '.pnpmfile.mjs', ...OTHER_MANIFESTS];
 const INSTALL_SCRIPT = /^(?:(?:pre|post)?(?:install|prepare|dependencies)|prepublish|pnpm:devPreinstall)$/;
@@ -20,11 +25,12 @@ const PLAIN_SCRIPT = /^(?:npx (?:-y )?)?(?:only-allow \w+|patch-package|husky(?:
 /** Packages whose own install script generates code from the project's sources. */
 const GENERATORS = ['prisma', '@prisma/client', '@sveltejs/kit'];
 const DEPENDENCY_KEYS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'];
-const OVERRIDE_KEYS = ['overrides', 'resolutions', 'catalog', 'catalogs'];
+const OVERRIDE_KEYS = ['overrides', 'resolutions', 'catalog', 'catalogs', 'packageExtensions'];
 
 /** @throws UnknownInputs */
 export function addNodeInputs(inputs: InputSet, { args, directory }: Install): void {
   inputs.addMatching(INPUT_FILES);
+  inputs.addMatching(VARIABLE_FILES);
   // The command may install a workspace that contains its directory.
   const roots = upwardsFrom(directory);
   if (!roots.some((root) => inputs.has(root, 'package.json'))) throw new UnknownInputs('there is no package.json');
@@ -45,14 +51,18 @@ function addPackage(inputs: InputSet, path: string, manifest: Table): readonly s
   // A workspace is linked, but its programs get a link or a shim only if they exist.
   const programs = path === '.' ? [] : stringsIn(nestedValues([manifest.bin, tableAt(manifest, 'directories')?.bin]));
   for (const program of programs) inputs.add(posix.join(path, program, '.'));
-  const workspace = inputs.readTable(path, 'pnpm-workspace.yaml', (text) => parseYaml(text, { logLevel: 'error' }));
+  const readYaml = (name: string) =>
+    inputs.readTable(path, name, (text) => parseYaml(text, { logLevel: 'error', merge: true }));
+  const workspace = readYaml('pnpm-workspace.yaml');
   // Without a list, some versions of pnpm take every package.
   const pnpmPatterns = inputs.has(path, 'pnpm-workspace.yaml') ? (workspace.packages ?? '**') : [];
-  const patterns = stringsIn(nestedValues([manifest.workspaces, pnpmPatterns]));
-  const settings = [manifest, tableAt(manifest, 'pnpm') ?? {}, workspace];
+  const patterns = stringsIn(
+    nestedValues([tableAt(manifest.workspaces)?.packages ?? manifest.workspaces, pnpmPatterns]),
+  );
+  const settings = [manifest, manifest.pnpm, manifest.workspaces, workspace, readYaml('.yarnrc.yml')];
   return [
     ...inputs.members(path, { manifests: ['package.json', ...OTHER_MANIFESTS], patterns }),
-    ...settings.flatMap((table) => addLocalPackages(inputs, path, table)),
+    ...settings.flatMap((table) => addLocalPackages(inputs, path, tableAt(table) ?? {})),
   ];
 }
 
@@ -78,7 +88,9 @@ function addLocalPackages(inputs: InputSet, directory: string, settings: Table):
   return specifiers.flatMap((specifier) => {
     const [, protocol, reference = specifier] = /^(file:|link:|portal:|patch:.*#(?:~\/)?)(.*)/.exec(specifier) ?? [];
     const isPath = /^(?:[./]|~\/|exec:|git\+file:)|^[^:]*(?:\/[^:#]*\/[^:]*|\.tar|\.gz)$/.test(specifier);
-    if (protocol === undefined && !isPath) return [];
+    // Yarn 1 prefers a directory to a tag of the same name.
+    const isDirectory = /^[\w.-]+$/.test(specifier) && inputs.isFile(posix.join(directory, specifier, 'package.json'));
+    if (protocol === undefined && !isPath && !isDirectory) return [];
     const path = inputs.resolve(directory, reference);
     if (protocol !== 'link:') inputs.add(path);
     return [path];

@@ -63,7 +63,9 @@ export class InputSet {
   read(directory: string, name: string): string {
     if (!this.has(directory, name)) return '';
     this.files.add(posix.join(directory, name));
-    return readFileSync(join(this.#root, directory, name), 'utf8').replace(/^\uFEFF/, '');
+    const text = readFileSync(join(this.#root, directory, name), 'utf8');
+    if (text.includes('\0')) throw new UnknownInputs(`${posix.join(directory, name)} is not UTF-8`);
+    return text.replace(/^\uFEFF/, '');
   }
 
   /** As `read`. @throws UnknownInputs if `parse` throws. */

@@ -77,6 +77,17 @@ test.each<{ why: string; command: string; inputs?: string[]; files: Files; read:
     unread: 'p/a/index.js p/b/index.js',
   },
   {
+    why: 'variables, and local packages in catalogs, extensions and bare names',
+    command: 'yarn',
+    files: {
+      ...manifest({ dependencies: { a: 'a' }, workspaces: { catalog: { b: 'file:b' } } }),
+      '.yarnrc.yml': 'yarnPath: .yarn/releases/y.js\npackageExtensions: {x: {dependencies: {c: "file:c"}}}',
+      ...{ 'a/package.json': '{}', 'b/package.json': '{}', 'c/package.json': '{}' },
+    },
+    read: '.env .env.yarn .yarn/releases/y.js a/index.js b/index.js c/index.js',
+    unread: '.env.example a.js a0',
+  },
+  {
     why: 'no sources if scripts are off',
     command: 'npm ci --ignore-scripts',
     files: manifest({ scripts: { prepare: 'tsc' } }),
@@ -140,6 +151,9 @@ test.each<[reason: string, command: string, files: Files]>([
     'pnpm i',
     { ...manifest({}), 'pnpm-workspace.yaml': 'packages: [p/**]', 'p/q/a/package.yaml': '' },
   ],
+  ['the setting yarn-path', 'yarn', { ...manifest({}), '.yarnrc': 'yarn-path "./tools/yarn.js"' }],
+  ['the setting globalPnpmfile', 'pnpm i', { ...manifest({}), 'pnpm-workspace.yaml': "{'globalPnpmfile': a.cjs}" }],
+  ['r.txt is not UTF-8', pip('-r r.txt'), { 'r.txt': Buffer.from('-e .', 'utf16le').toString() }],
   ['has prisma', 'npm ci', manifest({ devDependencies: { prisma: '6' } })],
   ['../a is not in the repository', 'npm ci', manifest({ overrides: { b: { a: 'file:../a' } } })],
   ['package.json is invalid', 'npm ci', { 'package.json': '{' }],
