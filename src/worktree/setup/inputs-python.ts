@@ -8,12 +8,14 @@ import { type InputSet, nestedValues, projectName, UnknownInputs } from './input
 
 const MANIFEST = 'pyproject.toml';
 const INPUT_FILES = /(?:^|\/)(?:pyproject\.toml|(?:uv|poetry)\.(?:lock|toml))$|\.(?:whl|tar\.gz)$/;
-const ARCHIVE = /\.(?:whl|tar\.gz|tgz|tar|zip)$/;
+const ARCHIVE = /\.(?:whl|tar(?:\.\w+)?|t[gblx]z|zip)(?:$|[;[])/i;
+/** Backends copy these into the metadata, or select files by them. */
+const METADATA_FILE = /^(?:LICEN[CS]E|COPYING|NOTICE|AUTHORS|MANIFEST\.in$|\.gitignore$)/;
 /** Their editable installation only points to the sources. */
 const PLAIN_BACKEND = /^(?:setuptools|wheel|hatchling|flit[-_]core|poetry[-_]core|uv[-_]build)(?![\w.-])/i;
-/** Settings with which a build reads, copies or compiles sources. */
+/** Settings with which a build reads, copies or compiles sources. `module` is in Flit's old metadata, which is dynamic. */
 const BUILD_SETTING =
-  /"(dynamic|backend-path|hooks|force-include|shared-(?:data|scripts)|dev-mode|ext-modules|cmdclass|(?:script|data)-files|(?:external-)?data|config-settings[\w-]*|reference)":|"(build)":(?:"|\{[^}]*"script")/;
+  /"(dynamic|backend-path|hooks|force-include|shared-(?:data|scripts)|dev-mode|ext-modules|cmdclass|(?:script|data)-files|(?:external-)?data|config-settings[\w-]*|reference)":|"(build)":(?:"|\{[^}]*"script")|"(module)":"/;
 const LOCAL_URL = /@ *(?:file:|git\+file:|[./{$])/;
 const PIP_FLAG =
   /^(?:-[qU]+|--(?:quiet|upgrade|pre|require-hashes|no-(?:deps|index|cache-dir)|disable-pip-version-check))$/;
@@ -58,21 +60,24 @@ function readManifest(inputs: InputSet, directory: string): Table {
   throw new UnknownInputs(`${posix.join(directory, MANIFEST)} has a dependency with a local URL`);
 }
 
-/** A backend records which modules exist, and fails without a file that the manifest names. */
+/** A backend records which modules exist, and copies files that the manifest names, such as the readme. */
 function addEditable(inputs: InputSet, directory: string, manifest: Table): void {
   const system = tableAt(manifest, 'build-system');
   const tools = ['setuptools', 'hatch', 'flit', 'poetry', 'uv'].map((name) => tableAt(manifest, 'tool', name));
-  const settings = JSON.stringify([manifest.project, system, tools]);
+  const settings = [manifest.project, system, tools];
   const cause =
     ['setup.py', 'hatch.toml'].find((name) => inputs.has(directory, name)) ??
     (/^\[(?:metadata|options)/m.test(inputs.read(directory, 'setup.cfg')) ? 'setup.cfg' : undefined) ??
     stringsIn(system?.requires).find((name) => !PLAIN_BACKEND.test(name)) ??
-    BUILD_SETTING.exec(settings)?.slice(1).join('');
+    BUILD_SETTING.exec(JSON.stringify(settings))?.slice(1).join('');
   if (cause !== undefined) throw new UnknownInputs(`the build of ${projectName(directory)} uses "${cause}"`);
+  const named = stringsIn(nestedValues(settings)).map((value) => posix.join(directory, value));
+  for (const path of named) if (inputs.isFile(path)) inputs.add(path);
   for (const path of inputs.list(directory)) {
-    const name = posix.relative(directory, path);
+    const name = directory === '.' ? path : path.slice(directory.length + 1);
+    if (METADATA_FILE.test(name)) inputs.add(path);
     if (name.endsWith('.py')) inputs.names.add(posix.dirname(path));
-    if (/^(?:src\/)?[^/]+\.py$|__init__\.py$/.test(name) || settings.includes(`"${name}"`)) inputs.names.add(path);
+    if (/^(?:src\/)?[^/]+\.py$|__init__\.pyi?$/.test(name)) inputs.names.add(path);
   }
 }
 
@@ -116,5 +121,5 @@ function pipArguments(text: string): readonly PipArgument[] {
 
 function isLocal(requirement: string): boolean {
   if (/^(?:git\+)?(?:https?|ssh):/.test(requirement)) return false;
-  return /^["']?\.|[/:$\0]/.test(requirement) || ARCHIVE.test(requirement);
+  return /^["']?\.|[/:$]/.test(requirement) || ARCHIVE.test(requirement);
 }

@@ -99,10 +99,16 @@ test.each<{ why: string; command: string; inputs?: string[]; files: Files; read:
     command: pip('-q -r deps/dev.txt'),
     files: {
       'deps/dev.txt': '-rbase.txt # see a/b\n-e .[test]\na-r==1 ; python_version < "3.9" \\\n --hash=sha256:0',
-      'deps/base.txt': '--constraint=../pins\n-r dev.txt\n./a.zip',
-      ...{ pins: '', 'a.zip': '', 'pyproject.toml': FLIT, 'src/a/__init__.py': '' },
+      'deps/base.txt': '--constraint=../pins\n-r dev.txt\n./a.zip\nb.tar.xz',
+      ...{
+        pins: '',
+        'a.zip': '',
+        'b.tar.xz': '',
+        'pyproject.toml': `${FLIT}readme = "./a.md"`,
+        'src/a/__init__.py': '',
+      },
     },
-    read: 'deps/dev.txt deps/base.txt pins a.zip pyproject.toml src/b/__init__.py',
+    read: 'deps/dev.txt deps/base.txt pins a.zip b.tar.xz pyproject.toml a.md LICENSE src/b/__init__.py',
     unread: 'src/a/__init__.py src/a/new.py',
   },
   {
@@ -162,6 +168,8 @@ test.each<[reason: string, command: string, files: Files]>([
   ['"." is built from sources', pip('.'), { 'pyproject.toml': FLIT }],
   ['the option --target', pip('--target /a b'), {}],
   ['setup.py', pip('-r r.txt'), { 'r.txt': '-e .', 'setup.py': '' }],
+  ['"module"', pip('-e .'), { 'pyproject.toml': 'tool.flit.metadata.module = "a"' }],
+  ['a.zip;', pip('-r r.txt'), { 'r.txt': 'a.zip; os_name == "posix"', 'a.zip': '' }],
   ['maturin', 'uv sync', { 'pyproject.toml': FLIT.replace('flit_core', 'maturin') }],
   ['dynamic', 'uv sync', { 'pyproject.toml': `${FLIT}dynamic = ["version"]` }],
   ['"b" is built from sources', 'uv sync', { 'pyproject.toml': 'tool.uv.sources.b.path = "b"' }],
