@@ -1,7 +1,7 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { bash, pathWith } from '../../support/worktree/isolation.ts';
 import { write } from '../../support/worktree/repository.ts';
@@ -12,6 +12,8 @@ echo '{"name":"dep","version":"'$V'.0.0","bin":"cli.js"}' >package/package.json
 printf '#!/usr/bin/env node\\nconsole.log("v%s")' $V >package/cli.js
 tar czf dep$V.tgz package; rm -r package
 echo '{"name":"app","dependencies":{"dep":"file:dep'$V'.tgz"}}' >package.json`;
+/** Lends pip to each environment, because installing it there takes seconds. */
+const PYTHONPATH = dirname(execFileSync('python3', ['-c', 'import pip; print(*pip.__path__)'], { encoding: 'utf8' }));
 const NODE = {
   file: 'node_modules/dep/cli.js',
   probe: 'node_modules/.bin/dep',
@@ -29,9 +31,7 @@ const TOOLS = [
   },
   {
     name: 'a Python environment',
-    command:
-      'python3 -m venv --without-pip .venv && python3 -m pip --python .venv install --no-index -r requirements.txt',
-    inputs: ['requirements.txt', '*.whl'],
+    command: 'python3 -m venv .venv --without-pip && .venv/bin/python -m pip install --no-index -r requirements.txt',
     lock: `info=dep-$V.dist-info; mkdir $info; echo "print('v$V')" >dep.py
 printf 'Metadata-Version: 2.1\\nName: dep\\nVersion: %s\\n' $V >$info/METADATA
 printf 'Wheel-Version: 1.0\\nRoot-Is-Purelib: true\\n' >$info/WHEEL; touch $info/RECORD
@@ -55,14 +55,14 @@ const checkout = await openCheckout(place);
 await makeClean(checkout, commit);
 await runSetup(checkout, { ...step, signal: new AbortController().signal });`;
 
-describe.for(TOOLS)('with $name', ({ addBuild, build, command, elsewhere, file, lock, probe, ...tool }) => {
+describe.for(TOOLS)('with $name', ({ addBuild, build, command, elsewhere, file, lock, probe }) => {
   async function project() {
     const files = {
       '.gitignore': 'node_modules\n.venv\n',
       '.npmrc': 'offline=true\naudit=false\nupdate-notifier=false\n',
     };
-    const environment = { ...pathWith(resolve('node_modules/.bin')), PIP_DISABLE_PIP_VERSION_CHECK: '1' };
-    const run = await runWithSetup(files, { command, environment, inputs: 'inputs' in tool ? tool.inputs : undefined });
+    const environment = { ...pathWith(resolve('node_modules/.bin')), PIP_DISABLE_PIP_VERSION_CHECK: '1', PYTHONPATH };
+    const run = await runWithSetup(files, { command, environment });
     run.commit(`V=1; ${lock}`);
     return run;
   }
@@ -84,7 +84,7 @@ describe.for(TOOLS)('with $name', ({ addBuild, build, command, elsewhere, file, 
     const { commit, queue, setUpQueue } = await project();
     for (const text of ['old', 'new']) {
       commit(`${addBuild}; echo ${text} >source.txt`);
-      await setUpQueue({ command: command + build, inputs: undefined });
+      await setUpQueue({ command: command + build });
       expect(bash(queue.path, 'cat built.txt')).toBe(text);
     }
   });
