@@ -82,12 +82,7 @@ export async function passGate(attempt: Attempt, order: GateOrder): Promise<Pass
   const pass = (reviewed: string | undefined): Pass => {
     const kinds = new Set([...accepted, ...holds.map(({ kind }) => kind)]);
     const allowance = isRequested ? { tests: 'may-lose' as const } : testsAllowance(kinds, earlierTests);
-    const deferred = addedTests && ({ addedTests, tests: 'may-rename' } as const);
-    return {
-      kind: 'pass',
-      checks: checksWith(holds),
-      request: { ...allowance, ...deferred, ...present({ reviewed }) },
-    };
+    return { kind: 'pass', checks: checksWith(holds), request: { ...allowance, ...present({ addedTests, reviewed }) } };
   };
   // Held-back content must not reach a reviewer, who may be another vendor's.
   if (held !== undefined) return hold(holdOf('content', held));

@@ -29,7 +29,8 @@ export function testsAllowance(
   earlier: EarlierTests | undefined,
 ): Pick<RequestedWork, 'obsoleteTests' | 'tests'> {
   if (accepted.has('test-loss')) return { tests: 'may-lose' };
-  if (earlier === undefined) return {};
+  // A test that vanishes although its lines remain was disabled, not renamed.
+  if (earlier === undefined || earlier.onlyAdded) return {};
   return { tests: 'may-rename', ...(earlier.failing.length > 0 && { obsoleteTests: earlier.failing.length }) };
 }
 

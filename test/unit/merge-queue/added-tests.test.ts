@@ -148,3 +148,44 @@ test.each([
   write(swarm.repository.folder, { go: '' });
   expect([(await settled).a, swarm.calls]).toMatchObject([end, ['a']]);
 });
+
+const NODE_TEST = "const { test } = require('node:test');\ntest('old', () => require('./a.js'));\n";
+const NODE_PLAN = { files: { 'a.js': '', 'a.test.js': NODE_TEST }, verify: 'node --test' };
+
+test.each([
+  { why: 'exits', text: `${NODE_TEST}process.exit(0);\n`, hold: 'test-loss' },
+  { why: 'is focused', text: `${NODE_TEST}test.only('new', () => {});\n`, hold: 'weakened' },
+  {
+    why: 'skips all, as pytestmark does',
+    text: NODE_TEST.replace('\n', "\n{ const test = require('node:test').skip;\n").concat('}\n'),
+    hold: 'test-loss',
+  },
+])('an added line that $why is held although the earlier tests pass', async ({ hold, text }) => {
+  // The new file keeps the number of passing tests.
+  const { a } = await swarmOf(NODE_PLAN).work({
+    a: writes({ 'a.test.js': text, 'b.test.js': NODE_TEST.replace('old', 'other') }),
+  });
+  expect([a?.merged, kindsOf(a?.evidence?.holds)]).toEqual([false, [hold]]);
+});
+
+test('a run of the earlier tests that finds none is no pass', async () => {
+  const verify = `echo TAP version 13; if grep -qf selected a_test.sh; then printf 'ok 1 a\\n1..1\\n'; else echo 1..0; fi`;
+  const swarm = swarmOf({ files: { selected: 'old\n', 'a_test.sh': 'old\n' }, verify });
+  const { a } = await swarm.work({ a: writes({ selected: 'new\n', 'a_test.sh': 'old\nnew\n' }) });
+  expect(a).toMatchObject({ ...HELD, reason: expect.stringContaining('verify ran no test') });
+});
+
+test.each([
+  { why: 'merged', source: 'good too\n', end: PASSED },
+  { why: 'held', source: 'bad\n', end: HELD },
+])('a task that appends to the same file as merged work is $why after an automatic merge', async ({ end, source }) => {
+  const swarm = swarmOf({ agents: 2, files: { ...FILES, '.gitattributes': '*_test.sh merge=union\n' } });
+  const tasks = await swarm.work({
+    a: writes({ 'b_test.sh': `${testOf('b')}# more\n` }),
+    async b(execution, round) {
+      await expect.poll(() => swarm.log.state('a')).toBe('completed');
+      return writes({ b: source, 'b_test.sh': `${testOf('b')}true\n` })(execution, round);
+    },
+  });
+  expect([tasks, swarm.calls.length]).toMatchObject([{ a: PASSED, b: end }, 2]);
+});

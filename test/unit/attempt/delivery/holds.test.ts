@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { acceptedKinds, holdReason } from '../../../../src/attempt/delivery/holds.ts';
+import { acceptedKinds, holdReason, testsAllowance } from '../../../../src/attempt/delivery/holds.ts';
 import { MAX_LINE_CHARS } from '../../../../src/protocol/limits.ts';
 import { HOLD_KINDS } from '../../../../src/tasks/task/evidence.ts';
 
@@ -13,6 +13,12 @@ test('an approval accepts the holds that were shown for its commit, and an unrec
   expect([...acceptedKinds(approvals, 'first')]).toEqual(['weakened']);
   expect([...acceptedKinds(approvals, 'second')]).toEqual([]);
   expect([...acceptedKinds([], 'first')]).toEqual(HOLD_KINDS);
+});
+
+test('a task that only adds lines to tests may not rename any', () => {
+  const earlier = { outcome: 'passed', files: ['a.test.js'], failing: [] } as const;
+  expect(testsAllowance(new Set(), earlier)).toEqual({ tests: 'may-rename' });
+  expect(testsAllowance(new Set(), { ...earlier, onlyAdded: true })).toEqual({});
 });
 
 test('long findings leave room for the explanation', () => {
