@@ -38,14 +38,14 @@ export function criticalPathOf(tasks: readonly TaskJson[], timeline: ClosedTimel
   const legs: Leg[] = [];
   let attempt = attempts.reduce(laterOf, undefined);
   while (attempt !== undefined) {
-    const { from, latestBefore, prerequisite, previousOfAgent, task, to } = attempt;
+    const { from, latestBefore, prerequisite, task, to } = attempt;
     // The clocks of two coordinators may differ.
     const limit = legs.at(-1)?.from ?? timeline.to;
     const leg = { task, from: Math.min(from, limit), to: Math.min(Math.max(from, to), limit) };
-    const readyAt = waitedForAgentSince(attempt, timeline);
+    const wait = waitForAgent(attempt, attempts, timeline);
     const wasAddedLater = (task.submittedAt ?? 0) > (prerequisite?.to ?? timeline.from + HANDOVER_MS);
-    legs.push(readyAt === undefined ? leg : { ...leg, readyAt });
-    if (readyAt !== undefined) attempt = previousOfAgent;
+    legs.push(wait === undefined ? leg : { ...leg, readyAt: wait.readyAt });
+    if (wait !== undefined) attempt = wait.behind;
     else attempt = wasAddedLater ? addedDuring(latestBefore, task) : prerequisite;
   }
   return { legs: legs.reverse(), longestChainMs: attempts.reduce((most, { chainMs }) => Math.max(most, chainMs), 0) };
@@ -92,14 +92,28 @@ function laterOf(latest: LinkedAttempt | undefined, attempt: LinkedAttempt): Lin
   return latest !== undefined && latest.to > attempt.to ? latest : attempt;
 }
 
-/** When the task became ready, if it then waited until its agent had finished another one. */
-function waitedForAgentSince(attempt: LinkedAttempt, { periods }: ClosedTimeline): number | undefined {
+/** When the task became ready, if it then waited until another attempt freed an agent. */
+function waitForAgent(
+  attempt: LinkedAttempt,
+  attempts: readonly LinkedAttempt[],
+  { periods }: ClosedTimeline,
+): { readonly readyAt: number; readonly behind: LinkedAttempt } | undefined {
   const { from, prerequisite, previousOfAgent: previous, task } = attempt;
-  if (previous === undefined || previous.outcome === 'lost') return undefined;
-  const latest = ({ id }: TaskJson, activity: Activity) =>
-    periods.get(id)?.findLast((period) => period.activity === activity && period.from <= from);
+  const latest = ({ id }: TaskJson, ...activities: readonly Activity[]) =>
+    periods.get(id)?.findLast((period) => activities.includes(period.activity) && period.from <= from);
   const readyAt = Math.max(task.submittedAt ?? 0, prerequisite?.to ?? 0, latest(task, 'person')?.to ?? 0);
-  const queuedAt = latest(previous.task, 'queued')?.from ?? 0;
-  const freeAt = Math.min(from, queuedAt > previous.from ? queuedAt : previous.to);
-  return freeAt - readyAt > MIN_WAIT_MS && from - freeAt < HANDOVER_MS ? readyAt : undefined;
+  if (from - readyAt <= MIN_WAIT_MS) return undefined;
+  const endsWait = (freeAt: number, withinMs: Millis): boolean =>
+    freeAt - readyAt > MIN_WAIT_MS && freeAt <= from && from - freeAt < withinMs;
+  if (previous !== undefined && previous.outcome !== 'lost') {
+    const queuedAt = latest(previous.task, 'queued')?.from ?? 0;
+    const freeAt = Math.min(from, queuedAt > previous.from ? queuedAt : previous.to);
+    if (endsWait(freeAt, HANDOVER_MS)) return { readyAt, behind: previous };
+  }
+  // A revision or a review takes any free agent before a new task does, and keeps it for its commit.
+  const behind = attempts.slice(0, attempts.indexOf(attempt)).findLast((other) => {
+    const hasReturned = other.outcome !== 'lost' && (latest(other.task, 'returned')?.from ?? 0) > other.from;
+    return hasReturned && endsWait(latest(other.task, 'work', 'review')?.to ?? 0, 2 * HANDOVER_MS);
+  });
+  return behind && { readyAt, behind };
 }

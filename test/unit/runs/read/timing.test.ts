@@ -71,6 +71,13 @@ test.each<Story & { why: string; path?: string; seconds: object }>([
   { why: 'a dependency', tasks: [...CHAIN, task('c', 'n2 0-70')], path: 'a b', seconds: { agent: 100 } },
   { why: 'a busy agent', tasks: IN_TURN, path: 'a b', seconds: { agent: 100 } },
   {
+    why: 'an agent that a revision of an older task has taken meanwhile',
+    tasks: [task('a', 'n2 0-70'), task('b', 'n1 1-35'), task('c', 'n1 60-100')],
+    periods: { a: 'work 0-10, queued 10-20, returned 20-30, work 30-59, queued 61-70', b: 'queued 30-35' },
+    path: 'a c',
+    seconds: { agent: 80, mergeQueue: 10, freeAgent: 10 },
+  },
+  {
     why: 'a task that was added later',
     tasks: [task('a', 'n1 0-50'), task('b', 'n2 60-100', { submittedAt: 60_000 })],
     path: 'a b',
@@ -141,6 +148,7 @@ test.each<Story & { why: string; advice?: readonly [string, number] }>([
   },
   { why: 'setup with known inputs', tasks: ALONE, periods: { a: 'setup 0-30, setup 60-90' }, advice: ['setup', 60] },
   { why: 'a wait for another batch', tasks: ALONE, periods: BEHIND, advice: ['--verify-jobs', 45] },
+  { why: 'none for a wait to share a batch', tasks: ALONE, periods: { a: 'queued 10-55' } },
   { why: 'not what is in effect', tasks: ALONE, periods: BEHIND, settings: { verifyJobs: 2 }, advice: ['verify', 45] },
   {
     why: 'full batches',
