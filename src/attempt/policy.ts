@@ -42,7 +42,7 @@ export function subjectOfRejection({
 /** The verdict on work that must pass the gate again. It reaches an agent only if an attempt has ended meanwhile. */
 export function uncheckedVerdict(rejection: Rejection, work: WorktreeResult): Retry {
   const message =
-    'The checks of the work in this worktree were interrupted. Finish what is left, and report your result.';
+    'The previous attempt ended before the work in this worktree was merged, and that work may be incomplete or fail tests. Finish it, including any earlier feedback, and report your result.';
   return {
     kind: 'retry',
     about: 'combination',
