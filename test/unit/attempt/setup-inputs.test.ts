@@ -1,5 +1,8 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { read, write } from '../../support/worktree/repository.ts';
+import { PATH } from '../../support/shell/playground.ts';
+import { read, TestRepository, write } from '../../support/worktree/repository.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 
 test('a task that fails under a reused setup has a fresh one in its next attempt', async () => {
@@ -31,4 +34,24 @@ test('a task that fails under a reused setup has a fresh one in its next attempt
   );
   expect(seen).toEqual(['old', 'new']);
   expect(b).toMatchObject({ merged: true });
+});
+
+test('log level 6 gets no evidence of a reused setup, which it would refuse', async () => {
+  const { folder: bin } = new TestRepository();
+  const install = '#!/bin/sh\necho >> ~/installs; mkdir node_modules; touch node_modules/a';
+  writeFileSync(join(bin, 'npm'), install, { mode: 0o755 });
+  const swarm = new WorktreeSwarm({
+    files: { '.gitignore': 'node_modules', 'package.json': '{}', 'package-lock.json': '{}' },
+    setup: 'npm ci',
+    verify: 'true',
+    environment: { PATH: `${bin}:${PATH}` },
+  });
+  const { a } = await swarm.work({
+    a({ cwd }) {
+      write(cwd, { a: '' });
+      return 'done';
+    },
+  });
+  expect([a?.merged, read(swarm.repository.folder, 'installs')]).toEqual([true, '\n']);
+  expect(a?.evidence?.verification).not.toHaveProperty('setupReused');
 });

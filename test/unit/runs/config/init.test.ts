@@ -90,3 +90,13 @@ test.each([
   expect((await readDraft(draft)).trust).toBe(reason === undefined ? 'allowed' : 'unknown');
   expect(bench.state()).toEqual(before);
 });
+
+test('every trial runs setup, although its inputs are unchanged', async () => {
+  const bench = new PlanningBench({ ...FILES, '.gitignore': 'built' });
+  const { folder, top } = bench.repository;
+  const text = `setup: mkdir "${folder}/once" && touch built\nsetupInputs: [Makefile]\nverify: test -f built`;
+  write(top, { 'raft-manager.yaml': text });
+  const file = await readDraft(await draftProjectFile({ ...bench.request([PROPOSAL]), signal }, bench.context()));
+  const trial = () => tryAndAllow(file, { signal, onPhase: () => undefined }, bench.context());
+  expect([await trial(), await trial()]).toMatchObject([{ kind: 'passed' }, { kind: 'failed' }]);
+});

@@ -134,6 +134,14 @@ test('a run whose budget is used up stops when no task is running', async () => 
   expect([phase(), log.state('r/three')]).toEqual(['stopped', 'queued']);
 });
 
+test('a budget that is used up while the host catches up stops the run', async () => {
+  const { completion, follower, hooks, phase, send } = await followed(TWO);
+  hooks.afterList = () => send(completion('r/one', { usage: { ...NO_USAGE, inputTokens: 10 } }));
+  await follower.follow();
+  await turn();
+  expect(phase()).toBe('stopped');
+});
+
 test('a run stops when all remaining tasks depend on one that needs review', async () => {
   const { follower, log, send } = await followed([{ id: 'r/one' }, { id: 'r/two', dependsOn: ['r/one'] }]);
   await follower.follow();
