@@ -1,6 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { SourceReads } from '../../../../src/worktree/setup/source-reads.ts';
 import { bash, pathWith } from '../../../support/worktree/isolation.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { runWithSetup } from '../../../support/worktree/setup-reuse.ts';
@@ -20,15 +21,31 @@ async function projectWithGenerator() {
   return run;
 }
 
-test('a dependency that reads a source is installed again, also if a test has read that source before', async () => {
+test('a dependency that reads a source is installed again', async () => {
   const { commit, queue, setUpQueue } = await projectWithGenerator();
-  await setUpQueue({ command: 'cat schema.txt' });
   const reasons: string[] = [];
   await setUpQueue({ onNotReusable: (reason) => reasons.push(reason) });
   expect(reasons).toEqual([expect.stringMatching(/(reads schema.txt|no access times); list its inputs/)]);
-  expect(bash(queue.path, 'git diff-files --name-only')).toBe('');
   commit('echo new >schema.txt');
   expect([await setUpQueue(), read(queue.path, 'node_modules/dep/client.txt')]).toEqual(['ran', 'new\n']);
+});
+
+test('a second read of a source counts too', async () => {
+  const { openTask } = await runWithSetup({ input: 'a', source: 'b' }, { command: 'true' });
+  const task = await openTask('a');
+  const output = { 'node_modules/dep/package.json': '{"scripts":{"install":"x"}}' };
+  write(task.path, output);
+  bash(task.path, 'touch -a -t 200106150000 input; touch -a -t 203706150000 source');
+  const reads = new SourceReads(task, new Set(['input']));
+  await reads.watch(async () => bash(task.path, 'cat input source'));
+  expect(reads.findOtherInput(Object.keys(output))).toMatch(/reads source|no access times/);
+});
+
+test('watching leaves no file that git takes for modified', async () => {
+  const { openTask } = await runWithSetup({ source: '' }, { command: 'true' });
+  const task = await openTask('a');
+  await new SourceReads(task, new Set()).watch(async () => bash(task.path, 'touch -t 200106150000 source'));
+  expect(bash(task.path, 'git diff-files --name-only')).toBe('');
 });
 
 test('listed inputs are not checked against reads', async () => {
