@@ -97,13 +97,19 @@ function addRequirements(inputs: InputSet, directory: string, args: readonly str
     else if (/^(?:-f|--find-links)$/.test(option)) inputs.add(inputs.resolve(base, value));
     else if (option === '--group' && !value.includes(':')) readManifest(inputs, directory);
     else if (option === '' && isLocal(value)) addArchive(inputs, directory, value);
-    else if (option !== '' && !PIP_OPTION.test(option)) throw new UnknownInputs(`pip has the option ${option}`);
+    else if (option !== '') addOtherOption(inputs, directory, { option, value });
   };
   for (const argument of pipArguments(args.join(' '))) addArgument(directory, argument);
   for (const file of files) {
     for (const argument of pipArguments(inputs.read('.', file))) addArgument(posix.dirname(file), argument);
   }
   return projects;
+}
+
+function addOtherOption(inputs: InputSet, directory: string, { option, value }: PipArgument): void {
+  if (!PIP_OPTION.test(option)) throw new UnknownInputs(`pip has the option ${option}`);
+  // An index may be a directory.
+  inputs.add(posix.join(directory, value, '.'));
 }
 
 /** `option` is empty for a requirement. `value` has no extras. */

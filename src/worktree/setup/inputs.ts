@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { ifMissing, isSystemError } from '../../protocol/errors.ts';
 import { mayMean } from '../../tasks/machine/glob.ts';
@@ -72,6 +72,7 @@ async function inferInputs(worktree: Checkout, step: SetupCommand): Promise<Inpu
   const inputs = new InputSet(worktree.path, await listFiles(worktree, step));
   try {
     for (const install of installs) {
+      for (const path of configuredPaths(step)) inputs.add(posix.join(install.directory, path, '.'));
       // Their parsers would slow down the start of every instance.
       if (install.tool === 'node') (await import('./inputs-node.ts')).addNodeInputs(inputs, install);
       else (await import('./inputs-python.ts')).addPythonInputs(inputs, install);
@@ -82,6 +83,12 @@ async function inferInputs(worktree: Checkout, step: SetupCommand): Promise<Inpu
     return undefined;
   }
   return inputs;
+}
+
+/** The values of the installers' variables that could name files of the project, as `UV_CONFIG_FILE` does. */
+function configuredPaths({ environment }: SetupCommand): readonly string[] {
+  const settings = Object.entries(environment).filter(([name]) => /^(?:uv|pip|poetry|yarn|p?npm_config)_/i.test(name));
+  return settings.map(([, value]) => value).filter((value) => /^[^/]/.test(value));
 }
 
 async function listFiles(worktree: Checkout, { inputs, signal }: SetupCommand): Promise<readonly string[]> {

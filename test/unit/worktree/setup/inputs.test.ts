@@ -21,7 +21,7 @@ function checkout(files: Files, step: { command: string; inputs?: readonly strin
   write(path, files);
   const digest = async (): Promise<string> => {
     const reasons: string[] = [];
-    const options = { ...step, environment: {}, signal: new AbortController().signal };
+    const options = { environment: {}, ...step, signal: new AbortController().signal };
     const found = await setupInputsDigest(
       { path, record: join(path, '.git') },
       { ...options, onNotReusable: (reason) => reasons.push(reason) },
@@ -54,7 +54,15 @@ test('a variable can move the output', () => {
   expect(parseInstalls({ command: 'uv sync', environment: { UV_PROJECT_ENVIRONMENT: '/a' } })).toBeUndefined();
 });
 
-test.each<{ why: string; command: string; inputs?: string[]; files: Files; read: string; unread: string }>([
+test.each<{
+  why: string;
+  command: string;
+  inputs?: string[];
+  environment?: Files;
+  files: Files;
+  read: string;
+  unread: string;
+}>([
   {
     why: 'manifests, ignored settings and local packages',
     command: 'npm ci',
@@ -117,6 +125,14 @@ test.each<{ why: string; command: string; inputs?: string[]; files: Files; read:
     files: { 'pyproject.toml': '' },
     read: 'uv.lock .python-version',
     unread: 'new.py',
+  },
+  {
+    why: 'a local index, and settings that a variable names',
+    command: pip('-i ./index/ a'),
+    environment: { PIP_CONFIG_FILE: 'ci/pip.conf', PIP_CACHE_DIR: '/ci', PIP_PROXY: '' },
+    files: { 'a.py': '' },
+    read: 'index/a/index.html ci/pip.conf',
+    unread: 'a.py ci/run',
   },
   {
     why: 'those that are listed',
