@@ -43,7 +43,7 @@ test.each([
   const log = waiting(...names);
   const policy = new MergePolicy(failsAlike);
   const steps = story.map(() => {
-    const step = policy.next(log.view, []);
+    const step = policy.next(log.view, [], 0);
     if (step.kind === 'wait') return 'wait';
     if (step.kind === 'reject') {
       log.reject(step.request.taskId.slice(2), step.rejection);
