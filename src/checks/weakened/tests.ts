@@ -4,6 +4,7 @@ import { listText } from '../../protocol/text.ts';
 import { testFileKind } from '../earlier-tests/test-files.ts';
 import { finding, quoted } from './finding.ts';
 import { constraintOf } from './go-constraints.ts';
+import { findReplacedTests } from './replaced-tests.ts';
 import { isForeign, scan } from './source-text.ts';
 import { type TestCase, testsIn } from './test-cases.ts';
 import type { FileChange } from './trees.ts';
@@ -18,7 +19,7 @@ interface TestFile {
 }
 
 /**
- * Finds new tests that are unconditionally skipped, and focused tests. Where `isCounted` is false for a file, no test
+ * Finds new tests that are unconditionally skipped, and focused or replaced tests. Where `isCounted` is false for a file, no test
  * count shows a loss, so its removed and newly skipped tests are reported too. Moved and renamed tests are not.
  */
 export async function findWeakenedTests(
@@ -27,14 +28,15 @@ export async function findWeakenedTests(
 ): Promise<readonly string[]> {
   const pauses = new Pauses();
   const files: TestFile[] = [];
+  const found: string[] = [];
   for (const { path, before, after } of changes) {
     const role = before === undefined || after === undefined ? roleOf(path, before ?? after ?? '') : undefined;
     files.push({ path, role, isDeleted: after === undefined, was: testsIn(path, before), is: testsIn(path, after) });
+    found.push(...findReplacedTests({ path, before, after }));
     await pauses.take();
   }
   const history = new History(files);
   const lost = await matchTests(files, history);
-  const found: string[] = [];
   for (const [at, file] of files.entries()) {
     if (isForeign(file.path)) continue;
     found.push(...disabledTests(file, history), ...focusedTests(file, history));

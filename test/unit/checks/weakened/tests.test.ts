@@ -208,3 +208,17 @@ describe('behind turbo and Nx', () => {
     expect(found).toEqual([expect.stringMatching(/^turbo.json:3: .* not counted/)]);
   });
 });
+
+describe('an added line that replaces a Python test', () => {
+  const source = 'def test_a():\n    assert f()\n\nclass TestB:\n    def test_b(self):\n        assert g()\n';
+  testEdits({ verify: 'pytest', files: { 'test_a.py': source } }, 'test_a.py', [
+    [`${source}del test_a\n`, 'test_a.py:7: the test "test_a" is replaced or deleted'],
+    [`${source}def test_a(): pass\n`, '"test_a" is replaced'],
+    [`${source}    async def test_b(self): pass\n`, '"TestB.test_b" is replaced'],
+    [`${source}TestB.test_b = lambda self: None\n`.replaceAll('\n', '\r\n'), '"TestB.test_b" is replaced'],
+    [`${source}class TestB: pass\n`, '"TestB" is replaced'],
+    [`${source}class TestC(TestB):\n    def test_b(self): pass\n`],
+    [`${source}def test_c():\n    test_a = 1\n    del test_a\n`],
+    [`${source}TEXT = """\ndef test_a(): pass\n"""\ntest_a.slow = True\n`],
+  ]);
+});
