@@ -20,7 +20,7 @@ import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../work
 import { stackWork, updateResult } from '../worktree/result/stack.ts';
 import { requireConfinement } from '../worktree/steps/confinement.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
-import { passesEarlierTests } from './added-tests.ts';
+import { countDeclaredTests, passesEarlierTests } from './added-tests.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
 import { StoredTestHistory } from './test-history.ts';
@@ -101,7 +101,8 @@ export class GitWorkspace implements MergeWorkspace {
     if (base.conflicts.length > 0 || !(await passesEarlierTests(checkout, order)))
       return { kind: 'failed', failure: UNCHECKED };
     const outcome = await this.#verify(checkout, { ...candidate, isFresh, task }, options);
-    return outcome.kind === 'passed' ? { ...outcome, passesEarlierTests: true } : outcome;
+    if (outcome.kind !== 'passed') return outcome;
+    return { ...outcome, declaredTests: await countDeclaredTests(checkout, commits), passesEarlierTests: true };
   }
 
   async #verify(

@@ -35,6 +35,8 @@ export type CheckOutcome = { readonly tests?: TestResults; readonly isSetupReuse
       readonly kind: 'passed';
       /** Present if the candidate has work with `addedTests`. */
       readonly passesEarlierTests?: true;
+      /** For such a candidate: the number of tests that its sources declare beyond those of its parent. */
+      readonly declaredTests?: number;
       /** Of `verify` alone, in whole milliseconds. Absent if there is none. */
       readonly durationMs?: Millis;
       readonly output: string;

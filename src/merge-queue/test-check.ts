@@ -11,6 +11,7 @@ import {
   baselineOf,
   commonTo,
   describeLoss,
+  findHiddenLoss,
   findLoss,
   type Loss,
   mayLackVariables,
@@ -119,8 +120,9 @@ export class TestCheck {
       references.some(({ runs }) => baselineOf(runs) !== undefined) ||
       (references.some(({ runs }) => !runs.some(({ hasPassed }) => hasPassed)) &&
         workspace.tests.mayRunTests({ commit: parent, task }, signal));
-    const { baseline, loss } =
+    const { baseline, loss: evident } =
       isSettled || !(await isCounted()) ? judge(references, tests, requests) : await this.#findLoss(references, tests);
+    const loss = evident ?? (requests.length > 1 ? findHiddenLoss(baseline, outcome) : undefined);
     if (loss === undefined) return { ...outcome, ...present({ parentTests: baseline?.counts }) };
     const compared = { parent: baseline?.counts, candidate: tests?.counts };
     const withheld = mayLackVariables(loss, compared)

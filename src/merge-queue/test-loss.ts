@@ -29,8 +29,8 @@ export type Waivers = readonly RequestedWork['tests'][];
 
 export interface Loss {
   /**
-   * `vanished`: the command reports no tests any more. `unclear`: more tests are skipped and they have no names, so one task
-   * may have skipped as many as another has added.
+   * `vanished`: the command reports no tests any more. `unclear`: the tests have no names, and one task may have
+   * disabled as many as another has added.
    */
   readonly kind: 'nothing-passes' | 'vanished' | 'fewer' | 'unclear';
   readonly tests: readonly { readonly name: string; readonly status: 'skipped' | 'failed' | 'missing' }[];
@@ -89,6 +89,15 @@ export function findLoss(
   return canSplit && !candidate.isNamed && skipped > parent.counts.skipped ? { kind: 'unclear', tests } : undefined;
 }
 
+/** For a batch of several tasks: without names, fewer new passes than new tests may mean that one task has disabled some. */
+export function findHiddenLoss(
+  parent: Baseline | undefined,
+  { declaredTests, tests }: { readonly declaredTests?: number; readonly tests?: TestResults },
+): Loss | undefined {
+  if (parent?.isRed !== false || tests?.isNamed !== false || declaredTests === undefined) return undefined;
+  return tests.counts.passed < parent.required + declaredTests ? { kind: 'unclear', tests: [] } : undefined;
+}
+
 function byPackage(baseline: Baseline): Baseline {
   const names = asGoPackages(baseline.names);
   return { ...baseline, names, required: baseline.required - (baseline.names.length - names.length) };
@@ -137,7 +146,7 @@ export function describeLoss(
   { withheld, ...compared }: Compared & { readonly withheld: readonly string[] | undefined },
 ): Failure {
   const { tests } = loss;
-  const short = tests.map(({ name, status }) => `"${clip(plain(name), MAX_NAME_CHARS.line)}" (${status})`);
+  const short = tests.map(({ name, status }) => `"${shortName(plain(name))}" (${status})`);
   const lost = tests.length === 0 ? '' : `; lost: ${listText(short, MAX_NAMES.line)}`;
   const isLikely = withheld !== undefined && (withheld.length > 0 || loss.kind === 'nothing-passes');
   const reason = `${summaryOf(loss, compared)}${lost}${isLikely ? `; ${hintAt(withheld)}` : ''}`;
@@ -147,6 +156,12 @@ export function describeLoss(
   if (tests.length > lines.length) lines.push(`and ${tests.length - lines.length} more`);
   const output = clip(lines.join('\n'), MAX_FEEDBACK_CHARS);
   return { code: 'TESTS_LOST', reason: clip(reason, MAX_LINE_CHARS), output };
+}
+
+/** Keeps the end, because the names of one file start alike. */
+function shortName(name: string): string {
+  const characters = [...name];
+  return characters.length <= MAX_NAME_CHARS.line ? name : `…${characters.slice(1 - MAX_NAME_CHARS.line).join('')}`;
 }
 
 function summaryOf({ kind }: Loss, { candidate, parent }: Compared): string {

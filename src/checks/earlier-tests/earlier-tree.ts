@@ -66,15 +66,23 @@ export async function findEditsBetween(
 /** Larger files count as edited. */
 const MAX_COMPARED_BYTES = 1024 * 1024;
 
+/** The contents of blobs by id, without those over 1 MiB. */
+export async function readTexts(
+  { place }: Worktree,
+  ids: readonly string[],
+): Promise<ReadonlyMap<string | undefined, string>> {
+  const texts = new Map<string, string>();
+  for await (const [id, text] of new Objects(place, undefined).texts(ids, MAX_COMPARED_BYTES)) texts.set(id, text);
+  return texts;
+}
+
 /** Whether the edited tests still have all of their earlier lines, in the same order. */
 export async function onlyAddsLines(worktree: Worktree, { changes, files, sources }: TestEdits): Promise<boolean> {
   const paths = new Set(files);
   const edited = changes.filter(({ from }) => paths.has(from));
   if (!edited.every((change) => isFile(change.before) && isFile(change.after) && keepsKind(change))) return false;
   const ids = edited.flatMap(({ after, before }) => [before, after].flatMap((version) => objectOf(version) ?? []));
-  const texts = new Map<string | undefined, string>();
-  for await (const [id, text] of new Objects(worktree.place, undefined).texts(ids, MAX_COMPARED_BYTES))
-    texts.set(id, text);
+  const texts = await readTexts(worktree, ids);
   return edited.every(({ after, before, to }) => {
     const earlier = (sources.get(to)?.text ?? texts.get(objectOf(before)))?.trimEnd().split('\n');
     let kept = 0;

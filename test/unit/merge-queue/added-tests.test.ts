@@ -44,7 +44,7 @@ async function inOneBatch(
   { waived, ...plan }: Plan & { waived?: string } = {},
 ) {
   const agents = Object.keys(scripts).length;
-  const verify = `touch "$HOME/started"; until [ -e "$HOME/go" ]; do sleep 0.02; done; ${VERIFY}`;
+  const verify = `touch "$HOME/started"; until [ -e "$HOME/go" ]; do sleep 0.02; done; ${plan.verify ?? VERIFY}`;
   const swarm = swarmOf({ ...plan, agents, verify });
   const { folder } = swarm.repository;
   const returned: string[] = [];
@@ -166,6 +166,21 @@ test.each([
     a: writes({ 'a.test.js': text, 'b.test.js': NODE_TEST.replace('old', 'other') }),
   });
   expect([a?.merged, kindsOf(a?.evidence?.holds)]).toEqual([false, [hold]]);
+});
+
+test.each([
+  {
+    why: 'disables a test is held',
+    line: 'process.exit(0);',
+    expected: { tasks: { b: { merged: false, evidence: { holds: [{ kind: 'test-loss' }] } } } },
+  },
+  { why: 'adds no test shares the batch', line: '// more', expected: { runs: 2, tasks: { b: PASSED } } },
+])('without test names, beside a new test, a line that $why', async ({ expected, line }) => {
+  const verify = `printf x >>~/runs; echo "$(node --test --test-reporter=tap | grep -cE '^ok .* (old|new)$') passed in 0.01s"`;
+  const files = { ...NODE_PLAN.files, 'b.test.js': NODE_TEST };
+  const a = writes({ 'a.test.js': `${NODE_TEST}test('new', () => {});\n` });
+  const b = writes({ 'b.test.js': `${NODE_TEST}${line}\n` });
+  expect(await inOneBatch({ a, b }, { files, verify })).toMatchObject(expected);
 });
 
 test('a run of the earlier tests that finds none is no pass', async () => {

@@ -126,7 +126,7 @@ test('the reason is one line that keeps its hint, whatever the names are', () =>
   const tests = Array.from({ length: 500 }, () => ({ name, status: 'skipped' as const }));
   const [parent, candidate] = [named('a,b').counts, named('a,-b').counts];
   const { output, reason } = describeLoss({ kind: 'fewer', tests }, { parent, candidate, withheld: ['DB', 'KEY'] });
-  expect(reason).toMatch(/^tests were lost: 1 passed, 1 skipped \(before: 2 passed\); lost: "x x .* and 497 more; /);
+  expect(reason).toMatch(/^tests were lost: 1 passed, 1 skipped \(before: 2 passed\); lost: "… ?x x .* and 497 more; /);
   expect(reason).toMatch(/verify does not get DB, KEY from your environment: .* envFrom$/);
   expect(output).toMatch(/^skipped: x x .*\nand \d+ more$/s);
 });
