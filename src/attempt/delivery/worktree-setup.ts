@@ -28,7 +28,8 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
   };
   const onSetupOutput = (text: string): void => host.transcript?.record({ type: 'check', text });
   // Reused output may have caused an earlier failure, but unfinished work could make the command fail.
-  const isFresh = attempt.task.attempts > 1 && (await uncommittedWork(worktree)).length === 0;
+  const hasFailed = attempt.task.history?.some(({ outcome }) => outcome === 'failed') === true;
+  const isFresh = hasFailed && (await uncommittedWork(worktree)).length === 0;
   const step = {
     confinement,
     environment,

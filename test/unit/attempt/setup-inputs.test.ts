@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -34,6 +35,32 @@ test('a task that fails under a reused setup has a fresh one in its next attempt
   );
   expect(seen).toEqual(['old', 'new']);
   expect(b).toMatchObject({ merged: true });
+});
+
+test('a task that was only interrupted keeps its reused setup', async () => {
+  const swarm = new WorktreeSwarm({
+    level: 7,
+    agents: 2,
+    files: { '.gitignore': 'out', listed: '' },
+    setup: 'printf x >>~/installs; mkdir -p out && touch out/a',
+    setupInputs: ['listed'],
+  });
+  const { b } = await swarm.work(
+    {
+      a({ cwd }) {
+        write(cwd, { a: '' });
+        return 'done';
+      },
+      async b({ cwd, signal }) {
+        const { attempts, phase } = swarm.log.machine.tasks.get('b');
+        if (attempts === 1) await Promise.race([once(signal, 'abort'), swarm.stop(phase.lease.holder)]);
+        else write(cwd, { b: '' });
+        return attempts === 1 ? { outcome: 'cancelled', output: '' } : 'done';
+      },
+    },
+    { b: { dependsOn: ['a'] } },
+  );
+  expect([b, read(swarm.repository.folder, 'installs')]).toMatchObject([{ attempts: 2, merged: true }, 'x']);
 });
 
 test('log level 6 gets no evidence of a reused setup, which it would refuse', async () => {
