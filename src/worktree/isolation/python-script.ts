@@ -68,7 +68,7 @@ venv.EnvBuilder(symlinks=True).create(layer)
 overrides = join(layer, "overrides")
 for name, code in modules.items(): write(join(overrides, name + ".py"), code)
 # Path files are read in the order of their names, and later installs take precedence.
-write(join(find([layer], "lib/*/site-packages")[0], "~inherited.pth"), "\n".join(sources + [overrides] + lines) + "\n")
+write(join(find([layer], "lib/*/site-packages")[0], "~inherited.pth"), "\n".join(sources + ([overrides] if modules else []) + lines) + "\n")
 
 # Programs such as pip and pytest name their interpreter in their first line, or in the second if its path is long.
 def is_python_script(path):
