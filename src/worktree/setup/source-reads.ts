@@ -26,8 +26,8 @@ export class SourceReads {
   findOtherInput(output: Iterable<string>): string | undefined {
     const source = this.#read.find((path) => !this.#inputs.has(path) && !METADATA.test(path));
     if (source !== undefined) return `it reads ${source}`;
-    // Every installer reads a manifest, so this file system records reads.
-    if (this.#read.length > 0) return undefined;
+    // Every installer reads a manifest, so this file system records reads. A lock file may have been replaced instead.
+    if (this.#read.some((path) => path.endsWith('package.json'))) return undefined;
     const scripted = [...output].find(
       (path) =>
         INSTALLED_MANIFEST.test(path) && INSTALL_SCRIPT.test(readFileSync(`${this.#worktree.path}/${path}`, 'utf8')),

@@ -31,13 +31,13 @@ test('a dependency that reads a source is installed again', async () => {
 });
 
 test('a second read of a source counts too', async () => {
-  const { openTask } = await runWithSetup({ input: 'a', source: 'b' }, { command: 'true' });
+  const { openTask } = await runWithSetup({ 'package.json': 'a', source: 'b' }, { command: 'true' });
   const task = await openTask('a');
   const output = { 'node_modules/dep/package.json': '{"scripts":{"install":"x"}}' };
   write(task.path, output);
-  bash(task.path, 'touch -a -t 200106150000 input; touch -a -t 203706150000 source');
-  const reads = new SourceReads(task, new Set(['input']));
-  await reads.watch(async () => bash(task.path, 'cat input source'));
+  bash(task.path, 'touch -a -t 200106150000 package.json; touch -a -t 203706150000 source');
+  const reads = new SourceReads(task, new Set(['package.json']));
+  await reads.watch(async () => bash(task.path, 'cat package.json source'));
   expect(reads.findOtherInput(Object.keys(output))).toMatch(/reads source|no access times/);
 });
 
@@ -58,9 +58,12 @@ test.for([
   { script: 'postinstall', second: 'ran' },
   { script: 'test', second: 'reused' },
 ])('where no read is recorded, a dependency with the script $script gives $second', async ({ script, second }) => {
-  const { repository, setUpQueue, step } = await runWithSetup({ 'package.json': '{}' }, { command: 'npm ci' });
+  const { repository, setUpQueue, step } = await runWithSetup(
+    { 'package.json': '{}', 'package-lock.json': '' },
+    { command: 'npm ci' },
+  );
   const install = `mkdir -p node_modules/@a/b; echo '{"scripts":{"${script}":"x"}}' >node_modules/@a/b/package.json`;
-  write(repository.folder, { 'bin/npm': `#!/bin/sh\n${install}\n` });
+  write(repository.folder, { 'bin/npm': `#!/bin/sh\n${install}\nrm package-lock.json; touch package-lock.json\n` });
   chmodSync(join(repository.folder, 'bin/npm'), 0o755);
   const environment = { ...step.environment, ...pathWith(join(repository.folder, 'bin')) };
   expect([await setUpQueue({ environment }), await setUpQueue({ environment })]).toEqual(['ran', second]);
