@@ -71,7 +71,11 @@ describe('daemons', () => {
   ])("of a working task do not answer a clean checkout's tests: one with $why", async ({ after, command }) => {
     const { check, prepare, running } = await setUp();
     await prepare(command);
-    expect(await check(command, command)).toEqual({ kind: 'passed', output: 'committed' });
+    expect(await check(command, command)).toEqual({
+      kind: 'passed',
+      durationMs: expect.any(Number),
+      output: 'committed',
+    });
     expect(running()).toEqual(after);
   });
 
