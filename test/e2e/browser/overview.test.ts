@@ -102,7 +102,7 @@ test('a stopped run is resumed with a new budget, and only a web address of a pu
   await page.getByRole('button', { name: 'Resume run' }).click();
   await page.getByLabel('Total budget in US dollars').fill('');
   await page.keyboard.press('Enter');
-  await page.getByRole('dialog').waitFor({ state: 'hidden' });
+  await page.locator('dialog').waitFor({ state: 'detached' });
   expect(server.asked.at(-1)?.body).toEqual({ budgetUsd: null });
   const showResult = (pullRequest: string, error: string | null): void =>
     server.tell({

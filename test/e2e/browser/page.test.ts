@@ -184,7 +184,7 @@ describe('the keyboard', () => {
     await page.keyboard.press('c');
     await page.getByRole('dialog').waitFor();
     await page.keyboard.type('ancel ');
-    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    await page.locator('dialog').waitFor({ state: 'detached' });
     expect(server.asked).toEqual([
       { path: '/api/runs/default/tasks/login/tell', body: { text: 'Use the new one.', interrupt: false } },
     ]);
@@ -379,7 +379,7 @@ describe('people with a screen reader, or who need contrast, find no fault', () 
       await page.getByRole('dialog').waitFor();
       await look(page);
       await page.keyboard.press('Escape');
-      await page.getByRole('dialog').waitFor({ state: 'detached' });
+      await page.locator('dialog').waitFor({ state: 'detached' });
     }
   });
 });

@@ -68,7 +68,7 @@ test('a refused follow-up keeps its text, and a stray keystroke reverts nothing'
   await page.keyboard.press('u');
   await dialog.getByText('it lands on main').waitFor();
   await page.keyboard.type('ndo ');
-  await dialog.waitFor({ state: 'detached' });
+  await page.locator('dialog').waitFor({ state: 'detached' });
 
   await page.keyboard.press('f');
   await dialog.getByText('it lands on main').waitFor();
