@@ -1,9 +1,8 @@
 /** Tells from metadata alone whether a file has changed. A program can set the modification time, but not the change time. */
 import { lstatSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { orElse } from '../protocol/errors.ts';
 import { chmodSync } from './files.ts';
-import { ifInaccessible } from './restricted-paths.ts';
+import { statsOf } from './restricted-paths.ts';
 
 /** Some file systems store whole seconds. */
 const MAX_TICK_MS = 1100;
@@ -16,7 +15,7 @@ const POLL_MS = 2;
  * It is reliable only after `settleStamps`.
  */
 export function stampOf(path: Buffer | string): string | undefined {
-  const stats = orElse(() => lstatSync(path), ifInaccessible);
+  const stats = statsOf(path);
   if (stats === undefined) return undefined;
   const { ctimeMs, gid, ino, mode, size, uid } = stats;
   return stats.isDirectory() ? `${mode}:${uid}:${gid}` : `${mode}:${ino}:${size}:${ctimeMs}`;

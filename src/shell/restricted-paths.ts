@@ -50,7 +50,8 @@ function neededBits(stats: Stats, device: number | undefined): number | undefine
   return stats.isFile() && stats.nlink === 1 ? constants.S_IRUSR : undefined;
 }
 
-function statsOf(path: Buffer | string): Stats | undefined {
+/** Follows no link. Undefined if `path` is missing or inaccessible. */
+export function statsOf(path: Buffer | string): Stats | undefined {
   return orElse(() => lstatSync(path), ifInaccessible);
 }
 

@@ -1,3 +1,4 @@
+import { countBefore } from '../../protocol/sorted.ts';
 import { plain } from '../../shell/plain-text.ts';
 
 /** A position in a file of the repository. Lines count from 1. */
@@ -21,15 +22,7 @@ export function quoted(text: string): string {
 /** Returns a function from an offset in `text` to its line. Each call takes logarithmic time. */
 export function lineIndex(text: string): (offset: number) => number {
   const breaks = Array.from(text.matchAll(/\n/g), ({ index }) => index);
-  return (offset) => {
-    let [low, high] = [0, breaks.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((breaks[middle] ?? 0) < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low + 1;
-  };
+  return (offset) => countBefore(breaks, offset) + 1;
 }
 
 /** The line of the last of `words` that `text` has, where each is searched after the one before it. */

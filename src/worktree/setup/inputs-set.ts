@@ -1,6 +1,7 @@
 /** Collects the inferred inputs of `setup`. All paths are relative to the top of the checkout. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { countBefore } from '../../protocol/sorted.ts';
 import { type Table, tableAt } from '../../protocol/table.ts';
 import { mayMean } from '../../tasks/machine/glob.ts';
 
@@ -33,11 +34,13 @@ export class InputSet {
   list(path: string): readonly string[] {
     if (path === '.') return this.#paths;
     // `0` is the character after `/`.
-    return this.isFile(path) ? [path] : this.#paths.slice(this.#countBefore(`${path}/`), this.#countBefore(`${path}0`));
+    return this.isFile(path)
+      ? [path]
+      : this.#paths.slice(countBefore(this.#paths, `${path}/`), countBefore(this.#paths, `${path}0`));
   }
 
   isFile(path: string): boolean {
-    return this.#paths[this.#countBefore(path)] === path;
+    return this.#paths[countBefore(this.#paths, path)] === path;
   }
 
   add(path: string): void {
@@ -102,16 +105,6 @@ export class InputSet {
         this.#candidates(posix.join(directory, entry.name), isDeep && entry.isDirectory() ? [segment, ...rest] : rest),
       );
     return isDeep ? [directory, ...below] : below;
-  }
-
-  #countBefore(path: string): number {
-    let [low, high] = [0, this.#paths.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#paths[middle] ?? '') < path) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }
 

@@ -1,10 +1,10 @@
 /** Checks inferred inputs against access times, because the install script of any dependency can read the project's sources. */
-import { lstatSync, readFileSync, type Stats } from 'node:fs';
+import { readFileSync, type Stats } from 'node:fs';
 import { Pauses } from '../../git/changes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { orElse } from '../../protocol/errors.ts';
 import { utimesSync } from '../../shell/files.ts';
-import { ifInaccessible } from '../../shell/restricted-paths.ts';
+import { ifInaccessible, statsOf } from '../../shell/restricted-paths.ts';
 
 /** Installers, git and the sandbox read these, without an effect on the installed code. */
 const METADATA =
@@ -41,13 +41,13 @@ export class SourceReads {
     const accessTimes = new Map<string, number>();
     const pauses = new Pauses();
     for (const path of tracked) {
-      const stats = this.#statsOf(path);
+      const stats = statsOf(`${this.#worktree.path}/${path}`);
       if (stats?.isFile()) accessTimes.set(path, this.#markUnread(path, stats));
       await pauses.take();
     }
     const result = await command();
     for (const [path, before] of accessTimes) {
-      if (this.#statsOf(path)?.atimeMs !== before) this.#read.push(path);
+      if (statsOf(`${this.#worktree.path}/${path}`)?.atimeMs !== before) this.#read.push(path);
       await pauses.take();
     }
     // Otherwise plumbing commands report the files with new times as modified.
@@ -60,9 +60,5 @@ export class SourceReads {
     if (atimeMs <= mtimeMs) return atimeMs;
     orElse(() => utimesSync(`${this.#worktree.path}/${path}`, 0, mtime), ifInaccessible);
     return 0;
-  }
-
-  #statsOf(path: string): Stats | undefined {
-    return orElse(() => lstatSync(`${this.#worktree.path}/${path}`), ifInaccessible);
   }
 }
