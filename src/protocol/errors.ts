@@ -55,6 +55,7 @@ export const RETRY_SAFETY = {
   NO_CHANGES: 'useless',
   BLOCKED: 'useless',
   QUESTION: 'useless',
+  GOAL_UNMET: 'useless',
   PERMISSION_DENIED: 'useless',
   COMMIT_REFUSED: 'useless',
   VERIFY_FAILED: 'useless',

@@ -102,6 +102,15 @@ export const MAX_WORK_CHARS = 256 * KIB;
 /** The goal of a plan, which each of its tasks stores. */
 export const MAX_GOAL_CHARS = 16_000;
 
+/** The criteria of a goal, and likewise its assumptions. */
+export const MAX_CRITERIA = 50;
+
+/** One criterion, assumption or concern, or the evidence for one criterion. */
+export const MAX_STATEMENT_CHARS = 2 * KIB;
+
+/** How often the planner turns unmet criteria into tasks before a user must decide. */
+export const MAX_GOAL_ROUNDS = 3;
+
 /** Paths and globs that one task expects to change. */
 export const MAX_TASK_FILES = 64;
 

@@ -22,6 +22,7 @@ import { keysForExecutor } from '../../task-file/project-keys.ts';
 import { openTasks, type PlanSource } from '../../task-file/source.ts';
 import { checkCapabilities, checkVariables, checkWork } from '../../task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
+import type { RunGoal } from '../../tasks/goal/goal.ts';
 import type { ReviewSpec } from '../../tasks/task/evidence.ts';
 import { secretWarning } from '../../views/secrets.ts';
 import { projectKeysForRun, sourcesText } from '../config/run-defaults.ts';
@@ -56,6 +57,7 @@ export interface PlannedRun {
   readonly base?: string;
   readonly into?: string;
   readonly settings: RunSettings;
+  readonly goal?: RunGoal;
   /** With bare ids. */
   readonly tasks: readonly TaskSpec[];
   /** Tasks that were edited in the task file since the run was interrupted. */

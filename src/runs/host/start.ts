@@ -69,11 +69,11 @@ export async function checkRunLevel(
 }
 
 function startCommand(run: PlannedRun, { context, taken }: StartOptions): CommandOf<'start-run'> {
-  const { base, file, into, key, name, settings } = run;
+  const { base, file, goal, into, key, name, settings } = run;
   const plan = {
     settings: encodeSettings(context.project, key, settings),
     leaseMs: settings.roster.leaseMs,
-    ...present({ base, file, into, sharesBudget: settings.sharesBudget }),
+    ...present({ base, file, goal, into, sharesBudget: settings.sharesBudget }),
   };
   const adopt = readReleasedRun(runFolderOf(context.project, key)) !== undefined;
   return { kind: 'start-run', key, name, taken, plan, adopt };

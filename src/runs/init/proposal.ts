@@ -1,6 +1,7 @@
 /** Asks the planner for the checks of a project. Nothing that it proposes runs here. */
 import * as z from 'zod';
 import type { ExecutorName } from '../../agents/executor-name.ts';
+import { findAnswer } from '../../attempt/goal/planner-answer.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { asData, asPath } from '../../protocol/text.ts';
 import type { ProjectKeys } from '../../task-file/project-keys.ts';
@@ -9,7 +10,6 @@ import type { CheckedRepository } from '../../worktree/open/check.ts';
 import { withPlanningCheckout } from '../../worktree/open/planning-checkout.ts';
 import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
 import type { RunContext } from '../context.ts';
-import { findAnswer } from '../planning/answer.ts';
 import { checkLocalSettings, removeClientFiles } from '../planning/client-files.ts';
 import type { Choice } from '../planning/detect/choice.ts';
 import { chooseClient, choosePlanner, PLANNER_TIMEOUT_MS } from '../planning/draft.ts';

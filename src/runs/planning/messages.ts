@@ -1,7 +1,8 @@
 /** What the planner is told. */
+
+import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS } from '../../attempt/goal/planner-answer.ts';
 import { present } from '../../protocol/present.ts';
 import { asData, asPath } from '../../protocol/text.ts';
-import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS } from './answer.ts';
 import type { PlannedTask } from './planned-task.ts';
 
 /** Precede the instructions of the planner's agent file. */

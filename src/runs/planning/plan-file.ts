@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { type Document, isMap, isNode, isSeq, type Node, Pair, Scalar, YAMLMap, YAMLSeq } from 'yaml';
+import type { AnsweredTask } from '../../attempt/goal/planner-answer.ts';
 import { invariant } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { plain } from '../../shell/plain-text.ts';
@@ -9,7 +10,6 @@ import { shellWord } from '../../shell/processes.ts';
 import { withCommentGaps } from '../../task-file/cut-text.ts';
 import { keysOf, writeKeys } from '../../task-file/fields.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
-import type { AnsweredTask } from './answer.ts';
 import type { Choice } from './detect/choice.ts';
 import type { GoalRequest, PlanningKeys } from './goal-plan.ts';
 import type { PlannedTask } from './planned-task.ts';

@@ -5,7 +5,7 @@ import type { Usage } from '../task/usage.ts';
 import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
 import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
-import { agentResult, checks, review, reviewSpec, testCounts } from './evidence-codec.ts';
+import { agentResult, checks, review, reviewSpec, runGoal, taskRole, testCounts } from './evidence-codec.ts';
 import { REJECTION_CODES, type Rejection, type RequestedWork, type Rewrite, type VerifyTime } from './queue-command.ts';
 import {
   binary,
@@ -63,6 +63,7 @@ const taskSpec = record<command.TaskSpec>(
     envFrom: texts,
     gate: text,
     continues: text,
+    role: taskRole,
     goal: text,
     files: texts,
     sandbox: oneOf(...SANDBOX_MODES),
@@ -130,7 +131,7 @@ const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive), h
 const runFence = { runId: text, fence: positive };
 const runPlan = record<command.RunPlan>(
   { settings: text },
-  { file: text, base: text, into: text, leaseMs: positive, sharesBudget: truth },
+  { file: text, base: text, into: text, leaseMs: positive, sharesBudget: truth, goal: runGoal },
 );
 const runResult = record<command.RunResult>({}, { into: text, pullRequest: text, error: text, setup: text });
 

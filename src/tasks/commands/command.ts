@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../../protocol/errors.ts';
+import type { RunGoal, TaskRole } from '../goal/goal.ts';
 import type { GrantScope, Ungrantable } from '../task/denial.ts';
 import type { AgentResult } from '../task/evidence.ts';
 import type { MessageDelivery } from '../task/note.ts';
@@ -62,6 +63,8 @@ export interface TaskSpec extends SandboxSpec {
   readonly worktree?: WorktreeSpec;
   /** For a follow-up: names the conversation of a finished task, which the machine that ran that task keeps. */
   readonly continues?: string;
+  /** Since level 7. */
+  readonly role?: TaskRole;
 }
 
 /** The account behind an executor cannot work for now, which is no failure of the task. */
@@ -125,6 +128,8 @@ export interface RunPlan {
   readonly leaseMs?: number;
   /** Its usage counts against the swarm's budget, which limits it in addition to its own. */
   readonly sharesBudget?: boolean;
+  /** Since level 7. */
+  readonly goal?: RunGoal;
   /** How its workers are started, as JSON that only `runs/host/settings.ts` reads. */
   readonly settings: string;
 }

@@ -1,16 +1,40 @@
-/** The type checks of `codec.ts` for the types of `evidence.ts`. */
+/** The type checks of `codec.ts` for the types of `evidence.ts` and `goal.ts`. */
+import type * as goal from '../goal/goal.ts';
+import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
 import type * as evidence from '../task/evidence.ts';
 import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
 import { list, natural, oneOf, positive, record, text, truth } from './shape.ts';
 
-export const reviewSpec = record<evidence.ReviewSpec>(
-  {},
-  { agent: text, executor: text, model: text, when: oneOf(...REVIEW_CONDITIONS) },
+const texts = list(text);
+const choice = { agent: text, executor: text, model: text };
+const agentChoice = record<goal.AgentChoice>({}, choice);
+
+export const runGoal = record<goal.RunGoal>(
+  { criteria: list(record<goal.Criterion>({ id: text, text })), assumptions: texts },
+  { text, title: text, tester: agentChoice, planner: agentChoice },
 );
+
+export const taskRole = record<goal.TaskRole>({ name: oneOf(...ROLES) }, { ...choice, subject: text });
+
+const check = record<goal.GoalCheck>({
+  commit: text,
+  tree: text,
+  criteria: list(
+    record<goal.CriterionVerdict>({ id: text, text, status: oneOf(...CRITERION_STATUSES), evidence: text }),
+  ),
+  uncovered: texts,
+  resolvedConcerns: texts,
+});
+
+const proposed = list(
+  record<goal.ProposedTask>({ id: text, title: text, prompt: text, dependsOn: texts }, { files: texts }),
+);
+
+export const reviewSpec = record<evidence.ReviewSpec>({}, { ...choice, when: oneOf(...REVIEW_CONDITIONS) });
 
 export const agentResult = record<evidence.AgentResult>(
   { status: oneOf(...RESULT_STATUSES), summary: text },
-  { testChanges: text },
+  { testChanges: text, concerns: texts, check, proposed },
 );
 
 export const testCounts = record<evidence.TestCounts>(
@@ -50,5 +74,5 @@ export const review = record<Omit<evidence.Review, 'index'>>(
     executor: text,
     holds,
   },
-  { model: text },
+  { model: text, concerns: texts },
 );

@@ -101,6 +101,8 @@ export function levelOf(command: TaskCommand): number {
 function usesUnattendedFields(command: TaskCommand): boolean {
   if ('work' in command && command.work?.checks?.earlierTests?.onlyAdded !== undefined) return true;
   if ('setupReused' in command) return true;
+  if ('result' in command && ['check', 'concerns', 'proposed'].some((field) => field in (command.result ?? {})))
+    return true;
   if ('work' in command && command.work?.checks?.verification?.setupReused !== undefined) return true;
   switch (command.kind) {
     case 'enqueue':
@@ -114,8 +116,11 @@ function usesUnattendedFields(command: TaskCommand): boolean {
     case 'revise':
       return hasUnattendedFields(command.task);
     case 'configure':
-    case 'start-run':
       return 'hardBudget' in command;
+    case 'start-run':
+      return 'hardBudget' in command || 'goal' in command.plan;
+    case 'record-review':
+      return command.review?.concerns !== undefined;
     case 'report-phase':
       return command.phase === 'review';
     case 'report-queue':
@@ -128,7 +133,9 @@ function usesUnattendedFields(command: TaskCommand): boolean {
 }
 
 function hasUnattendedFields(spec: TaskSpec): boolean {
-  return 'stallMs' in spec || (spec.worktree?.review?.when ?? spec.worktree?.setupInputs) !== undefined;
+  return (
+    'stallMs' in spec || 'role' in spec || (spec.worktree?.review?.when ?? spec.worktree?.setupInputs) !== undefined
+  );
 }
 
 function usesRunFields(command: TaskCommand): boolean {

@@ -3,7 +3,6 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { ID_PATTERN } from '../../protocol/ids.ts';
 import * as limits from '../../protocol/limits.ts';
 import { clip } from '../../protocol/text.ts';
-import { normalisePattern } from '../machine/glob.ts';
 import { GRANT_SCOPES, MAX_DENIALS, MAX_GRANTED_CHARS } from '../task/denial.ts';
 import { isDirectoryPath } from '../task/directory.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE, SANDBOX_MODES } from '../task/sandbox.ts';
@@ -14,8 +13,11 @@ import {
   checks,
   objectId as commitId,
   deniedCommands,
+  pattern,
   review,
   reviewSpec,
+  runGoal,
+  taskRole,
   testCounts,
   ungrantable,
 } from './evidence-schema.ts';
@@ -68,19 +70,6 @@ const remoteName = z
   .regex(/^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$/, 'expected the name of a git remote, such as origin');
 const output = z.string().transform((text) => clip(text, limits.MAX_OUTPUT_CHARS));
 
-const pattern = z
-  .string()
-  .max(limits.MAX_PATTERN_CHARS)
-  .transform((text, context) => {
-    const normal = normalisePattern(text);
-    if (normal !== undefined) return normal;
-    context.addIssue({
-      code: 'custom',
-      message: 'expected a path or glob inside the repository, relative to its root',
-    });
-    return z.NEVER;
-  });
-
 const taskSpec = z
   .strictObject({
     id: taskId,
@@ -102,6 +91,7 @@ const taskSpec = z
     envFrom: z.array(variableName).max(limits.MAX_ENV_VARIABLES).exactOptional(),
     gate: line.min(1).exactOptional(),
     continues: line.min(1).exactOptional(),
+    role: taskRole.exactOptional(),
     goal: z.string().min(1).max(limits.MAX_GOAL_CHARS).exactOptional(),
     files: z.array(pattern).max(limits.MAX_TASK_FILES).exactOptional(),
     sandbox: z.enum(SANDBOX_MODES).exactOptional(),
@@ -196,6 +186,7 @@ const runPlan = z.strictObject({
   into: line.min(1).exactOptional(),
   leaseMs: leaseMs.exactOptional(),
   sharesBudget: z.boolean().exactOptional(),
+  goal: runGoal.exactOptional(),
   settings: z.string().max(limits.MAX_RUN_SETTINGS_CHARS),
 });
 const runResult = z.strictObject({

@@ -3,6 +3,7 @@
 import { present } from '../../protocol/present.ts';
 import { isOutageReason } from '../../protocol/reasons.ts';
 import type { RunResult } from '../commands/command.ts';
+import type { GoalJson, RunGoal } from '../goal/goal.ts';
 import type { MachineState } from '../machine/state.ts';
 import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';
 import { waitsForPerson } from '../task/decision.ts';
@@ -29,6 +30,8 @@ export interface RunJson {
   readonly state: RunState;
   /** An outage that it waits out, or why its host has stopped it. Absent otherwise. */
   readonly reason?: string;
+  /** Absent if its plan has no criteria, assumptions or title. */
+  readonly goal?: GoalJson;
   readonly counts: StateCounts;
   readonly usage: Usage;
   readonly budget: {
@@ -69,13 +72,21 @@ export interface RunJson {
   readonly settledIndex: number;
   /** How its workers are started, as JSON. */
   readonly settings: string;
+  /** The goal as it was started, with the choice of its agents. */
+  readonly plannedGoal?: RunGoal;
 }
 
 /** A run as printed by `--json`. */
-export type PublicRun = Omit<RunJson, 'fence' | 'settings' | 'settledIndex'>;
+export type PublicRun = Omit<RunJson, 'fence' | 'plannedGoal' | 'settings' | 'settledIndex'>;
 
 /** Leaves out what only the run service uses. */
-export function publicRun({ fence: _fence, settings: _settings, settledIndex: _settled, ...run }: RunJson): PublicRun {
+export function publicRun({
+  fence: _fence,
+  plannedGoal: _goal,
+  settings: _settings,
+  settledIndex: _settled,
+  ...run
+}: RunJson): PublicRun {
   return run;
 }
 
@@ -155,6 +166,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     fence: run.fence,
     settledIndex: hasEnded(run.phase) ? run.changedIndex : settledIndexOf(tasks),
     settings: plan.settings,
+    ...present({ plannedGoal: plan.goal }),
   };
 }
 

@@ -1,14 +1,10 @@
 /** What the log records about how the work of a task was checked. It belongs to log level 6, unless noted. */
+import type { AgentChoice, GoalCheck, ProposedTask } from '../goal/goal.ts';
 
 export const REVIEW_CONDITIONS = ['always', 'findings'] as const;
 
 /** Chooses the agent that reviews a task before it is merged. An empty object selects the defaults. */
-export interface ReviewSpec {
-  /** The name of an agent file. Default: `reviewer`. */
-  readonly agent?: string;
-  /** A value of `--executor`. Default: the executor of the task's worker. */
-  readonly executor?: string;
-  readonly model?: string;
+export interface ReviewSpec extends AgentChoice {
   /** `findings`: only if a check would hold the work. Default: `always`. Requires log level 7. */
   readonly when?: (typeof REVIEW_CONDITIONS)[number];
 }
@@ -22,6 +18,12 @@ export interface AgentResult {
   readonly summary: string;
   /** Why it changed or removed existing tests. */
   readonly testChanges?: string;
+  /** Problems that it has noticed, and that do not block its task. From log level 7, as are `check` and `proposed`. */
+  readonly concerns?: readonly string[];
+  /** The report of a tester. */
+  readonly check?: GoalCheck;
+  /** The answer of a planner. */
+  readonly proposed?: readonly ProposedTask[];
 }
 
 export interface TestCounts {
@@ -121,6 +123,8 @@ export interface Review {
   readonly verdict: (typeof REVIEW_VERDICTS)[number];
   readonly summary: string;
   readonly comments: readonly ReviewComment[];
+  /** As in `AgentResult`. */
+  readonly concerns?: readonly string[];
   readonly agent: string;
   readonly executor: string;
   readonly model?: string;

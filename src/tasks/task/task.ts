@@ -1,6 +1,7 @@
 import { MAX_EARLIER_ATTEMPTS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from '../commands/command.ts';
+import type { TaskRole } from '../goal/goal.ts';
 import {
   type CapacityRecord,
   isDecided,
@@ -182,6 +183,8 @@ export interface TaskJson {
   readonly title: string;
   /** The item that it was imported from. */
   readonly source: string | null;
+  /** Present if the run has added it to check its goal or to revise its plan. */
+  readonly role?: TaskRole['name'];
   readonly state: TaskState;
   /** Null unless an attempt or the merge queue has it. Absent in responses of releases before log level 6. */
   readonly phase?: WorkPhase | null;
@@ -371,6 +374,7 @@ export function toJson(record: TaskRecord): TaskJson {
     runId,
     title: spec.title,
     source: spec.source ?? null,
+    ...present({ role: spec.role?.name }),
     state: phase.state,
     phase: workPhaseOf(record),
     agent: lease?.holder ?? last?.agent ?? null,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS, readAnswer } from '../../../../src/runs/planning/answer.ts';
+import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS, readAnswer } from '../../../../src/attempt/goal/planner-answer.ts';
 import { OutputTail } from '../../../../src/shell/output.ts';
 
 const TASK = { id: 'a', prompt: 'Handle "}" and ```json {"tasks": []}``` in \\' };

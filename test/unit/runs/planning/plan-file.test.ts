@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import type { AnsweredTask } from '../../../../src/runs/planning/answer.ts';
+import type { AnsweredTask } from '../../../../src/attempt/goal/planner-answer.ts';
 import { emptyPlan, type PlanSettings, plannedTasks, withTasks } from '../../../../src/runs/planning/plan-file.ts';
 import { parseTaskFile } from '../../../../src/task-file/task-file.ts';
 

@@ -1,0 +1,106 @@
+/** What the log records about the goal of a run. All of it belongs to log level 7. */
+
+/** Something observable that is true when the goal is reached. */
+export interface Criterion {
+  /** Unique in its run, with the characters of a task id. */
+  readonly id: string;
+  readonly text: string;
+}
+
+/** Chooses the agent of a role. An empty object selects the defaults. */
+export interface AgentChoice {
+  /** The name of an agent file. Default: the name of the role. */
+  readonly agent?: string;
+  /** A value of `--executor`. Default: the executor of the worker. */
+  readonly executor?: string;
+  readonly model?: string;
+}
+
+/** What a run is to achieve. */
+export interface RunGoal {
+  /** The goal in the user's words. */
+  readonly text?: string;
+  /** One short line. */
+  readonly title?: string;
+  /** Without criteria, neither the tester nor the planner is called. */
+  readonly criteria: readonly Criterion[];
+  /** What the plan takes for granted where the goal is ambiguous. */
+  readonly assumptions: readonly string[];
+  /** Absent: the criteria are not checked. */
+  readonly tester?: AgentChoice;
+  /** Absent: unmet criteria and failed tasks go directly to the user. */
+  readonly planner?: AgentChoice;
+}
+
+export const ROLES = ['tester', 'planner'] as const;
+
+/**
+ * Marks a task that the run adds to check its goal or to revise its plan. Its agent works in a disposable checkout of the
+ * result, and nothing is merged.
+ */
+export interface TaskRole extends AgentChoice {
+  readonly name: (typeof ROLES)[number];
+  /** For a planner: the bare id of the check or failed task that waits for its answer. */
+  readonly subject?: string;
+}
+
+export const CRITERION_STATUSES = ['met', 'unmet', 'blocked'] as const;
+
+/** It applies only while the criterion has this `text`. */
+export interface CriterionVerdict extends Criterion {
+  /** `blocked`: the tester could not find out. */
+  readonly status: (typeof CRITERION_STATUSES)[number];
+  /** What the tester ran and saw. */
+  readonly evidence: string;
+}
+
+/** The report of a tester. */
+export interface GoalCheck {
+  /** The result that was checked, and its git tree. */
+  readonly commit: string;
+  readonly tree: string;
+  readonly criteria: readonly CriterionVerdict[];
+  /** The parts of the goal that no criterion covers. */
+  readonly uncovered: readonly string[];
+  /** The ids of the concerns that the tester has shown not to apply to this result. */
+  readonly resolvedConcerns: readonly string[];
+}
+
+/** A task as the planner of a running run may write it. Ids are bare. The id of an existing task replaces its work. */
+export interface ProposedTask {
+  readonly id: string;
+  readonly title: string;
+  readonly prompt: string;
+  readonly dependsOn: readonly string[];
+  readonly files?: readonly string[];
+}
+
+/** The goal of a run, and how far it was shown to work. */
+export interface GoalJson {
+  readonly text: string | null;
+  readonly title: string | null;
+  /**
+   * - `met`: the tester found every criterion met in the present result.
+   * - `unmet`: it found one unmet or blocked in the present result.
+   * - `unchecked`: the present result has no verdict. `criteria` may have those of an earlier one.
+   * - `accepted`: a user has accepted the result although it is unmet or unchecked.
+   * - `off`: there are no criteria, or the tester is turned off.
+   */
+  readonly status: 'met' | 'unmet' | 'unchecked' | 'accepted' | 'off';
+  /** With the verdicts of `check`. The evidence of an `unchecked` one is empty. */
+  readonly criteria: readonly (Omit<CriterionVerdict, 'status'> & {
+    readonly status: CriterionVerdict['status'] | 'unchecked';
+  })[];
+  readonly assumptions: readonly string[];
+  /** The latest check that gave verdicts, with the bare id of its task; null if none has. */
+  readonly check: (Omit<GoalCheck, 'criteria'> & { readonly task: string }) | null;
+  /** How often unmet criteria went to the planner. */
+  readonly rounds: number;
+  /** The user; null unless the status is `accepted`. */
+  readonly acceptedBy: string | null;
+}
+
+/** Whether the goal keeps the result from landing unasked, and the run from succeeding. */
+export function isGoalOpen(goal: Pick<GoalJson, 'status'> | undefined): boolean {
+  return goal?.status === 'unmet' || goal?.status === 'unchecked';
+}
