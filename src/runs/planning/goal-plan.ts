@@ -3,6 +3,7 @@ import type { Readable } from 'node:stream';
 import type { ExecutorName } from '../../agents/executor-name.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { Fields, KeyOf } from '../../task-file/fields.ts';
+import type { Criterion } from '../../tasks/goal/goal.ts';
 import type { Usage } from '../../tasks/task/usage.ts';
 import type { Choice } from './detect/choice.ts';
 import type { PlannedTask } from './planned-task.ts';
@@ -35,6 +36,11 @@ export interface GoalRequest extends PlanningKeys {
   readonly revise?: { readonly plan: PlanDraft; readonly text: string };
   readonly signal?: AbortSignal;
   onEvent?(event: PlanningEvent): void;
+  /**
+   * Lets the planner of a new plan ask up to three questions, once. Returns the answers in their order; an empty one leaves
+   * the choice to the planner. The wait does not count towards `timeoutMs`. Default: the planner assumes.
+   */
+  ask?(questions: readonly string[]): Promise<readonly string[]>;
 }
 
 /** The text of a task file, which the user may have edited, and what is known about its origin. */
@@ -55,6 +61,12 @@ export type PlanningEvent =
 export interface GoalPlan {
   /** As the agents receive it. */
   readonly goal: string;
+  /** One short line. */
+  readonly title?: string;
+  /** What is true when the goal is reached. Absent if there are none. */
+  readonly criteria?: readonly Criterion[];
+  /** What the plan takes for granted. Absent if there are none. */
+  readonly assumptions?: readonly string[];
   /** The task file, in YAML. */
   readonly text: string;
   readonly tasks: readonly PlannedTask[];
