@@ -165,7 +165,12 @@ export interface Execution extends PlanContext {
    * Makes this a question to an agent instead of a task. The agent receives only these rules, its own instructions and
    * the message, and reports no task result.
    */
-  readonly consultation?: { readonly rules: readonly string[]; readonly message: string };
+  readonly consultation?: {
+    readonly rules: readonly string[];
+    readonly message: string;
+    /** How to write the answer as text. It ends the message, except for a client with structured output. */
+    readonly textFormat?: string;
+  };
   /**
    * Replaces the schema of the task result and the rules about it. Ignored by clients without structured output. For
    * Codex, every object must require all of its properties and forbid others.

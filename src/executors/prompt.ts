@@ -120,8 +120,12 @@ type TaskText = PlanContext &
   Pick<Execution, 'title' | 'prompt' | 'taskId' | 'notes' | 'followUp' | 'consultation' | 'granted'>;
 
 /** The first message of a session. */
-export function taskPrompt(task: TaskText): string {
-  if (task.consultation !== undefined) return task.consultation.message;
+export function taskPrompt(task: TaskText, { isStructured }: Pick<SystemPromptOptions, 'isStructured'> = {}): string {
+  if (task.consultation !== undefined) {
+    const { message, textFormat } = task.consultation;
+    if (textFormat === undefined) return message;
+    return `${message}\n\n${isStructured ? 'Give your answer as structured output.' : textFormat}`;
+  }
   return ['Complete the following task.', taskLine(task), ...planLines(task), ...updateLines(task)].join('\n\n');
 }
 

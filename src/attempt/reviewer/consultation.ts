@@ -23,12 +23,12 @@ interface Question extends NonNullable<Execution['consultation']> {
 /** The fields of an execution that do not depend on a task. */
 export function consultationOf(
   { definition, model }: ConsultedAgent,
-  { checkout, cwd, message, rules, schema, variables }: Question,
+  { checkout, cwd, message, rules, schema, textFormat, variables }: Question,
 ) {
   return {
     run: undefined,
     prompt: message,
-    consultation: { rules, message },
+    consultation: { rules, message, ...present({ textFormat }) },
     answerSchema: schema,
     agent: definition,
     notes: [],

@@ -9,7 +9,7 @@ type Schema = ClientCall['schema'];
 export function promptOf(execution: Execution, { kind }: Pick<ClientSession, 'kind'>, schema?: Schema): string {
   // A session keeps its system prompt, which names the previous task and its worktree.
   if (kind === 'follow-up') return `${rulesOf(execution, schema)}${nextTaskPrompt(execution)}\n\n`;
-  return `${kind === 'new' ? taskPrompt(execution) : resumePrompt(withoutDelivered(execution), 'repeat-task')}\n\n`;
+  return `${kind === 'new' ? taskPrompt(execution, { isStructured: schema !== undefined }) : resumePrompt(withoutDelivered(execution), 'repeat-task')}\n\n`;
 }
 
 /** For clients that accept no system prompt: the first message of a new session includes it. */
