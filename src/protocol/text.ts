@@ -48,9 +48,9 @@ export function withoutMiddle(text: string, limit: number): string {
 /**
  * Characters that could end the JSON or hide in it when a model reads it: markup such as `</system-reminder>`, line
  * breaks, escape sequences, invisible characters and text direction marks. The joiners inside emoji and words are
- * allowed.
+ * allowed. Also `@path` at the start of a word, which Claude Code would replace with that file.
  */
-const ESCAPED = /(?![\u200C\u200D])[<\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|[\u{E0100}-\u{E01EF}]/gu;
+const ESCAPED = /(?![\u200C\u200D])[<\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|[\u{E0100}-\u{E01EF}]|(?<![!-~])@(?![@ ])/gu;
 
 /**
  * Encodes text by others for a model: titles, notes, reasons, paths, whole tasks. The result is one line of JSON, to
@@ -60,10 +60,11 @@ const ESCAPED = /(?![\u200C\u200D])[<\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|[\u{E0100}-\u{E01
 export function asData(value: unknown, { maxChars = Infinity } = {}): string {
   const replacer = (_key: string, item: unknown): unknown =>
     typeof item === 'string' && item.length > maxChars ? `${clip(item, maxChars)}…` : item;
-  return (JSON.stringify(value, replacer) ?? 'null').replaceAll(ESCAPED, escaped);
+  return (JSON.stringify(value, replacer) ?? 'null').replaceAll(ESCAPED, unicodeEscape);
 }
 
-function escaped(character: string): string {
+/** `character` as JSON escapes it. */
+export function unicodeEscape(character: string): string {
   const units = Array.from({ length: character.length }, (_, at) => character.charCodeAt(at));
   return units.map((unit) => `\\u${unit.toString(16).padStart(4, '0')}`).join('');
 }
