@@ -1,6 +1,7 @@
 /** Renders docs/reference/task-file.md from the descriptions of the keys. */
 import { basename } from 'node:path';
 import { MAX_TASK_FILE_BYTES } from '../../src/protocol/limits.ts';
+import { GOAL } from '../../src/task-file/goal-keys.ts';
 import { SCHEMA_NAME } from '../../src/task-file/json-schema.ts';
 import type { Keys } from '../../src/task-file/key.ts';
 import { FILE_ONLY, REVIEWER, SHARED, TASK_ONLY } from '../../src/task-file/keys.ts';
@@ -11,14 +12,15 @@ errors. A number or boolean in place of a string is read as it is written. Keys 
 \`workspace: worktree\`; at the top level, at least one task must have it.
 
 [Task files](../guides/task-files.md) shows how to write and run one. [\`raft-manager.yaml\`](../guides/project.md) has the same
-top level, without \`tasks\` and \`goal\`.`;
+top level, without \`tasks\`, \`goal\`, \`title\`, \`criteria\` and \`assumptions\`.`;
 
 const PRECEDENCE = `A task's own key overrides a flag of [\`run\`](cli.md#run), and the flag overrides the top level, which overrides the project
 file. Lists and maps other than \`env\` and \`envFrom\` are replaced. The exceptions:
 
 - \`--no-review\`, \`--sandbox\` and \`--sandbox-host\` also override the keys of every task. \`--sandbox strict\` without
   \`--sandbox-host\` rejects a file that has \`sandboxHosts\`.
-- \`--review\`, and \`review: true\` in a task, keep the reviewer that the top level names.`;
+- \`--review\`, and \`review: true\` in a task, keep the reviewer that the top level names.
+- \`--tester\`, \`tester: true\` and \`planner: true\` likewise keep the agent that a file names.`;
 
 const SCHEMA = `[\`${SCHEMA_NAME}\`](${SCHEMA_NAME}) describes these keys as JSON Schema draft-07, and \`raft-manager schema\` prints it.
 See [editor support](../guides/task-files.md#editor-support). The schema checks the form of each value.
@@ -30,6 +32,9 @@ export function taskFilePage(): string {
     INTRODUCTION,
     '## Top level',
     keyTable(FILE_ONLY),
+    '### Goal',
+    'As maps, `tester` and `planner` have the keys of the [reviewer](#reviewer), except `when`.',
+    keyTable(GOAL),
     '## Task',
     keyTable(TASK_ONLY),
     '## Top level or task',

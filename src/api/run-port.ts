@@ -37,7 +37,19 @@ export interface OpenRunOptions extends ProjectOptions {
 /** Keys of the plan replace those at its top level. `review: false` also applies to tasks that have their own. */
 export interface RunPlanOptions
   extends Omit<OpenRunOptions, 'executor'>,
-    Omit<TaskPlan, 'budgetTokens' | 'budgetUsd' | 'env' | 'envFrom' | 'tasks' | 'timeout'> {
+    Omit<
+      TaskPlan,
+      | 'assumptions'
+      | 'budgetTokens'
+      | 'budgetUsd'
+      | 'criteria'
+      | 'env'
+      | 'envFrom'
+      | 'planner'
+      | 'tasks'
+      | 'timeout'
+      | 'title'
+    > {
   /** For a plan that is an object: the start of the run's id. Default: `plan`. */
   readonly name?: string;
   /** Default: that of the agent file, else `command`. */

@@ -2,6 +2,7 @@
 
 import type { FileKey, TaskKey, Written } from '../task-file/fields.ts';
 import type { Priority } from '../tasks/commands/command.ts';
+import type { AgentChoice } from '../tasks/goal/goal.ts';
 import type { ReviewSpec } from '../tasks/task/evidence.ts';
 import type { SandboxSpec } from '../tasks/task/sandbox.ts';
 
@@ -80,6 +81,16 @@ export interface PlanTask extends WorkspaceKeys {
 export interface TaskPlan extends WorkspaceKeys {
   /** What the tasks achieve together, in at most 16,000 characters. Every agent receives it. */
   readonly goal?: string;
+  /** A short name for the run. */
+  readonly title?: string;
+  /** What can be observed once the goal is reached; at most 50. The default ids are `c1`, `c2` and so on. */
+  readonly criteria?: readonly (string | { readonly id?: string; readonly text: string })[];
+  /** What the plan takes for granted, for the report. */
+  readonly assumptions?: readonly string[];
+  /** The agent that checks `criteria` before the result lands, which requires worktrees. Default: `true`. */
+  readonly tester?: boolean | AgentChoice;
+  /** The agent that revises a plan with `criteria` if they are unmet or a task fails. Default: `true`. */
+  readonly planner?: boolean | AgentChoice;
   readonly tasks: readonly PlanTask[];
   readonly retries?: number;
   /** The branch to merge the result into when all tasks are completed. */

@@ -23,7 +23,7 @@ export function prePushOption(): Option {
 /** Adds the flags of `withSteps`, and those that apply to a whole run. */
 export function withWorktrees(command: Command): Command {
   const runKeys = namesOf(FILE_ONLY).filter((key) => !MERGE_KEYS.some((name) => name === key));
-  withKeyFlags(command, runKeys)
+  withKeyFlags(command, [...runKeys, 'tester'])
     .addOption(prePushOption())
     .option('--with-base', 'also land the commits of the current branch that the target lacks')
     .option('--worktrees <directory>', 'parent directory of the worktrees (default: <repository>.worktrees)')

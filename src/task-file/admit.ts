@@ -1,9 +1,11 @@
 /** Turns the tasks of any surface into those of the log. */
 
 import { basename } from 'node:path';
-import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
+import type { YamlEntries, YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
+import type { RunGoal } from '../tasks/goal/goal.ts';
 import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
 import { overlay } from './checks.ts';
 import type { Cut } from './cut-text.ts';
@@ -19,6 +21,7 @@ import {
   skippedCheckWarnings,
 } from './project-keys.ts';
 import { type PlacedTask, readMap, readTask, rejectWorktreeKeys } from './read-task.ts';
+import { CRITERIA_NEED_WORKTREES, runGoalOf } from './run-goal.ts';
 import { reject } from './values.ts';
 
 /** The content of a task file, with the position of each value. */
@@ -34,9 +37,9 @@ export interface TaskInput extends Positions {
 
 /**
  * What the user has said besides the file: `given` wins over the top level of the file, that over `project`, and that over
- * `otherwise`. A given `review: false` or sandbox also wins over the tasks' own values.
+ * `otherwise`. A given `review: false` or sandbox also wins over the tasks' own values. `tester` is an option too.
  */
-export interface Besides {
+export interface Besides extends Fields<'tester'> {
   readonly given?: TaskDefaults;
   readonly project?: ProjectKeys | undefined;
   readonly otherwise?: TaskDefaults;
@@ -49,6 +52,8 @@ type RunFields = Fields<Exclude<keyof typeof FILE_ONLY, '$schema' | 'tasks'>>;
 
 export interface TaskFile extends RunFields {
   readonly tasks: readonly TaskSpec[];
+  /** Absent without `criteria`, `assumptions` and `title`. */
+  readonly runGoal?: RunGoal;
   /** What applies to tasks without their own values: the keys of the file, combined with `besides`. */
   readonly defaults: TaskDefaults;
   /** The settings that the file itself has. */
@@ -83,12 +88,14 @@ export function admitTasks(input: TaskInput, besides: Besides = {}): TaskFile {
     const task = readTask(item, { defaults, isInline }, problems);
     return task === undefined ? [] : withOverrides(task, given, logFields?.[index]);
   }).flat();
+  const areAllShared = tasks.length > 0 && tasks.every(({ steps }) => steps === undefined);
+  // The planner works in a checkout of the result, which only tasks in worktrees have.
+  const runGoal = runGoalOf({ ...fields, ...defaults, ...(areAllShared && { planner: false }) }, besides);
   if (isInline) refuseInline(problems);
   else {
     checkHostsAllowed(tasks, { given, project }, problems);
     checkWebhookAllowed(entries?.get('notify'), { ...project, ...given }, problems);
-    const areAllShared = tasks.length > 0 && tasks.every(({ steps }) => steps === undefined);
-    if (entries !== undefined && areAllShared) rejectWorktreeKeys(entries, FILE_KEYS, problems);
+    if (entries !== undefined && areAllShared) checkWithoutWorktrees(entries, runGoal, problems);
     checkGraph(tasks, { known, place }, problems);
     addEmptyCuts(cuts, problems);
     refuse(input, problems);
@@ -98,6 +105,7 @@ export function admitTasks(input: TaskInput, besides: Besides = {}): TaskFile {
   const topLevel = pickFields(PROJECT_KEYS, fields);
   return {
     ...runFields,
+    ...present({ runGoal }),
     tasks: tasks.map(({ spec }) => spec),
     defaults,
     topLevel,
@@ -116,6 +124,12 @@ function readTopLevel(root: YamlValue, name: string, problems: Problem[]): Retur
   const map = readMap(root, { what: 'a task file', keys: FILE_KEYS }, problems);
   if (map?.entries.has('tasks') === false) reject(root, `missing \`tasks\`; ${remedy}`, problems);
   return map;
+}
+
+function checkWithoutWorktrees(entries: YamlEntries, goal: RunGoal | undefined, problems: Problem[]): void {
+  rejectWorktreeKeys(entries, FILE_KEYS, problems);
+  const criteria = entries.get('criteria');
+  if (criteria && goal?.tester) problems.push({ at: criteria.keyAt, message: CRITERIA_NEED_WORKTREES });
 }
 
 /** A default of the project does not lift the `strict` of an agent file. */

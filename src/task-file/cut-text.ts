@@ -22,7 +22,9 @@ export function findCuts(text: string, root: YamlValue): readonly Cut[] {
   const visit = (value: YamlValue, key: string, keyAt?: number): readonly Cut[] => {
     if (value.kind === 'list') return value.items.flatMap((item) => visit(item, key));
     if (value.kind === 'map') {
-      return [...value.entries.values()].flatMap((one) => visit(one.value, key === 'env' ? key : one.key, one.keyAt));
+      return [...value.entries.values()].flatMap((one) =>
+        visit(one.value, key === 'env' || one.key === 'text' ? key : one.key, one.keyAt),
+      );
     }
     const isEmpty = value.kind === 'empty';
     const end = isEmpty ? value.at : value.plainEnd;

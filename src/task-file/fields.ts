@@ -1,14 +1,15 @@
 /** The sets of keys that follow from their declarations, and the types of their values. */
 import { SwarmError } from '../protocol/errors.ts';
+import { GOAL } from './goal-keys.ts';
 import type { Key, Surface } from './key.ts';
 import { EXECUTION, FILE_ONLY, SHARED, TASK_ONLY } from './keys.ts';
 import type { ValueType } from './value-types.ts';
 
-type Rows = typeof FILE_ONLY & typeof SHARED & typeof TASK_ONLY;
+type Rows = typeof FILE_ONLY & typeof SHARED & typeof TASK_ONLY & Omit<typeof GOAL, 'title'>;
 
 export type KeyName = keyof Rows;
 type SharedKey = keyof typeof SHARED;
-export type FileKey = keyof typeof FILE_ONLY | SharedKey;
+export type FileKey = keyof typeof FILE_ONLY | keyof typeof GOAL | SharedKey;
 export type TaskKey = keyof typeof TASK_ONLY | SharedKey;
 type KeyWith<Columns> = { [Name in KeyName]: Rows[Name] extends Columns ? Name : never }[KeyName];
 type SurfacesOf<Row> = Row extends { surfaces: readonly (infer Names)[] } ? Names : never;
@@ -16,7 +17,8 @@ export type KeyOf<Where> = { [Name in KeyName]: Where extends SurfacesOf<Rows[Na
 export type CheckKey = KeyWith<{ worktree: 'check' }>;
 export type StepKey = SharedKey & KeyWith<{ worktree: 'setting' }>;
 export type ExecutionKey = keyof typeof EXECUTION;
-type OptionKey = Exclude<FileKey, ExecutionKey> & (KeyWith<{ flag: unknown }> | KeyOf<'api' | 'board' | 'mcpRun'>);
+type OptionKey = Exclude<FileKey, ExecutionKey | 'title'> &
+  (KeyWith<{ flag: unknown }> | KeyOf<'api' | 'board' | 'mcpRun'>);
 type FieldOf<Name extends KeyName> = Rows[Name] extends { field: infer Field extends string } ? Field : Name;
 
 /** Keys as a user writes them: `timeout: '5m'`. */
@@ -40,7 +42,14 @@ export type MergeOptions = Fields<(typeof MERGE_KEYS)[number]>;
 
 export type StartFields = Fields<(typeof START_KEYS)[number]>;
 
-export const KEYS: Readonly<Record<KeyName, Key>> = { ...TASK_ONLY, ...SHARED, ...FILE_ONLY };
+/** `title` has the row of a task. That of the top level has the same type, but no flag or surface. */
+export const KEYS: Readonly<Record<KeyName, Key>> = {
+  ...TASK_ONLY,
+  ...SHARED,
+  ...FILE_ONLY,
+  ...GOAL,
+  title: TASK_ONLY.title,
+};
 
 /** The names of `rows`, starting with `first`. */
 export function namesOf<Name extends string>(
@@ -55,7 +64,7 @@ export const TASK_KEYS = namesOf({ ...TASK_ONLY, ...SHARED }, [
   ...(['id', 'title', 'source', 'prompt', 'run', 'requires', 'priority', 'dependsOn', 'timeout', 'retries'] as const),
   ...(['env', 'envFrom', 'model', 'maxTurns', 'maxTokens', 'maxCostUsd'] as const),
 ]);
-export const FILE_KEYS = namesOf({ ...SHARED, ...FILE_ONLY }, [
+export const FILE_KEYS = namesOf({ ...SHARED, ...FILE_ONLY, ...GOAL }, [
   ...(['tasks', 'retries', 'workspace', 'directory', 'setup', 'verify', 'maxFileSize', 'into', 'history'] as const),
   ...(['batch', 'review', 'testChanges', 'checkChanges', 'testReport', 'goal', 'executor'] as const),
 ]);
@@ -75,7 +84,8 @@ export const WORKTREE_KEYS = namesOf(KEYS, ['verify', 'setup', ...STEP_KEYS, ...
 
 const RUN_OPTIONS: readonly KeyName[] = [...keysOf('api'), ...keysOf('board'), ...keysOf('mcpRun')];
 const OPTION_KEYS = FILE_KEYS.filter(
-  (name): name is OptionKey => !(name in EXECUTION) && ('flag' in KEYS[name] || RUN_OPTIONS.includes(name)),
+  (name): name is OptionKey =>
+    !(name in EXECUTION || name in TASK_ONLY) && ('flag' in KEYS[name] || RUN_OPTIONS.includes(name)),
 );
 
 /** The keys that `surface` accepts, starting with those among `first`. */

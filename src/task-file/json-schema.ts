@@ -1,6 +1,8 @@
 /** The JSON Schema of the task file and of `raft-manager.yaml`, for editors. */
+import { GOAL, roleKeys } from './goal-keys.ts';
 import type { Keys } from './key.ts';
 import { FILE_ONLY, REVIEWER, SHARED, TASK_ONLY } from './keys.ts';
+import { PLAN_KEYS } from './project-keys.ts';
 import type { JsonSchema } from './value-types.ts';
 
 /** Its name in `docs/reference` and in a state directory. */
@@ -11,10 +13,10 @@ export function schemaText(): string {
   const schema = {
     $schema: 'http://json-schema.org/draft-07/schema#',
     title: 'raft-manager task file',
-    ...mapOf({ ...FILE_ONLY, ...SHARED }),
-    // A file with neither `tasks` nor `goal` is a project file.
+    ...mapOf({ ...FILE_ONLY, ...GOAL, ...SHARED }),
+    // A file without `tasks` is a project file.
     required: undefined,
-    dependencies: { goal: ['tasks'] },
+    dependencies: Object.fromEntries(PLAN_KEYS.map((key) => [key, ['tasks']])),
     definitions: {
       task: {
         ...mapOf({ ...TASK_ONLY, ...SHARED }),
@@ -22,6 +24,8 @@ export function schemaText(): string {
         dependencies: { acceptance: ['prompt'] },
       },
       reviewer: mapOf(REVIEWER),
+      tester: mapOf(roleKeys('tester')),
+      planner: mapOf(roleKeys('planner')),
     },
   };
   return `${JSON.stringify(schema, null, 2)}\n`;

@@ -1,11 +1,11 @@
 /**
- * Declares every key of the task file. The reader, the JSON Schema, the reference, the flags, the schemas of the other
- * surfaces and the stored defaults of a run are derived from these rows.
+ * Declares the keys of the task file, with `goal-keys.ts`. The reader, the JSON Schema, the reference, the flags, the
+ * schemas of the other surfaces and the stored defaults of a run are derived from these rows.
  */
 import * as limits from '../protocol/limits.ts';
 import { DEFAULT_OUTAGE_LIMIT_MS } from '../protocol/outage.ts';
 import { PRIORITIES } from '../tasks/commands/command.ts';
-import { REVIEW_CONDITIONS } from '../tasks/task/evidence.ts';
+import { REVIEW_CONDITIONS, type ReviewSpec } from '../tasks/task/evidence.ts';
 import { SANDBOX_MODES } from '../tasks/task/sandbox.ts';
 import type { Keys } from './key.ts';
 import * as types from './value-types.ts';
@@ -19,7 +19,7 @@ export const REVIEWER = {
     description: "The name of an agent in the project's or your own `.claude/agents`.",
   },
   executor: {
-    type: types.REVIEWER_EXECUTOR,
+    type: types.executorOf('reviewer'),
     default: "that of the task's worker",
     description: 'The executor that runs the reviewer.',
   },
@@ -300,7 +300,7 @@ export const SHARED = {
     surfaces: ['api', 'mcpTask'],
   },
   review: {
-    type: types.review(REVIEWER),
+    type: types.agentSwitch<ReviewSpec>('reviewer', REVIEWER),
     default: '`false`',
     description:
       'Whether a reviewer agent must approve the work before it is merged. A map also chooses the reviewer, and when it is called.',

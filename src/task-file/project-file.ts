@@ -2,7 +2,7 @@
 import { TOP_DIRECTORY } from '../tasks/task/directory.ts';
 import { pickFields, WORKTREE_KEYS } from './fields.ts';
 import { describe, refuse } from './problems.ts';
-import { PROJECT_KEYS, type ProjectKeys } from './project-keys.ts';
+import { PLAN_KEYS, PROJECT_KEYS, type ProjectKeys } from './project-keys.ts';
 import { readMap } from './read-task.ts';
 import { yamlInput } from './task-file.ts';
 
@@ -25,11 +25,10 @@ export function parseProjectFile(name: string, text: string): ProjectContent | u
   const { cuts = [], root } = input;
   if (root?.kind === 'map' && root.entries.has('tasks')) return undefined;
   const problems = [...(input.problems ?? [])];
-  const accepted = { what: 'the project file', keys: [...PROJECT_KEYS, '$schema', 'goal'] } as const;
+  const accepted = { what: 'the project file', keys: [...PROJECT_KEYS, '$schema', ...PLAN_KEYS] } as const;
   const map = root === undefined || root.kind === 'empty' ? undefined : readMap(root, accepted, problems);
-  const goal = map?.entries.get('goal');
-  if (goal !== undefined)
-    problems.push({ at: goal.keyAt, message: '`goal` describes one run; move it to a task file' });
+  for (const { key, keyAt } of PLAN_KEYS.flatMap((planKey) => map?.entries.get(planKey) ?? []))
+    problems.push({ at: keyAt, message: `\`${key}\` describes one run; move it to a task file` });
   refuse(input, problems);
   const writtenKeys = pickFields(PROJECT_KEYS, map?.fields ?? {});
   return { keys: withImpliedKeys(writtenKeys), writtenKeys, warnings: describe(input, cuts).lines };

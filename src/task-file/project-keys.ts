@@ -5,10 +5,15 @@ import { quoted } from './problems.ts';
 
 export const PROJECT_FILE_NAME = 'raft-manager.yaml';
 
-export type ProjectKey = Exclude<FileKey, '$schema' | 'goal' | 'tasks'>;
+/** They describe one run. */
+export const PLAN_KEYS = ['goal', 'title', 'criteria', 'assumptions'] as const;
+
+export type ProjectKey = Exclude<FileKey, '$schema' | 'tasks' | (typeof PLAN_KEYS)[number]>;
 export type ProjectKeys = Fields<ProjectKey>;
 
-export const PROJECT_KEYS = FILE_KEYS.filter((key): key is ProjectKey => !['$schema', 'goal', 'tasks'].includes(key));
+export const PROJECT_KEYS = FILE_KEYS.filter(
+  (key): key is ProjectKey => !['$schema', 'tasks', ...PLAN_KEYS].includes(key),
+);
 
 /** The project's model belongs to the project's executor: another client would reject its name. */
 export function keysForExecutor(keys: ProjectKeys, executor: string | undefined): ProjectKeys {

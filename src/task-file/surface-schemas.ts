@@ -68,6 +68,7 @@ function schemaOf(name: KeyName, surface: Surface): z.ZodType {
     readValue(name, value, problems);
     return problems.length === 0;
   };
+  const agentKeys = name === 'review' ? 'agent, executor, model, when' : 'agent, executor, model';
   switch (form.kind) {
     case 'text':
       return textSchema(name, surface, form.max);
@@ -99,10 +100,7 @@ function schemaOf(name: KeyName, surface: Surface): z.ZodType {
       return z.custom(isReadable, 'expected false, or a relative path or glob without ".." or ".git"');
     case 'review':
       if (surface !== 'api') return reviewSwitch;
-      return z.custom(
-        isReadable,
-        'expected true, false or { agent, executor, model, when } with the executor of a model',
-      );
+      return z.custom(isReadable, `expected true, false or { ${agentKeys} } with the executor of a model`);
   }
 }
 

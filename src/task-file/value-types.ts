@@ -12,7 +12,6 @@ import * as limits from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { normalisePattern } from '../tasks/machine/glob.ts';
 import { parseDirectory } from '../tasks/task/directory.ts';
-import type { ReviewSpec } from '../tasks/task/evidence.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '../tasks/task/sandbox.ts';
 import { microsOf, usdOf } from '../tasks/task/usage.ts';
 import { parseFileSize } from './file-size.ts';
@@ -423,26 +422,30 @@ export const HOSTS: ValueType<readonly string[]> = {
   },
 };
 
-/** A boolean, or a map with `keys`. */
-export function review(
-  keys: Readonly<Record<keyof ReviewSpec, { readonly type: ValueType }>>,
-): ValueType<boolean | ReviewSpec> {
+/** A boolean, or a map with `keys` that chooses the agent of `role`. */
+export function agentSwitch<Choice>(
+  role: string,
+  keys: Readonly<Record<string, { readonly type: ValueType }>>,
+): ValueType<boolean | Choice> {
+  const names = Object.keys(keys);
+  const explain = (key: string): string | undefined =>
+    key === 'when' ? `\`when\` applies only to \`review\`, not to the ${role}; remove it` : undefined;
   return {
     name: '`true`, `false` or a map',
-    schema: { anyOf: [{ type: 'boolean' }, { $ref: '#/definitions/reviewer' }] },
+    schema: { anyOf: [{ type: 'boolean' }, { $ref: `#/definitions/${role}` }] },
     form: { kind: 'review' },
-    read({ value }, problems) {
+    read({ key: name, value }, problems) {
       if (value.kind === 'scalar' && typeof value.value === 'boolean') return value.value;
       if (value.kind !== 'map') {
-        const message = `\`review\` must be \`true\`, \`false\` or a map with \`agent\`, \`executor\`, \`model\` or \`when\`, got ${kindName(value)}; write \`review: true\` or \`review: { executor: codex }\``;
+        const message = `\`${name}\` must be \`true\`, \`false\` or a map with ${codeList(names.slice(0, -1))} or \`${names.at(-1)}\`, got ${kindName(value)}; write \`${name}: true\` or \`${name}: { executor: codex }\``;
         return reject(value, message, problems);
       }
-      entriesOf(value, { what: '`review`', keys: Object.keys(keys) }, problems);
+      entriesOf(value, { what: quoted(name), keys: names, explain }, problems);
       const values = Object.entries(keys).map(([key, { type }]) => {
         const entry = value.entries.get(key);
         return [key, entry && type.read(entry, problems, value.entries)] as const;
       });
-      return present(Object.fromEntries(values));
+      return present(Object.fromEntries(values)) as Choice;
     },
   };
 }
@@ -463,10 +466,12 @@ const MODEL_EXECUTORS = EXECUTOR_NAMES.filter((name) => name !== 'command');
 
 export const REVIEWER_AGENT = reviewerName(NAME);
 
-export const REVIEWER_EXECUTOR = reviewerName(executor(MODEL_EXECUTORS), (name) => {
-  if (isExecutorName(name) && name !== 'command' && name.trim() !== 'exec:') return undefined;
-  return `${quoted(name)} cannot run a reviewer; ${suggestion(name, [...MODEL_EXECUTORS, 'exec: COMMAND'])}`;
-});
+export function executorOf(role: string): ValueType<string> {
+  return reviewerName(executor(MODEL_EXECUTORS), (name) => {
+    if (isExecutorName(name) && name !== 'command' && name.trim() !== 'exec:') return undefined;
+    return `${quoted(name)} cannot run a ${role}; ${suggestion(name, [...MODEL_EXECUTORS, 'exec: COMMAND'])}`;
+  });
+}
 
 /** An executor's command line must not take the name for an option. */
 export const REVIEWER_MODEL = reviewerName(NAME, (name) =>

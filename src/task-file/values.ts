@@ -60,19 +60,23 @@ export function readText({ key, keyAt, value }: YamlEntry, max: number, problems
   return value.text;
 }
 
-/** The distinct items of a list of strings. */
-export function readNames(
-  { key, keyAt, value }: YamlEntry,
-  { max, maxChars = MAX_NAME_CHARS }: { readonly max: number; readonly maxChars?: number },
-  problems: Problem[],
-): readonly Placed[] {
+export function limitedList({ key, keyAt, value }: YamlEntry, max: number, problems: Problem[]): readonly YamlValue[] {
   const items = listOf(value, `\`${key}\``, problems) ?? [];
   if (items.length > max)
     problems.push({ at: keyAt, message: `\`${key}\` has ${items.length} items, the maximum is ${max}` });
+  return items;
+}
+
+/** The distinct items of a list of strings. */
+export function readNames(
+  entry: YamlEntry,
+  { max, maxChars = MAX_NAME_CHARS }: { readonly max: number; readonly maxChars?: number },
+  problems: Problem[],
+): readonly Placed[] {
   const names = new Map<string, Placed>();
-  for (const item of whileFew(problems, items)) {
+  for (const item of whileFew(problems, limitedList(entry, max, problems))) {
     const isName = item.kind === 'scalar' && item.text.trim() !== '' && item.text.length <= maxChars;
-    const message = `\`${key}\` must list names of 1 to ${maxChars} characters, got ${kindName(item)}`;
+    const message = `\`${entry.key}\` must list names of 1 to ${maxChars} characters, got ${kindName(item)}`;
     if (isName) names.set(item.text, { text: item.text, at: item.at });
     else problems.push({ at: item.at, message });
   }

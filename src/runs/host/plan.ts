@@ -131,7 +131,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     settings,
     tasks: taskFile.tasks,
     changed: [],
-    ...present({ base, file, hardBudget, into, notify, retentionMs }),
+    ...present({ base, file, goal: parsed.runGoal, hardBudget, into, notify, retentionMs }),
   };
 }
 
@@ -143,7 +143,11 @@ async function admitPlan(
 ): Promise<{ readonly parsed: TaskFile } & Pick<RunSettings, 'besides'>> {
   const { warn, inform = warn } = context;
   const otherwise = { ...(await stepsIn(given.agentFile ?? [])), ...present({ review: given.defaultReview }) };
-  const besides = { given: { ...taskDefaults(given), ...pickFields(['maxTurns', 'model'], given) }, otherwise };
+  const besides = {
+    given: { ...taskDefaults(given), ...pickFields(['maxTurns', 'model'], given) },
+    otherwise,
+    ...pickFields(['tester'], given),
+  };
   const input = await openTasks(source);
   const keys = await projectKeysForRun(context);
   if (keys === undefined) return { besides, parsed: admitTasks(input, besides) };

@@ -66,6 +66,7 @@ export async function planResume(
     settings,
     tasks: readRunOrder(runFolderOf(project, run.key))?.tasks ?? [],
     changed: [],
+    ...present({ goal: run.plannedGoal }),
     ...present({ base: run.base ?? undefined, file: run.file ?? undefined, into: run.into ?? undefined, retentionMs }),
   };
   if (planned.tasks.length === 0 && Object.values(run.counts).every((count) => count === 0)) {

@@ -16,6 +16,7 @@ import type { Keys } from '../../task-file/key.ts';
 import { FILE_ONLY, REVIEWER, SHARED } from '../../task-file/keys.ts';
 import { PROJECT_KEYS, type ProjectKeys } from '../../task-file/project-keys.ts';
 import type { Form } from '../../task-file/value-types.ts';
+import type { AgentChoice } from '../../tasks/goal/goal.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import { possibleRoots } from '../../worktree/open/directory-names.ts';
 import { defaultRoot } from '../../worktree/open/worktree-root.ts';
@@ -51,8 +52,13 @@ const schema = z.object({
   roster: z.unknown(),
   /** The `runs` directory of the project that stored them. */
   storedIn: z.string(),
-  /** Defaults from options (`given`), the project file and agent files (`otherwise`), for reading the task file again. */
-  besides: z.object({ given: defaults, project: z.exactOptional(projectKeys), otherwise: defaults }),
+  /** Defaults from options (`given`, `tester`), the project file and agent files (`otherwise`), for reading the task file again. */
+  besides: z.object({
+    given: defaults,
+    project: z.exactOptional(projectKeys),
+    otherwise: defaults,
+    tester: z.exactOptional(z.union([z.boolean(), storedFields<AgentChoice>(REVIEWER)])),
+  }),
   /** `besides` combined with the keys of the task file, for tasks that are added later. Absent in runs of older releases. */
   defaults: z.exactOptional(defaults),
   /** `history` and `batch` as options have `given` them, and as they apply to the run's tasks. Absent if none is set. */
