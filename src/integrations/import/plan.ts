@@ -28,7 +28,10 @@ export type KnownWork = Pick<
   | ('files' | 'goal' | 'sandbox' | 'sandboxHosts' | 'stallMs')
 >;
 
-type ImportedKey = Exclude<FileKey & TaskKey, CheckKey | ExecutionKey | StepKey | 'goal' | 'retries' | 'workspace'>;
+type ImportedKey = Exclude<
+  FileKey & TaskKey,
+  CheckKey | ExecutionKey | StepKey | 'goal' | 'retries' | 'title' | 'workspace'
+>;
 type ImportedFields = Fields<ImportedKey>;
 
 const IMPORTED_KEYS = SHARED_KEYS.filter(
