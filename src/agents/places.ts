@@ -65,6 +65,9 @@ export const REVIEW_AGENT = join(PACKAGE_AGENTS, 'reviewer.md');
 /** The default agent that splits a goal into tasks. */
 export const PLAN_AGENT = join(PACKAGE_AGENTS, 'planner.md');
 
+/** The default agent that checks the result of a run against its criteria. */
+export const TEST_AGENT = join(PACKAGE_AGENTS, 'tester.md');
+
 /**
  * SHA-256 of every text that a release had in `agents/`, this one's among them. `init` replaces and removes only such
  * texts, and their hooks need no permission. Add a line when an agent file changes, and keep the released ones.
@@ -112,6 +115,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     'c0cfe222d64210cbdbe06eae5299ed72e232016565663a20b0b2797347175254',
     '2f53a7dc28c90c2fe07473dab3d937740d3b18c4cababea94ce131a5a06a0aef',
   ],
+  'tester.md': ['7bd40c78328595af0241bd861bc2e1f8546c6503cd6d13e6f746c45e34344109'],
 };
 
 /** The name of an agent file of this package, which is valid for any installation; undefined for other files. */

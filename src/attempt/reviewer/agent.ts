@@ -1,45 +1,63 @@
-/** Finds the agent file of a reviewer or planner, and makes it read-only. */
+/** Finds the agent file of a reviewer, planner or tester, and limits it to what its role may do. */
 import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { AgentDefinition } from '../../agents/definition.ts';
 import { loadAgentFile } from '../../agents/load.ts';
-import { REVIEW_AGENT, standardPlaces } from '../../agents/places.ts';
+import { PLAN_AGENT, REVIEW_AGENT, standardPlaces, TEST_AGENT } from '../../agents/places.ts';
 import { scanAgents } from '../../agents/registry.ts';
+import { hasShell } from '../../executors/denials.ts';
 import { covers, ownModeOf, toolOf } from '../../executors/restrictions.ts';
 import type { Environment } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
+import type { AgentChoice } from '../../tasks/goal/goal.ts';
 
 const READ_TOOLS: readonly string[] = ['Read', 'Grep', 'Glob'];
+const FILE_TOOLS: readonly string[] = [...READ_TOOLS, 'Edit', 'Write'];
 
-interface AgentSource {
+/** The packaged agent of each role, and the key of a task file that chooses another. */
+export const CONSULTED_ROLES = {
+  reviewer: { key: 'review', packaged: REVIEW_AGENT },
+  planner: { key: 'planner', packaged: PLAN_AGENT },
+  tester: { key: 'tester', packaged: TEST_AGENT },
+} as const;
+
+export interface ConsultedRole extends AgentChoice {
+  readonly name: keyof typeof CONSULTED_ROLES;
+}
+
+export interface AgentSource {
   /** The user's checkout. */
   readonly repository: string;
+  /** Of the tasks, from the top of the repository. */
+  readonly directory?: string | undefined;
   readonly environment: Environment;
 }
 
-/** The agent that `review.agent` names, by default `reviewer`. See `loadConsulted`. */
-export function loadReviewer(
-  { directory = '', review }: Pick<WorktreeSpec, 'directory' | 'review'>,
-  source: AgentSource,
-): Promise<AgentDefinition> {
-  return loadConsulted({ name: 'reviewer', packaged: REVIEW_AGENT, chosen: review?.agent }, { ...source, directory });
-}
-
 /**
- * The `chosen` agent, from the project, the user's own agents or this package. By default it is the project's agent with
- * the role's `name`, or else the `packaged` file.
+ * The agent that `role.agent` names, from the project, the user's own agents or this package. By default it is the
+ * project's agent with the role's name, or else the packaged one. It has no hooks, and only a tester can write.
  *
  * @throws SwarmError BAD_INPUT if there is no such agent, or its file is invalid.
  */
-export async function loadConsulted(
-  role: { readonly name: string; readonly packaged: string; readonly chosen?: string | undefined },
-  { directory, environment, repository }: AgentSource & { readonly directory: string },
+export async function loadRoleAgent(
+  role: ConsultedRole & { readonly executor: string },
+  source: AgentSource,
 ): Promise<AgentDefinition> {
-  const name = role.chosen ?? role.name;
+  const agent = await findAgent(role, source);
+  if (role.name !== 'tester') return withTools(agent, readingTools(agent), role.executor);
+  const keepsTools = role.agent !== undefined || agent.source.path === TEST_AGENT;
+  return keepsTools ? withTools(agent, agent.tools.allowed, role.executor) : sandboxed(agent, role.executor);
+}
+
+async function findAgent(
+  role: ConsultedRole,
+  { directory = '', environment, repository }: AgentSource,
+): Promise<AgentDefinition> {
+  const { key, packaged } = CONSULTED_ROLES[role.name];
+  const name = role.agent ?? role.name;
   const { CLAUDE_CONFIG_DIR: config, HOME: home = homedir() } = environment;
   const places = standardPlaces({ project: join(repository, directory), home, config }).filter(
-    ({ owner }) => owner === 'project' || role.chosen !== undefined,
+    ({ owner }) => owner === 'project' || role.agent !== undefined,
   );
   const { agents, diagnostics } = await scanAgents(places);
   const found = agents.find(({ definition }) => definition.name === name);
@@ -47,27 +65,39 @@ export async function loadConsulted(
   const broken = diagnostics.find(({ file, severity }) => severity === 'error' && basename(file) === `${name}.md`);
   if (broken !== undefined && (found?.owner ?? 'package') === 'package') return loadAgentFile(broken.file);
   if (found !== undefined) return found.definition;
-  if (name === role.name) return loadAgentFile(role.packaged);
+  if (name === role.name) return loadAgentFile(packaged);
   const remedy = `add it to ${join(repository, '.claude/agents')}, or choose one from "raft-manager agents list"`;
-  throw new SwarmError('BAD_INPUT', `the review agent ${JSON.stringify(name)} does not exist; ${remedy}`);
+  throw new SwarmError('BAD_INPUT', `the ${key} agent ${JSON.stringify(name)} does not exist; ${remedy}`);
 }
 
-/**
- * The agent without hooks, and with only those of its tools that read files. The tools of an `exec:` program are unknown,
- * so it gets no list, and only its disposable checkout keeps what it writes from landing.
- */
-export function readOnly(agent: AgentDefinition, executor: string): AgentDefinition {
-  const { allowed: own, denied } = agent.tools;
+function readingTools({ tools: { allowed: own } }: AgentDefinition): readonly string[] {
   const allowed =
     own === undefined || own.includes('*') ? READ_TOOLS : own.filter((rule) => READ_TOOLS.includes(toolOf(rule)));
   // An agent that reads with its shell would be left without any tool.
-  const tools = allowed.length === 0 && covers(own ?? [], 'Bash') ? READ_TOOLS : allowed;
+  return allowed.length === 0 && covers(own ?? [], 'Bash') ? READ_TOOLS : allowed;
+}
+
+/** A repository's tester that the user has not named must not allow itself commands outside the sandbox. */
+function sandboxed(agent: AgentDefinition, executor: string): AgentDefinition {
+  const { allowed } = agent.tools;
+  const own = allowed === undefined || allowed.includes('*') ? [...FILE_TOOLS, 'Bash'] : allowed;
+  // Without any rule for it, the agent would have no shell.
+  const shell = hasShell({ agent }) ? ['Bash(git status)'] : [];
+  const tools = [...own.filter((rule) => FILE_TOOLS.includes(toolOf(rule))), ...shell];
+  return withTools({ ...agent, sandbox: agent.sandbox ?? (covers(own, 'Bash') ? 'auto' : 'off') }, tools, executor);
+}
+
+/**
+ * The agent with these tools, and without hooks or a permissive mode. The tools of an `exec:` program are unknown, so it
+ * gets no list, and only its disposable checkout keeps what it writes from landing.
+ */
+function withTools(agent: AgentDefinition, tools: readonly string[] | undefined, executor: string): AgentDefinition {
   const { permissionMode: _mode, ...extra } = agent.extra;
   const isPermissive = ['acceptEdits', 'auto', 'bypassPermissions'].includes(ownModeOf(agent) ?? '');
   return {
     ...agent,
     hooks: { ...agent.hooks, pre: [], post: [] },
-    tools: { allowed: executor.startsWith('exec:') ? undefined : tools, denied },
+    tools: { allowed: executor.startsWith('exec:') ? undefined : tools, denied: agent.tools.denied },
     extra: isPermissive ? extra : agent.extra,
   };
 }

@@ -1,4 +1,4 @@
-/** Chooses the agent, executor and model of a review, and checks before a run starts that they are available. */
+/** Chooses the agent, executor and model of a role, and checks before a run starts that they are available. */
 
 import { isExecutorName } from '../../agents/executor-name.ts';
 import type { Executor } from '../../executors/port.ts';
@@ -7,40 +7,48 @@ import type { Environment } from '../../hooks/environment.ts';
 import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
-import { loadReviewer, readOnly } from './agent.ts';
+import { type AgentSource, CONSULTED_ROLES, type ConsultedRole, loadRoleAgent } from './agent.ts';
 import type { ConsultedAgent } from './consultation.ts';
 
-/** The worker whose task is reviewed. */
-export interface ReviewedWorker {
+/** The worker that consults an agent. */
+export interface ReviewedWorker extends AgentSource {
   /** Its executor, or the name of it. */
   readonly executor: Executor | string;
   /** Its model for tasks that name none. */
   readonly model?: string | undefined;
-  /** The user's checkout. */
-  readonly repository: string;
-  readonly environment: Environment;
 }
 
 /** One for each name, because an executor lengthens the pause of its account with each failure. */
 const executors = new Map<string, Executor>();
 
 /** @throws SwarmError BAD_INPUT if the agent file or the executor cannot be used on this machine. */
-export async function chooseReviewer(spec: WorktreeSpec, worker: ReviewedWorker): Promise<ConsultedAgent> {
+export async function chooseAgent(role: ConsultedRole, worker: ReviewedWorker): Promise<ConsultedAgent> {
+  const { key } = CONSULTED_ROLES[role.name];
   const ownName = typeof worker.executor === 'string' ? worker.executor : worker.executor.name;
-  const { executor: name = ownName, model } = spec.review ?? {};
+  const { executor: name = ownName, model } = role;
   const isOwn = name === ownName;
   const executor =
-    isOwn && typeof worker.executor !== 'string' ? worker.executor : await executorNamed(name, worker.environment);
-  if (executor.refuse({ id: 'review', prompt: 'review' }) !== undefined) {
-    const remedy = 'name one that runs prompts, for example with "review: { executor: claude-code }"';
-    throw new SwarmError('BAD_INPUT', `executor "${name}" cannot run a reviewer; ${remedy}`);
+    isOwn && typeof worker.executor !== 'string'
+      ? worker.executor
+      : await executorNamed({ key, name }, worker.environment);
+  if (executor.refuse({ id: key, prompt: key }) !== undefined) {
+    const remedy = `name one that runs prompts, for example with "${key}: { executor: claude-code }"`;
+    throw new SwarmError('BAD_INPUT', `executor "${name}" cannot run a ${role.name}; ${remedy}`);
   }
-  const definition = readOnly(await loadReviewer(spec, worker), name);
+  const definition = await loadRoleAgent({ ...role, executor: name }, worker);
   return { definition, executor, model: model ?? (isOwn && definition.model.length === 0 ? worker.model : undefined) };
 }
 
-async function executorNamed(name: string, environment: Environment): Promise<Executor> {
-  if (!isExecutorName(name)) throw new SwarmError('BAD_INPUT', `unknown executor ${JSON.stringify(name)} in "review"`);
+/** `chooseAgent` for the review of a task. */
+export function chooseReviewer({ directory, review }: WorktreeSpec, worker: ReviewedWorker): Promise<ConsultedAgent> {
+  return chooseAgent({ ...review, name: 'reviewer' }, { ...worker, directory });
+}
+
+async function executorNamed(
+  { key, name }: Record<'key' | 'name', string>,
+  environment: Environment,
+): Promise<Executor> {
+  if (!isExecutorName(name)) throw new SwarmError('BAD_INPUT', `unknown executor ${JSON.stringify(name)} in "${key}"`);
   const executor = executors.get(name) ?? (await createExecutor(name));
   executors.set(name, executor);
   await checkExecutor(executor, environment);

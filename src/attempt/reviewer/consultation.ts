@@ -1,4 +1,4 @@
-/** What the calls of a reviewer and of a planner have in common: a question to a read-only agent without a swarm. */
+/** What the calls of a reviewer, planner and tester have in common: a question to an agent without a swarm. */
 import type { AgentDefinition } from '../../agents/definition.ts';
 import type { Execution, Executor, JsonSchema, SwarmTools } from '../../executors/port.ts';
 import type { Worktree } from '../../git/place.ts';
@@ -6,7 +6,6 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 
 export interface ConsultedAgent {
-  /** Read-only. */
   readonly definition: AgentDefinition;
   readonly executor: Pick<Executor, 'execute' | 'name' | 'streams'>;
   readonly model: string | undefined;
@@ -43,7 +42,7 @@ export function consultationOf(
 }
 
 async function unavailable(): Promise<never> {
-  throw new SwarmError('BAD_INPUT', 'a reviewer or planner has no access to the swarm');
+  throw new SwarmError('BAD_INPUT', 'a reviewer, planner or tester has no access to the swarm');
 }
 
 const NO_SWARM: SwarmTools = {

@@ -81,7 +81,7 @@ export function desiredStateForClaudeCode({
 }
 
 /** Used only in the worktrees of a run. In Claude Code sessions, users have their own coding agents. */
-const ONLY_FOR_RUNS = ['coder.md', 'planner.md', 'reviewer.md'];
+const ONLY_FOR_RUNS = ['coder.md', 'planner.md', 'reviewer.md', 'tester.md'];
 
 function agentFiles(): (readonly [string, OwnFile])[] {
   const names = readdirSync(PACKAGE_AGENTS).filter((name) => name.endsWith('.md') && !ONLY_FOR_RUNS.includes(name));

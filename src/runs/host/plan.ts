@@ -28,7 +28,7 @@ import { secretWarning } from '../../views/secrets.ts';
 import { projectKeysForRun, sourcesText } from '../config/run-defaults.ts';
 import type { RunContext } from '../context.ts';
 import { executorFor } from '../planning/executor-choice.ts';
-import { checkReviews, noReviewerWarning } from '../submit/review-preflight.ts';
+import { checkReviews, checkRoles, noReviewerWarning, testerWarnings } from '../submit/review-preflight.ts';
 import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
 import { notifyTargetIn, workerOptionsIn } from './file-options.ts';
@@ -121,9 +121,14 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     ...present({ isEmbedded, merging, worktrees }),
   };
   await checkReviews(taskFile.tasks, settings, environment);
+  const goal = parsed.runGoal && (await checkRoles(parsed.runGoal, settings, environment));
   const aboutAgents = isEmbedded
     ? []
-    : [noReviewerWarning(taskFile), await sandboxWarnings(taskFile.tasks, roster, environment)];
+    : [
+        noReviewerWarning(taskFile),
+        await sandboxWarnings(taskFile.tasks, roster, environment),
+        await testerWarnings(goal, settings, environment),
+      ];
   for (const text of aboutAgents.flat()) warn(text);
   return {
     key,
@@ -131,7 +136,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     settings,
     tasks: taskFile.tasks,
     changed: [],
-    ...present({ base, file, goal: parsed.runGoal, hardBudget, into, notify, retentionMs }),
+    ...present({ base, file, goal, hardBudget, into, notify, retentionMs }),
   };
 }
 

@@ -20,7 +20,7 @@ import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '../../tasks/task/sandbox.ts';
 import type { RunContext } from '../context.ts';
 import { Catalog, type RunEntry } from '../read/catalog.ts';
-import { checkReviews } from '../submit/review-preflight.ts';
+import { checkReviews, checkRoles } from '../submit/review-preflight.ts';
 import { checkStrict, checkStrictKept } from '../submit/strict-checks.ts';
 import { checkDirectories } from '../submit/task-directories.ts';
 import { ignoredEdits } from './file-options.ts';
@@ -79,7 +79,8 @@ export async function planResume(
   if (workforce !== undefined) await checkReviews(resumed.tasks, resumed.settings, environment);
   checkStrictKept(planned.tasks, resumed.tasks);
   await checkStrict(resumed.tasks, { environment, repository: settings.worktrees?.repository });
-  return resumed;
+  if (workforce === undefined || resumed.goal === undefined) return resumed;
+  return { ...resumed, goal: await checkRoles(resumed.goal, resumed.settings, environment) };
 }
 
 async function withOptions(

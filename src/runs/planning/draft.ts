@@ -3,9 +3,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
-import { PLAN_AGENT } from '../../agents/places.ts';
 import { type AnsweredTask, PLAN_SCHEMA, readAnswer } from '../../attempt/goal/planner-answer.ts';
-import { loadConsulted, readOnly } from '../../attempt/reviewer/agent.ts';
+import { loadRoleAgent } from '../../attempt/reviewer/agent.ts';
 import type { ConsultedAgent } from '../../attempt/reviewer/consultation.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
@@ -168,8 +167,7 @@ export async function choosePlanner(
   const name = planner ?? current?.planner ?? executorOf(client);
   if (name === undefined) throw noClient(client);
   const executor = await openExecutor(name, environment);
-  const role = { name: 'planner', packaged: PLAN_AGENT };
-  const definition = readOnly(await loadConsulted(role, { directory, environment, repository }), name);
+  const definition = await loadRoleAgent({ name: 'planner', executor: name }, { directory, environment, repository });
   return {
     definition,
     executor,

@@ -1,9 +1,13 @@
-/** Finds out before any agent starts whether the reviewers of a run are available. */
-import { checkReviewers } from '../../attempt/reviewer/choice.ts';
+/** Finds out before any agent starts whether the reviewers, tester and planner of a run are available. */
+import { whyTesterCannotExecute } from '../../attempt/goal/tester-ability.ts';
+import { loadRoleAgent } from '../../attempt/reviewer/agent.ts';
+import { checkReviewers, chooseAgent } from '../../attempt/reviewer/choice.ts';
 import type { Environment } from '../../hooks/environment.ts';
+import { hasCode, reworded } from '../../protocol/errors.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
+import type { RunGoal, TaskRole } from '../../tasks/goal/goal.ts';
 import { isPrompt } from '../../tasks/task/task.ts';
 import type { RunSettings } from '../host/settings.ts';
 
@@ -21,6 +25,69 @@ export function checkReviews(
     checked,
     [...names].map((executor) => ({ environment, executor, repository })),
   );
+}
+
+type RoleSettings = Pick<RunSettings, 'defaults' | 'isEmbedded' | 'roster' | 'worktrees'>;
+
+const WITHOUT_ROLE = {
+  tester: 'to skip the check, set `tester: false` (--no-tester)',
+  planner: 'to run without it, set `planner: false`',
+} as const;
+
+/**
+ * Returns the goal, without a default planner that the workers cannot run.
+ *
+ * @throws SwarmError BAD_INPUT if the tester, or a planner that the user has chosen, cannot be used on this machine.
+ */
+export async function checkRoles(goal: RunGoal, settings: RoleSettings, environment: Environment): Promise<RunGoal> {
+  if (goal.criteria.length === 0) return goal;
+  const { planner, ...withoutPlanner } = goal;
+  if (goal.tester) await checkRole({ ...goal.tester, name: 'tester' }, settings, environment);
+  try {
+    if (planner) await checkRole({ ...planner, name: 'planner' }, settings, environment);
+    return goal;
+  } catch (error) {
+    if (hasCode(error, 'BAD_INPUT') && Object.keys(planner ?? {}).length === 0) return withoutPlanner;
+    throw error;
+  }
+}
+
+async function checkRole(role: TaskRole, settings: RoleSettings, environment: Environment): Promise<void> {
+  try {
+    for (const worker of roleWorkers(settings, environment)) {
+      if (settings.isEmbedded && role.executor === undefined)
+        await loadRoleAgent({ ...role, executor: 'program' }, worker);
+      else await chooseAgent(role, worker);
+    }
+  } catch (error) {
+    if (!hasCode(error, 'BAD_INPUT')) throw error;
+    throw reworded(error, `cannot run the ${role.name}: ${error.message}; ${WITHOUT_ROLE[role.name]}`);
+  }
+}
+
+/** One for each executor that may get the task of a role. */
+function roleWorkers({ defaults, roster, worktrees }: RoleSettings, environment: Environment) {
+  const { directory = worktrees?.directory, sandbox } = defaults ?? {};
+  const repository = worktrees?.repository ?? roster.workspace;
+  const names = new Set(roster.nodes.map((node) => executorOf(roster, node)));
+  if (names.size > 1) names.delete('command');
+  return [...names].map((executor) => ({ directory, environment, executor, repository, sandbox }));
+}
+
+/** Warns of a tester that could not run the result. Call it after `checkRoles`. */
+export async function testerWarnings(
+  goal: RunGoal | undefined,
+  settings: RoleSettings,
+  environment: Environment,
+): Promise<readonly string[]> {
+  const tester = goal?.criteria.length ? goal.tester : undefined;
+  if (tester === undefined) return [];
+  const reasons = await Promise.all(
+    roleWorkers(settings, environment).map((one) => whyTesterCannotExecute(tester, one)),
+  );
+  const reason = reasons.find((one) => one !== undefined);
+  if (reason === undefined) return [];
+  return [`the tester cannot run commands of its own, so the run may wait for you: ${reason}; ${WITHOUT_ROLE.tester}`];
 }
 
 /** Names the setting if agents work in worktrees without a reviewer, unless the user has turned it off. */

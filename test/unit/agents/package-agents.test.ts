@@ -15,8 +15,9 @@ const load = (file: string): Promise<AgentDefinition> => loadAgentFile(fileURLTo
 const CODER = 'coder.md';
 const PLANNER = 'planner.md';
 const REVIEWER = 'reviewer.md';
+const TESTER = 'tester.md';
 
-test('there are eight', () => {
+test('there are nine', () => {
   expect(files).toEqual([
     CODER,
     'crdt-synchronizer.md',
@@ -26,6 +27,7 @@ test('there are eight', () => {
     'raft-manager.md',
     REVIEWER,
     'security-manager.md',
+    TESTER,
   ]);
 });
 
@@ -36,7 +38,7 @@ test('.claude/agents is the copy of agents that Claude Code discovers', () => {
   }
 });
 
-describe.each(files.filter((file) => ![CODER, PLANNER, REVIEWER].includes(file)))('%s', (file) => {
+describe.each(files.filter((file) => ![CODER, PLANNER, REVIEWER, TESTER].includes(file)))('%s', (file) => {
   test('has no remark', async () => {
     expect((await lintAgentFile(fileURLToPath(new URL(file, AGENTS)))).diagnostics).toEqual([]);
   });
@@ -74,6 +76,12 @@ test('the coder can edit, has no hooks, and leaves the model to the person who s
   expect(tools.allowed).not.toContain('Bash');
   expect(model).toEqual([]);
   expect([...hooks.pre, ...hooks.post]).toEqual([]);
+});
+
+test('the tester has the permissions of the coder, because a build writes files', async () => {
+  expect((await lintAgentFile(fileURLToPath(new URL(TESTER, AGENTS)))).diagnostics).toEqual([]);
+  const { hooks, model, sandbox, tools } = await load(CODER);
+  expect(await load(TESTER)).toMatchObject({ name: 'tester', hooks, model, sandbox, tools });
 });
 
 test.each([PLANNER, REVIEWER])('%s can only read, has no hooks, and leaves the model to the user', async (file) => {
