@@ -12,12 +12,13 @@ import { progressOf } from '../runs/read/progress.ts';
 import { readTiming } from '../runs/read/timing/timing.ts';
 import type { NamedRun } from '../runs/run.ts';
 import { submitTasks } from '../runs/submit/submit.ts';
-import { allCompleted } from '../tasks/run/completion.ts';
+import { openConcerns } from '../tasks/goal/concerns.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { Decision } from '../tasks/task/decision.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import { bareId } from '../tasks/task/task-id.ts';
 import { resumeArguments } from '../views/interruption.ts';
+import { isWorkDone } from '../views/run-result.ts';
 import type { RunTiming } from '../views/timing.ts';
 import type { Hosting } from './run-hosting.ts';
 import { checkOptions, limitsFrom } from './run-options.ts';
@@ -43,7 +44,7 @@ export function summaryOf(run: RunJson): RunSummary {
   return {
     id,
     state,
-    ...present({ reason: run.reason }),
+    ...present({ reason: run.reason, goal: run.goal }),
     ...(state === 'interrupted' && { resumeCommand: `raft-manager ${resumeArguments(run)}` }),
     file,
     counts,
@@ -79,7 +80,8 @@ export class RunHandle implements Run {
 
   async status(): Promise<RunStatus> {
     const run = await this.#run();
-    return { ...summaryOf(run.record), tasks: await run.tasks() };
+    const tasks = await run.tasks();
+    return { ...summaryOf(run.record), concerns: openConcerns(tasks, run.record.goal), tasks };
   }
 
   async timing(): Promise<RunTiming | null> {
@@ -103,7 +105,11 @@ export class RunHandle implements Run {
       const { result, state, tasks } = status;
       // A decision may have resumed it in the meantime.
       if (state === 'running') continue;
-      return { ...status, state, succeeded: state === 'finished' && allCompleted(tasks) && result?.error == null };
+      return {
+        ...status,
+        state,
+        succeeded: state === 'finished' && isWorkDone(status, tasks) && result?.error == null,
+      };
     }
   }
 

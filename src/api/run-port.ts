@@ -2,6 +2,7 @@
 import type { ExecutorName } from '../agents/executor-name.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { Told } from '../runs/act/tell.ts';
+import type { Concern } from '../tasks/goal/concerns.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import type { RunTiming } from '../views/timing.ts';
@@ -83,6 +84,7 @@ export type RunSummary = Pick<
   | 'createdAt'
   | 'endedAt'
   | 'file'
+  | 'goal'
   | 'id'
   | 'into'
   | 'reason'
@@ -97,6 +99,8 @@ export type RunSummary = Pick<
 };
 
 export interface RunStatus extends RunSummary {
+  /** What coders and reviewers have noticed, unless the tester has shown that it does not apply. */
+  readonly concerns: readonly Concern[];
   /** In order of submission, with their ids as in the plan. */
   readonly tasks: readonly TaskJson[];
 }
@@ -104,7 +108,10 @@ export interface RunStatus extends RunSummary {
 /** A run that has stopped. One that is `needs-review` or `interrupted` can continue. */
 export interface RunOutcome extends RunStatus {
   readonly state: Exclude<RunSummary['state'], 'running'>;
-  /** The run has finished, every task is completed, and the last attempt to land, if any, did not fail. */
+  /**
+   * The run has finished, every task is completed, its goal is neither `unmet` nor `unchecked`, and the last attempt to
+   * land, if any, did not fail.
+   */
   readonly succeeded: boolean;
 }
 

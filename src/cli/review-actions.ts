@@ -14,7 +14,9 @@ import { printJson, printLine, printLines, tableOptions } from './reach.ts';
 import { ownTerminal, type ReviewEnd, reviewTasks } from './review-dialogue.ts';
 import { readProject, runContext } from './run-context.ts';
 import { claimantName } from './task-requests.ts';
+import { checkHints } from './view/goal.ts';
 import { decidedLines, headerLines, listedLines, outputLines, reasonOf } from './view/review.ts';
+import { section } from './view/task-record.ts';
 
 interface ReviewOptions extends RunChoice {
   readonly detach?: true;
@@ -69,9 +71,14 @@ function reviewInteractively(queue: ReviewQueue): Promise<ReviewEnd> {
   return reviewTasks(terminal, queue.items(), {
     show({ remaining, ...item }) {
       const { task, work } = item;
-      terminal.print(headerLines(named(item), remaining, paint));
+      terminal.print(headerLines({ ...named(item), runGoal: item.run.record?.goal }, remaining, paint));
       if (work !== undefined) pageChanges(work);
-      terminal.print([...outputLines(task, readFailedOutput(item)), '', reasonOf(task)]);
+      terminal.print([
+        ...outputLines(task, readFailedOutput(item)),
+        ...section('options', checkHints(task)),
+        '',
+        reasonOf(task),
+      ]);
     },
     async decide(item, decision) {
       try {
@@ -96,7 +103,7 @@ async function listAll(options: ReviewOptions): Promise<void> {
   for (const item of items) {
     const changes = item.work && (await readChanges(item.work));
     const failure = readFailedOutput(item);
-    printLines(listedLines(named(item), changes, failure));
+    printLines(listedLines({ ...named(item), runGoal: item.run.record?.goal }, changes, failure));
   }
 }
 

@@ -1,10 +1,13 @@
 /** The interactive loop of `review`. */
+
+import { present } from '../protocol/present.ts';
 import { type Choice, choicesOf, type Decision } from '../tasks/task/decision.ts';
 import { grantableCommands } from '../tasks/task/denial.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import { visibleCommand } from '../tasks/task/visible-command.ts';
 import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '../views/failed-verification.ts';
 import { askKey, askText, type KeyOption } from './prompt.ts';
+import { CHECK_EFFECTS } from './view/goal.ts';
 
 export interface ReviewTerminal {
   print(lines: readonly string[]): void;
@@ -61,11 +64,11 @@ async function askForDecision(
 ): Promise<Decision | 'skip' | 'quit' | 'interrupted'> {
   // Enter selects the first action, so that one must not decide anything.
   const actions: readonly Action[] = ['view', ...inSuggestedOrder(task, choicesOf(task)), 'skip', 'quit'];
-  const options = actions.map((action) =>
-    action === 'approve' && hasFailedVerification(task)
-      ? { ...ACTIONS.approve, hint: APPROVAL_EFFECT }
-      : ACTIONS[action],
-  );
+  const hints: Partial<Record<Action, string>> = {
+    ...(hasFailedVerification(task) && { approve: APPROVAL_EFFECT }),
+    ...(task.role === 'tester' && CHECK_EFFECTS),
+  };
+  const options = actions.map((action) => ({ ...ACTIONS[action], ...present({ hint: hints[action] }) }));
   for (;;) {
     const key = await terminal.choose(`Review ${task.id}`, options);
     const choice = actions.find((action) => ACTIONS[action].key === key);

@@ -32,9 +32,9 @@ export interface EvidenceSummary {
   readonly notes: readonly (EvidenceLine & { readonly ids: readonly string[] })[];
 }
 
-/** Covers the completed ones of `all`. */
+/** Covers the completed ones of `all`, except those of the tester and the planner. */
 export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
-  const tasks = all.filter(({ state }) => state === 'completed');
+  const tasks = all.filter(({ role, state }) => state === 'completed' && role === undefined);
   const total = (text: string, isCounted: (task: Task) => boolean): readonly string[] => {
     const count = tasks.filter(isCounted).length;
     return count === 0 ? [] : [text.replace('%', counted(count, 'task'))];

@@ -3,6 +3,7 @@
  * surface must escape them.
  */
 import { listText } from '../protocol/text.ts';
+import { concernsOf } from '../tasks/goal/concerns.ts';
 import { whyUngrantable } from '../tasks/task/denial.ts';
 import type { Approval, EarlierTests, Hold, Review, TestCounts, Verification } from '../tasks/task/evidence.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
@@ -21,7 +22,15 @@ export interface EvidenceLine {
 
 export type CheckedTask = Pick<
   TaskJson,
-  'deniedCommands' | 'evidence' | 'grantedCommands' | 'ungrantable' | 'merged' | 'result' | 'state' | 'verified'
+  | 'deniedCommands'
+  | 'evidence'
+  | 'grantedCommands'
+  | 'ungrantable'
+  | 'merged'
+  | 'result'
+  | 'role'
+  | 'state'
+  | 'verified'
 >;
 
 const NOTABLE = { isNotable: true } as const;
@@ -49,6 +58,7 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
   const waived = new Set(approvals.flatMap((approval) => approval.holds.map(({ text }) => text)));
   return [
     ...endingLines(task),
+    ...verdictLines(task),
     ...(task.grantedCommands ?? []).map((command) => commandLine('granted', command)),
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
     ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
@@ -58,6 +68,15 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
     ...reviews.flatMap((review, at) => reviewLines(review, at === reviews.length - 1 ? 'latest' : 'earlier')),
     ...(task.evidence?.reviewDropped ? [REVIEW_DROPPED] : []),
     ...approvals.map(approvalLine),
+    ...concernsOf({ ...task, id: '' }).map(({ by, text }) => ({ label: `${by}'s concern`, text })),
+  ];
+}
+
+function verdictLines({ result }: CheckedTask): readonly EvidenceLine[] {
+  const { criteria = [], uncovered = [] } = result?.check ?? {};
+  return [
+    ...criteria.map(({ evidence, id, status, text }) => ({ label: status, text: `${id}: ${text}\n${evidence}` })),
+    ...uncovered.map((text) => ({ label: 'not covered', text })),
   ];
 }
 
@@ -65,7 +84,7 @@ const RESULT_LABELS = { done: 'done', 'no-change': 'no change needed', blocked: 
 
 /** The agent's result, and the commands that it was denied. */
 export function endingLines(task: CheckedTask): readonly EvidenceLine[] {
-  const { deniedCommands = [], result, state } = task;
+  const { deniedCommands = [], result, role, state } = task;
   const denied = deniedCommands.flatMap((command): readonly EvidenceLine[] => {
     const cause = state === 'completed' ? undefined : whyUngrantable(task, command);
     const line = commandLine('denied', command);
@@ -73,7 +92,9 @@ export function endingLines(task: CheckedTask): readonly EvidenceLine[] {
   });
   if (result === undefined) return denied;
   const { status, summary } = result;
-  if (status === 'done') return summary.trim() === '' ? denied : [{ label: 'done', text: summary }, ...denied];
+  if (status === 'done' || role !== undefined) {
+    return summary.trim() === '' ? denied : [{ label: role ?? 'done', text: summary }, ...denied];
+  }
   // Until the task is completed, that is only the agent's claim.
   const label = status === 'no-change' && state !== 'completed' ? 'agent changed nothing' : RESULT_LABELS[status];
   return [{ label, text: summary.trim() || 'no reason given', ...NOTABLE }, ...denied];
@@ -94,8 +115,8 @@ function unverifiedLines(task: CheckedTask): readonly EvidenceLine[] {
 }
 
 /** Whether a task was merged, or completed as needing no change, although nothing verified that. */
-export function isUnverified({ evidence, merged, result, state, verified }: CheckedTask): boolean {
-  const isAccepted = merged || (state === 'completed' && result?.status === 'no-change');
+export function isUnverified({ evidence, merged, result, role, state, verified }: CheckedTask): boolean {
+  const isAccepted = merged || (state === 'completed' && result?.status === 'no-change' && role === undefined);
   return isAccepted && !verified && evidence?.verification === undefined;
 }
 

@@ -1,4 +1,6 @@
 /** What the surfaces say about the goal of a run. Users and agents wrote the texts, so each surface escapes them. */
+
+import { oneLine, shortened } from '../protocol/text.ts';
 import type { Concern } from '../tasks/goal/concerns.ts';
 import type { GoalJson } from '../tasks/goal/goal.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
@@ -27,6 +29,18 @@ export interface GoalFacts {
   /** From `openConcerns`. */
   readonly concerns: readonly Concern[];
   readonly tasks: readonly Pick<TaskJson, 'id' | 'reason' | 'role' | 'state'>[];
+}
+
+const MAX_TITLE_CHARS = 200;
+
+/** Without a title, the start of the goal's text. */
+export function goalTitle(goal: GoalJson | undefined): string | undefined {
+  return shortened(oneLine(goal?.title ?? goal?.text ?? ''), MAX_TITLE_CHARS) || undefined;
+}
+
+/** Whether a check is completed although it did not pass: more tasks have followed, or a user has accepted the result. */
+export function isCompletedUnmet({ result, state }: Pick<TaskJson, 'result' | 'state'>): boolean {
+  return state === 'completed' && result?.check?.criteria.some(({ status }) => status !== 'met') === true;
 }
 
 /** `2 of 3 criteria` */

@@ -1,6 +1,8 @@
 /** What each task of a run did. It is read from the log alone, so it does not depend on branches or commits. */
 import { counted, oneLine, shortened } from '../protocol/text.ts';
 import { plainLines } from '../shell/plain-text.ts';
+import { type Concern, openConcerns } from '../tasks/goal/concerns.ts';
+import type { GoalJson } from '../tasks/goal/goal.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
 import type { Diffstat } from '../tasks/task/worktree.ts';
@@ -23,6 +25,9 @@ export interface TaskHistoryJson extends TaskJson {
 }
 
 export interface RunHistory {
+  readonly goal: GoalJson | null;
+  /** Those that are open. */
+  readonly concerns: readonly Concern[];
   readonly run: RunJson;
   readonly tasks: readonly TaskHistoryJson[];
   readonly timing?: RunTiming | null;
@@ -40,7 +45,13 @@ export function describeRun({
   readonly run: RunJson;
   readonly tasks: readonly TaskJson[];
 }): RunHistory {
-  return { run, tasks: tasks.map(describeTask), costUsd: costUsdOf(run.usage) };
+  return {
+    goal: run.goal ?? null,
+    concerns: openConcerns(tasks, run.goal),
+    run,
+    tasks: tasks.map(describeTask),
+    costUsd: costUsdOf(run.usage),
+  };
 }
 
 export function describeTask(task: TaskJson): TaskHistoryJson {
@@ -59,8 +70,9 @@ export function diffstatText({ files, insertions, deletions }: Diffstat): string
   return `${counted(files, 'file')} +${insertions} -${deletions}`;
 }
 
-function summaryOf({ isPrompt, output, reason, result, state }: TaskJson): string {
-  const lines = plainLines(state === 'completed' ? result?.summary || output : reason);
+function summaryOf({ isPrompt, output, reason, result, role, state }: TaskJson): string {
+  const isExplained = role !== undefined && reason !== '';
+  const lines = plainLines(state === 'completed' && !isExplained ? result?.summary || output : reason);
   const text = state === 'completed' && isPrompt !== true ? (lines.at(-1) ?? '') : lines.join(' ');
   return shortened(oneLine(text), MAX_SUMMARY_CHARS);
 }

@@ -2,6 +2,7 @@
 import { BASE_FAILS } from '../tasks/queue/queue-record.ts';
 import type { QueueJson } from '../tasks/queue/queue-view.ts';
 import { countsText, type TaskJson } from '../tasks/task/task.ts';
+import { isCompletedUnmet } from './goal-report.ts';
 
 /** The lists of a queue, in the order in which they are shown. */
 export const QUEUE_LISTS = ['verifying', 'waiting', 'returned', 'standby'] as const;
@@ -15,10 +16,11 @@ export function isMerging({ phase }: Pick<TaskJson, 'phase'>): boolean {
 export function stateAndPhase({
   interrupted,
   phase,
-  state,
-}: Pick<TaskJson, 'interrupted' | 'phase' | 'state'>): string {
+  ...task
+}: Pick<TaskJson, 'interrupted' | 'phase' | 'result' | 'state'>): string {
   if (interrupted) return 'interrupted';
-  return phase == null || phase === 'working' ? state : `${state} (${phase})`;
+  if (isCompletedUnmet(task)) return 'completed (unmet)';
+  return phase == null || phase === 'working' ? task.state : `${task.state} (${phase})`;
 }
 
 /** True if a queue has neither work, a holder nor a problem. */

@@ -1,7 +1,15 @@
 /** What the surfaces say about the result of a run. */
 
 import { plain } from '../shell/plain-text.ts';
+import { isGoalOpen } from '../tasks/goal/goal.ts';
+import { allCompleted } from '../tasks/run/completion.ts';
 import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
+
+/** Whether the tasks are completed and the goal is not open. The goal's status stands for the tester and the planner. */
+export function isWorkDone({ goal }: Pick<RunJson, 'goal'>, tasks: readonly TaskJson[]): boolean {
+  return !isGoalOpen(goal) && allCompleted(tasks.filter(({ role }) => role === undefined));
+}
 
 /** Whether the run has finished without changes, so that it has nothing to land. */
 export function isResultEmpty({ base, queue, state }: RunJson): boolean {

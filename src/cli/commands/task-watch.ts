@@ -1,14 +1,16 @@
 import { SwarmError } from '../../protocol/errors.ts';
 import { checkResultOf } from '../../runs/land/manual-merge.ts';
+import type { Project } from '../../runs/project.ts';
 import { taskAfter } from '../../runs/read/progress.ts';
 import type { RunChange } from '../../runs/read/watch.ts';
 import type { Run } from '../../runs/run.ts';
-import { plain } from '../../shell/plain-text.ts';
-import { allCompleted } from '../../tasks/run/completion.ts';
+import { plain, plainLines } from '../../shell/plain-text.ts';
+import { isGoalOpen } from '../../tasks/goal/goal.ts';
 import { awaitsLanding, type RunJson } from '../../tasks/run/run.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
+import { goalHeadline, isCompletedUnmet } from '../../views/goal-report.ts';
 import { interruptionLines } from '../../views/interruption.ts';
-import { setupLines } from '../../views/run-result.ts';
+import { isWorkDone, setupLines } from '../../views/run-result.ts';
 import { EXIT, warn } from '../exit.ts';
 import { warnOfInterruptions } from '../interrupted-runs.ts';
 import type { RunChoice } from '../options.ts';
@@ -50,11 +52,17 @@ async function watchTask(name: string, options: RunChoice): Promise<void> {
     throw new SwarmError('NOT_RUNNING', `${name} is ${state} its run has stopped; ${resume}`);
   }
   if (printed === undefined) printEnd({ ...last, id }, options);
-  if (last.state !== 'completed') process.exitCode = EXIT.failed;
+  if (!(await hasPassed(last, project))) process.exitCode = EXIT.failed;
   for (const warning of await checkResultOf(process.cwd(), { ...task, merged: last.merged })) warn(warning);
 }
 
-/** Follows a run until it stops. Sets exit code 1 unless all of its tasks have completed. */
+/** A check also completes when its unmet criteria become tasks. */
+async function hasPassed(task: TaskJson, project: Project): Promise<boolean> {
+  if (!isCompletedUnmet(task) || task.runId == null) return task.state === 'completed';
+  return !isGoalOpen((await project.run(task.runId)).record.goal);
+}
+
+/** Follows a run until it stops. Sets exit code 1 unless all of its tasks have completed and its goal is not open. */
 export async function watchRun(name: string | undefined, options: RunChoice): Promise<void> {
   const project = readProject(options);
   const run = await project.runFor('watch', name);
@@ -67,16 +75,18 @@ export async function watchRun(name: string | undefined, options: RunChoice): Pr
   // The task that stops the run may have been parked before the watch started.
   const isUnreported = (task: TaskJson): boolean => ['parked', 'failed'].includes(task.state) && !reported.has(task.id);
   for (const task of isLive ? tasks.filter(isUnreported) : tasks) printEnd(task, options);
-  const { result, state } = stopped.record;
-  if (!options.json) printLine([`run ${run.id}: ${state}`, ...setupLines(result)].join('\n'));
+  const { goal, result, state } = stopped.record;
+  const headline = plainLines(goalHeadline(goal) ?? '');
+  if (!options.json) printLine([`run ${run.id}: ${state}`, ...headline, ...setupLines(result)].join('\n'));
   if (result?.error != null) warn(plain(result.error));
   if (!options.json) for (const line of nextSteps(stopped.record)) warn(line);
-  if (state !== 'finished' || !allCompleted(tasks)) process.exitCode = EXIT.failed;
+  if (state !== 'finished' || !isWorkDone(stopped.record, tasks)) process.exitCode = EXIT.failed;
 }
 
 function nextSteps(run: RunJson): readonly string[] {
   if (run.state === 'needs-review') return [`to continue, run "${ownCommand()} review --run ${run.id}"`];
-  if (awaitsLanding(run)) return [`to land it, run "${ownCommand()} land ${run.id}"`];
+  if (awaitsLanding(run))
+    return [`to land it${isGoalOpen(run.goal) ? ' anyway' : ''}, run "${ownCommand()} land ${run.id}"`];
   return interruptionLines([run], ownCommand());
 }
 

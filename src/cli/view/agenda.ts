@@ -2,8 +2,11 @@
 import { clip } from '../../protocol/text.ts';
 import type { Agenda } from '../../runs/read/agenda.ts';
 import { plain } from '../../shell/plain-text.ts';
+import { isGoalOpen } from '../../tasks/goal/goal.ts';
 import { awaitsLanding, type RunJson } from '../../tasks/run/run.ts';
+import { goalHeadline } from '../../views/goal-report.ts';
 import { interruptionLine, resumeArguments } from '../../views/interruption.ts';
+import { checkHints } from './goal.ts';
 import { type RunViewOptions, runTable } from './runs.ts';
 import { section } from './task-record.ts';
 
@@ -21,9 +24,13 @@ export function agendaLines(
   { runs, waiting }: Agenda,
   { command, hasNewPlan, ...options }: RunViewOptions & { readonly hasNewPlan: boolean },
 ): readonly string[] {
-  const decisions = waiting
-    .slice(0, MAX_TASKS)
-    .map(({ id, reason, state }) => `${id} (${state}): ${clip(plain(reason), MAX_REASON_CHARS)}`);
+  const decisions = waiting.slice(0, MAX_TASKS).flatMap((task) => {
+    const { id, reason, role, runId, state } = task;
+    const { criteria = [] } = runs.find((run) => run.id === runId && role === 'tester')?.goal ?? {};
+    const open = criteria.filter(({ status }) => status !== 'met').map((one) => `${one.status} ${one.id}: ${one.text}`);
+    const details = [...open.map((text) => clip(plain(text), MAX_REASON_CHARS)), ...checkHints(task, command)];
+    return [`${id} (${state}): ${clip(plain(reason), MAX_REASON_CHARS)}`, ...details.map((line) => `  ${line}`)];
+  });
   if (waiting.length > MAX_TASKS) decisions.push(`… and ${waiting.length - MAX_TASKS} more`);
   const needs = [
     ...decisions.map((text) => ({ text, next: 'review' })),
@@ -42,12 +49,13 @@ export function agendaLines(
 }
 
 function needOf(run: RunJson, command: string): Need | undefined {
-  const { id, paused, result, state } = run;
+  const { goal, id, paused, result, state } = run;
   if (state === 'interrupted') return { text: interruptionLine(run, command), next: resumeArguments(run) };
   if (state === 'running' && paused !== null) {
     return { text: `run ${id} is paused: ${paused}`, next: `swarm resume --run ${id}` };
   }
   if (!awaitsLanding(run)) return undefined;
+  if (isGoalOpen(goal)) return { text: `run ${id} did not land: ${goalHeadline(goal)}`, next: `runs show ${id}` };
   const outcome = result?.error == null ? 'is ready to land' : `did not land: ${clip(result.error, MAX_REASON_CHARS)}`;
   return { text: `run ${id} ${outcome}`, next: `land ${id}` };
 }

@@ -1,14 +1,32 @@
-/** The evidence of tasks, for the HTML report. */
+/** The evidence for the goal and of tasks, for the HTML report. */
+
+import { openConcerns } from '../../tasks/goal/concerns.ts';
+import type { GoalJson } from '../../tasks/goal/goal.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { summarizeEvidence } from '../../views/evidence-summary.ts';
 import { type EvidenceLine, evidenceLines, verifyText } from '../../views/evidence-text.ts';
+import { goalSections } from '../../views/goal-report.ts';
 import { html, type Markup } from './html-page.ts';
 
 export const EVIDENCE_STYLE = `
 .evidence { display: grid; grid-template-columns: max-content minmax(0, 1fr); gap: .15rem 1rem; margin: .25rem .75rem .6rem; }
 .evidence dt { color: var(--muted); }
 .evidence dd { margin: 0; white-space: pre-wrap; overflow-wrap: anywhere; }
+.goal h2::first-letter { text-transform: uppercase; }
+.goal li, .goal pre { margin: .25rem 0; white-space: pre-wrap; overflow-wrap: anywhere; }
 `;
+
+const STATUS_CLASSES = { met: 'good', unmet: 'bad', blocked: 'wait', unchecked: 'muted' };
+
+export function goalMarkup(goal: GoalJson | undefined, tasks: readonly TaskJson[]): readonly Markup[] {
+  return goalSections({ concerns: openConcerns(tasks, goal), goal, tasks }).map(({ heading, items }) => {
+    const rows = items.map(({ evidence, label, status, text }) => {
+      const verdict = status && html`<strong class="${STATUS_CLASSES[status]}">${status}</strong> `;
+      return html`<li>${verdict}${label && `${label}: `}${text}${evidence && html`<pre class="muted">${evidence}</pre>`}</li>`;
+    });
+    return html`<section class="goal"><h2>${heading}</h2><ul>${rows}</ul></section>`;
+  });
+}
 
 /** What the completed tasks have in common, then each task. Those that did not simply pass are expanded. */
 export function evidenceSection(tasks: readonly TaskJson[]): Markup | undefined {

@@ -2,6 +2,7 @@
 
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
+import type { GoalJson } from '../../tasks/goal/goal.ts';
 import { type Choice, choicesOf, type Decision, HELD_BACK } from '../../tasks/task/decision.ts';
 import { grantableCommands, whyUngrantable } from '../../tasks/task/denial.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
@@ -12,6 +13,7 @@ import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '../../
 import type { TaskChanges } from '../../worktree/diff/task-diff.ts';
 import type { ShownWork } from '../../worktree/diff/task-work.ts';
 import { labelledLines } from './evidence.ts';
+import { checkHints } from './goal.ts';
 import { lastLines, noColours, type Paint } from './table.ts';
 import { failureLines, section } from './task-record.ts';
 
@@ -22,18 +24,23 @@ const MAX_DIFF_LINES = 200;
 /** Prints the whole prompt and output. */
 const SHOW_ALL = 'raft-manager review --json';
 
+/** `runGoal` gives the criteria of a check that has no verdicts. */
+type ReviewedTask = TaskDetail & { readonly runGoal?: GoalJson | undefined };
+
 /** The task and why it needs review. `remaining`: the number of tasks after this one. */
-export function headerLines(task: TaskDetail, remaining: number, paint: Paint = noColours): readonly string[] {
+export function headerLines(task: ReviewedTask, remaining: number, paint: Paint = noColours): readonly string[] {
   const { code, commit, id, prompt, run, runId, source, title } = task;
   const more = remaining === 0 ? '' : ` (${remaining} more to review)`;
   const name = title === bareId(id) ? plain(id) : `${plain(id)}: ${plain(title)}`;
   const work = firstLines(plainLines(prompt ?? run ?? ''), MAX_PROMPT_LINES, SHOW_ALL);
+  const criteria = task.role === 'tester' && task.result?.check === undefined ? task.runGoal?.criteria : undefined;
   return [
     '',
     `${paint('bold', name)}${more}`,
     ...(runId == null || id !== bareId(id) ? [] : [`in run ${plain(runId)}`]),
     ...section('task', [...work, ...(source === null ? [] : [`(from ${plain(source)})`])]),
     ...section(code === null ? 'needs review' : `needs review: ${plain(code)}`, [reasonOf(task)]),
+    ...section('criteria', criteria?.map((one) => plain(`${one.id}: ${one.text}`)) ?? []),
     ...section('denied commands', deniedLines(task)),
     ...section('evidence', labelledLines(evidenceLines({ ...task, deniedCommands: [] }))),
     ...section('failing earlier tests', task.evidence?.earlierTests?.failing.map(plain) ?? []),
@@ -59,7 +66,7 @@ function deniedLines(task: TaskDetail): readonly string[] {
 const ARGUMENTS: Partial<Record<Choice, string>> = { answer: ' TEXT', grant: ' [COMMAND... | --all] [--for run]' };
 
 /** A task with its changes and the commands that decide on it, for output without a terminal. */
-export function listedLines(task: TaskDetail, changes: TaskChanges | undefined, failure?: string): readonly string[] {
+export function listedLines(task: ReviewedTask, changes: TaskChanges | undefined, failure?: string): readonly string[] {
   const commands = inSuggestedOrder(task, choicesOf(task)).map((choice) => {
     const remark = choice === 'approve' && hasFailedVerification(task) ? `  # ${APPROVAL_EFFECT}` : '';
     const parent = choice === 'approve' || choice === 'retry' ? 'review' : 'task';
@@ -71,7 +78,7 @@ export function listedLines(task: TaskDetail, changes: TaskChanges | undefined, 
     ...headerLines(task, 0),
     ...diffLines(shown),
     ...outputLines(task, failure),
-    ...section('next steps', commands),
+    ...section('next steps', task.role === 'tester' ? checkHints(task) : commands),
   ];
 }
 
@@ -102,9 +109,10 @@ export function decidedLines(
   decision: Decision,
   { dependents, work }: { readonly dependents: readonly string[]; readonly work: ShownWork | undefined },
 ): readonly string[] {
-  const { branch, commit, id } = task;
+  const { branch, commit, id, role } = task;
   switch (decision.choice) {
     case 'approve':
+      if (role === 'tester') return [`approved ${id}; the result is accepted as it is`];
       return [`approved ${id}; ${commit === null ? 'it can now run' : 'it will be merged if it passes verification'}`];
     case 'grant': {
       const { commands, scope } = decision;
@@ -118,6 +126,7 @@ export function decidedLines(
     case 'retry':
       return [`retrying ${id}`];
     case 'drop': {
+      if (role === 'tester') return [`dropped ${id}; the run finishes without landing`];
       const blocked = dependents.length === 0 ? [] : [`dependent tasks will not run: ${dependents.join(', ')}`];
       return [`dropped ${id}`, ...blocked, ...keptLines(work, branch)];
     }

@@ -1,15 +1,16 @@
 import { elapsed } from '../../protocol/duration.ts';
 import { shortened } from '../../protocol/text.ts';
-import { finalState, type RunReport, summaryOf } from '../../runs/host/report.ts';
+import { finalStateText, outcomeOf, type RunReport } from '../../runs/host/report.ts';
 import { dayOf, momentOf } from '../../shell/local-time.ts';
-import { allCompleted } from '../../tasks/run/completion.ts';
 import { spendingOf } from '../../tasks/run/spending.ts';
 import { shownOutcome } from '../../tasks/task/attempt-outcome.ts';
 import { type AttemptJson, readyAtOf, type TaskJson } from '../../tasks/task/task.ts';
 import { costText, tokensOf } from '../../tasks/task/usage.ts';
 import { type CostRow, costRows, totalOf } from '../../views/cost-rows.ts';
 import { endingLines } from '../../views/evidence-text.ts';
-import { EVIDENCE_STYLE, evidenceList, evidenceSection } from './evidence-page.ts';
+import { goalTitle } from '../../views/goal-report.ts';
+import { isWorkDone } from '../../views/run-result.ts';
+import { EVIDENCE_STYLE, evidenceList, evidenceSection, goalMarkup } from './evidence-page.ts';
 import { html, htmlPage, type Markup } from './html-page.ts';
 import { lastLines } from './table.ts';
 
@@ -22,10 +23,12 @@ export interface RunPage extends RunReport {
 const MAX_OUTPUT_LINES = 200;
 const MAX_PATCH_LINES = 3_000;
 
-/** The report of a run as a self-contained HTML page: timeline, evidence, costs, failures and changes. */
+/** The report of a run as a self-contained HTML page: goal, timeline, evidence, costs, failures and changes. */
 export function runPage(run: RunPage): string {
   const { coordinator, elections, landing, name, swarm, tasks } = run;
-  const isDone = allCompleted(tasks);
+  const title = goalTitle(run.run.goal) ?? name;
+  const outcome = outcomeOf(run);
+  const isDone = isWorkDone(run.run, tasks);
   const usage = totalOf([{ swarm, spending: tasks.flatMap(spendingOf) }]);
   const span = spanOf(tasks);
   const cost = tokensOf(usage) + usage.costMicros === 0 ? [] : [costText(usage)];
@@ -36,11 +39,12 @@ export function runPage(run: RunPage): string {
   ];
   const result = (landing?.lines ?? []).map((line) => html`<li>${line}</li>`);
   const body = html`<header>
-<h1>${name}</h1>
-<p class="${isDone ? 'good' : 'bad'}"><strong>${summaryOf(run)}</strong></p>
+<h1>${title}</h1>
+<p class="${isDone ? 'good' : 'bad'}"><strong>${outcome}</strong></p>
 <p class="muted">${facts.join(' · ')}</p>
 ${result.length === 0 ? undefined : html`<ul>${result}</ul>`}
 </header>
+${goalMarkup(run.run.goal, tasks)}
 ${reviewSection(tasks)}
 ${span === undefined ? undefined : agentSection(tasks, span)}
 ${taskSection(tasks, span)}
@@ -48,7 +52,7 @@ ${evidenceSection(tasks)}
 ${cost.length === 0 ? undefined : costSection(run)}
 ${failureSection(tasks)}
 ${patchSection(run)}`;
-  return htmlPage({ title: `${name}: ${summaryOf(run)}`, body, style: STYLE + EVIDENCE_STYLE });
+  return htmlPage({ title: `${title}: ${outcome}`, body, style: STYLE + EVIDENCE_STYLE });
 }
 
 const STYLE = `
@@ -212,11 +216,12 @@ function round(value: number): string {
 function taskSection(tasks: readonly TaskJson[], span: Span | undefined): Markup {
   const byId = new Map(tasks.map((task) => [task.id, task]));
   const rows = tasks.map((task) => {
-    const { attempts, history = [], id, state, title, usage } = task;
+    const { attempts, history = [], id, title, usage } = task;
+    const state = finalStateText(task);
     const times = timesOf(task, byId);
     const agents = [...new Set(history.map(({ agent }) => agent))].join(', ');
     const name = title === id ? html`<strong>${id}</strong>` : html`<strong>${id}</strong><br>${title}`;
-    return html`<tr><td>${name}</td><td class="${STATE_CLASSES[state] ?? 'wait'}">${finalState(state)}</td><td>${agents}</td>
+    return html`<tr><td>${name}</td><td class="${STATE_CLASSES[state] ?? 'wait'}">${state}</td><td>${agents}</td>
 <td class="number">${attempts}</td><td class="number">${timeText(times.waited)}</td><td class="number">${timeText(times.worked)}</td>
 <td class="number">${usage === null ? '' : costText(usage)}</td><td class="when">${span && smallTimeline(task, times.readyAt, span)}</td></tr>`;
   });

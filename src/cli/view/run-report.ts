@@ -1,12 +1,15 @@
-import { finalState, type RunReport, summaryOf, sumUsage } from '../../runs/host/report.ts';
+import { finalStateText, type RunReport, summaryOf, sumUsage } from '../../runs/host/report.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
-import { allCompleted, canProgress } from '../../tasks/run/completion.ts';
+import { canProgress } from '../../tasks/run/completion.ts';
 import { choicesOf, waitsForPerson } from '../../tasks/task/decision.ts';
 import { isSettled, type TaskJson, type TaskState } from '../../tasks/task/task.ts';
 import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '../../tasks/task/usage.ts';
 import { visibleCommand } from '../../tasks/task/visible-command.ts';
 import { endingLines } from '../../views/evidence-text.ts';
+import { isCompletedUnmet } from '../../views/goal-report.ts';
+import { isWorkDone } from '../../views/run-result.ts';
 import { evidenceSummaryLines, labelledLines } from './evidence.ts';
+import { checkHints, goalLines } from './goal.ts';
 import { usageWords } from './status.ts';
 import { type Column, cut, lastLines, noColours, type Style, type TableOptions, table, width } from './table.ts';
 
@@ -34,24 +37,25 @@ const STYLES: Readonly<Record<TaskState, Style>> = {
 
 const COLUMNS: readonly Column<TaskJson>[] = [
   { title: 'TASK', value: ({ id }) => id, least: 12 },
-  { title: 'STATE', value: ({ state }) => finalState(state), style: ({ state }) => STYLES[state] },
+  { title: 'STATE', value: finalStateText, style: (task) => (isCompletedUnmet(task) ? 'yellow' : STYLES[task.state]) },
   { title: 'AGENT', value: ({ agent }) => agent ?? '-', least: 8 },
   { title: 'ATTEMPTS', value: ({ attempts }) => String(attempts), align: 'right' },
   { title: 'SECONDS', value: secondsOf, align: 'right' },
 ];
 
 /**
- * The report for a terminal: the tasks, the totals, and the next command if tasks are unfinished. For an interrupted
+ * The report for a terminal: the goal, the tasks, the totals, and the next command if tasks are unfinished. For an interrupted
  * run, completed and queued tasks are counted but not listed.
  */
 export function reportLines(report: RunReport, options: ReportOptions): string[] {
   const { coordinator, run, tasks, term } = report;
   const { paint = noColours } = options;
-  const isDone = allCompleted(tasks);
+  const isDone = isWorkDone(run, tasks);
   const coordinatorText = coordinator === null ? 'no coordinator' : `coordinator ${plain(coordinator)}, term ${term}`;
   const isInterrupted = canProgress(tasks);
   const listed = isInterrupted ? tasks.filter(({ state }) => state !== 'completed' && state !== 'queued') : tasks;
   return [
+    ...goalLines(run.goal, tasks, paint),
     ...(listed.length === 0 && isInterrupted ? [] : [...table(listed, COLUMNS, options), '']),
     `${paint(isDone ? 'green' : 'red', summaryOf(report))} (${coordinatorText})`,
     ...(run.reason === undefined ? [] : [`stopped: ${plain(run.reason)}`]),
@@ -136,14 +140,14 @@ function nextLines(
   { columns = Number.POSITIVE_INFINITY, resume, paint = noColours }: ReportOptions,
 ): string[] {
   const parked = tasks.filter(({ state }) => state === 'parked');
-  const failed = tasks.filter(({ state }) => state === 'failed');
+  const failed = tasks.filter(({ role, state }) => state === 'failed' && role !== 'tester');
   const hasUnfinished = tasks.some(({ state }) => !isSettled(state));
   const arrow = paint('dim', '→');
   const waiting = parked.flatMap((task) => {
     const heading = cut(`${plain(task.id)} needs review: ${plain(task.reason)}`, columns - 2);
     return [`${arrow} ${heading}`, ...endingOf(task, heading)];
   });
-  const hints: string[] = [];
+  const hints = tasks.flatMap((task) => checkHints(task));
   const [denied, ...others] = tasks.filter((task) => waitsForPerson(task, 'run') && choicesOf(task).includes('grant'));
   if (denied !== undefined) {
     const name = `${run.id}/${others.length === 0 ? denied.id : 'TASK'}`;

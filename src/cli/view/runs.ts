@@ -4,9 +4,10 @@ import { basename } from 'node:path';
 import { durationText, elapsed } from '../../protocol/duration.ts';
 import { counted } from '../../protocol/text.ts';
 import type { RunPreview } from '../../runs/host/plan.ts';
-import { finalState } from '../../runs/host/report.ts';
+import { finalStateText } from '../../runs/host/report.ts';
 import { lastPlainLine, plain } from '../../shell/plain-text.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { isGoalOpen } from '../../tasks/goal/goal.ts';
 import { hasEnded, type RunJson, type RunState } from '../../tasks/run/run.ts';
 import { isNothing } from '../../tasks/task/usage.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../views/history.ts';
@@ -16,6 +17,7 @@ import { isResultEmpty, remainingBranch, setupLines } from '../../views/run-resu
 import { timingLines } from '../../views/timing.ts';
 import { costCell } from './costs.ts';
 import { evidenceSummaryLines } from './evidence.ts';
+import { checkSteps, goalLines } from './goal.ts';
 import { queueLines } from './queue.ts';
 import { limitsText, usageWords } from './status.ts';
 import { type Column, cut, type Style, type TableOptions, table } from './table.ts';
@@ -36,6 +38,8 @@ const STYLES: Readonly<Record<RunState, Style>> = {
   cancelled: 'dim',
 };
 
+const TITLE: Column<RunJson> = { title: 'TITLE', value: ({ goal }) => goal?.title ?? '-', least: 12 };
+
 /** One row for each run. */
 export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<RunViewOptions, 'command'>): string[] {
   const columns: readonly Column<RunJson>[] = [
@@ -44,7 +48,8 @@ export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<Run
     { title: 'DONE', value: ({ counts }) => `${counts.completed}/${totalOf(counts)}`, align: 'right' },
     { title: 'COST', value: (run) => (isUsed(run) ? costCell(run.usage) : '-'), align: 'right' },
     { title: 'AGE', value: ({ createdAt }) => durationText(Math.max(1_000, now - createdAt)), align: 'right' },
-    { title: 'RESULT', value: (run) => run.reason ?? resultText(run), least: 12 },
+    { title: 'RESULT', value: (run) => run.reason ?? resultAndGoal(run), least: 12 },
+    ...(runs.some(({ goal }) => goal?.title != null) ? [TITLE] : []),
   ];
   return table(runs, columns, options);
 }
@@ -55,6 +60,12 @@ function totalOf(counts: RunJson['counts']): number {
 
 function isUsed({ usage }: RunJson): boolean {
   return !isNothing(usage);
+}
+
+function resultAndGoal(run: RunJson): string {
+  const result = resultText(run);
+  if (run.goal === undefined || run.goal.status === 'off' || run.state === 'running') return result;
+  return `goal ${run.goal.status}${result === '-' ? '' : `, ${result}`}`;
 }
 
 function resultText(run: RunJson): string {
@@ -73,13 +84,14 @@ export function historyLines({ run, tasks, timing }: RunHistory, options: RunVie
   const queue = shownQueue(run);
   const hasWork = tasks.some(({ merged }) => merged);
   return [
+    ...goalLines(run.goal, tasks, options.paint),
     ...facts,
     ...setupLines(run.result),
     ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
     ...section('evidence', evidenceSummaryLines(tasks)),
     ...(isQueueNotable(queue) ? queueLines(queue) : []),
     ...section('critical path', timing == null ? [] : timingLines(timing)),
-    ...nextLines(nextSteps(run, hasWork), options),
+    ...nextLines([...(hasEnded(run.state) ? [] : tasks.flatMap(checkSteps)), ...nextSteps(run, hasWork)], options),
   ];
 }
 
@@ -113,10 +125,10 @@ function runningTime({ createdAt, endedAt, state }: RunJson, now: number): strin
 /** Also in a pipe, where the table has no width to fit. `task show` has the whole text. */
 const MAX_SUMMARY_COLUMNS = 72;
 
-function summaryCell({ output, result, state, summary, usage }: TaskHistoryJson): string {
+function summaryCell({ output, result, role, state, summary, usage }: TaskHistoryJson): string {
   if (state !== 'completed') return summary;
   // An `exec:` agent has no final message apart from all that it printed.
-  const isRawOutput = !result?.summary && (usage === null || isNothing(usage));
+  const isRawOutput = role === undefined && !result?.summary && (usage === null || isNothing(usage));
   return cut(isRawOutput ? lastPlainLine(output) : summary, MAX_SUMMARY_COLUMNS);
 }
 
@@ -130,8 +142,7 @@ function taskColumns({ branch, state: runState }: RunJson): readonly Column<Task
     { title: 'TASK', value: ({ id }) => id, least: 12 },
     {
       title: 'STATE',
-      value: (task) =>
-        runState === 'running' || task.state === 'queued' ? stateAndPhase(task) : finalState(task.state),
+      value: (task) => (runState === 'running' || task.state === 'queued' ? stateAndPhase(task) : finalStateText(task)),
     },
     ...(branch === null ? [] : git),
     { title: 'COST', value: ({ usage }) => (usage === null ? '-' : costCell(usage)), align: 'right' },
@@ -142,14 +153,15 @@ function taskColumns({ branch, state: runState }: RunJson): readonly Column<Task
 /** A purpose, and the arguments of the command for it. */
 type Step = readonly [string, string];
 
-function nextSteps({ budget, counts, id, paused, result, state }: RunJson, hasWork: boolean): readonly Step[] {
+function nextSteps({ budget, counts, goal, id, paused, result, state }: RunJson, hasWork: boolean): readonly Step[] {
   const review: readonly Step[] = counts.parked + counts.failed === 0 ? [] : [['review', `review --run ${id}`]];
   if (state === 'running') {
     const unpause: readonly Step[] = paused === null ? [] : [['continue', `swarm resume --run ${id}`]];
     return [...unpause, ...review, ['follow', `runs watch ${id}`], ['stop', `stop ${id}`]];
   }
   if (hasEnded(state)) {
-    return hasWork && result?.into == null && result?.pullRequest == null ? [['land', `land ${id}`]] : [];
+    const land: Step = [isGoalOpen(goal) ? 'land anyway' : 'land', `land ${id}`];
+    return hasWork && result?.into == null && result?.pullRequest == null ? [land] : [];
   }
   return [...review, ['resume', resumeArguments({ budget, id })], ['cancel', `runs cancel ${id}`]];
 }

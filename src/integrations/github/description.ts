@@ -1,12 +1,17 @@
 /** The description of a pull request, in which the words of users, agents and tests stay text. */
 import { SwarmError } from '../../protocol/errors.ts';
+import { MAX_CRITERIA } from '../../protocol/limits.ts';
+import { openConcerns } from '../../tasks/goal/concerns.ts';
+import type { GoalJson } from '../../tasks/goal/goal.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { summarizeEvidence } from '../../views/evidence-summary.ts';
 import { type EvidenceLine, evidenceLines, namesText, verifyText } from '../../views/evidence-text.ts';
+import { goalHeadline, goalSections, goalTitle } from '../../views/goal-report.ts';
 import { keyIn } from '../import/source.ts';
 import { markdownCode, markdownText } from './text.ts';
 
 export interface Work {
+  readonly goal?: GoalJson | undefined;
   readonly tasks: readonly TaskJson[];
   /** The commands that had to pass. */
   readonly verify: readonly string[];
@@ -17,13 +22,15 @@ export interface Work {
 /** Delimits the generated part of the description, so that an update preserves text that users added. */
 const MARKER = '<!-- raft-manager -->';
 
-/** The first line of the generated part. It distinguishes that part from a marker that a user quotes. */
-const HEADING = '### Tasks';
+/** The start of the generated part. It distinguishes that part from a marker that a user quotes. */
+const OPENING = /^\r?\n(?:### (?:Goal|Open concerns)\r?\n.*\n)?### Tasks/s;
 
 /** GitHub rejects a longer description. It counts Unicode code points. */
 const MAX_BODY_CHARS = 65_536;
 /** For the markers, the headings, and the lines that count what was omitted. */
-const FRAME_CHARS = 1_000;
+const FRAME_CHARS = 1_500;
+/** Shared by the items of a section of the goal, so that a few long ones do not displace the others. */
+const SECTION_CHARS = 10_000;
 
 /**
  * The description, within GitHub's limit. Issues imported from the repository `path` are closed when it is merged.
@@ -35,7 +42,10 @@ export function bodyOf(work: Work, path: string, before = ''): string {
   const { above, below } = userText(before);
   const kept = [...above].length + [...below].length;
   const room = new Room(MAX_BODY_CHARS - FRAME_CHARS - kept);
-  const generated = [MARKER, ...generatedLines(work, path, room), MARKER].join('\n');
+  const tasks = work.tasks.filter(({ role }) => role === undefined);
+  const generated = [MARKER, ...goalLines(work, room), ...generatedLines({ ...work, tasks }, path, room), MARKER].join(
+    '\n',
+  );
   if (kept + [...generated].length <= MAX_BODY_CHARS) return `${above}${generated}${below}`;
   const message = `the text that was added to the description has ${kept} characters, which leaves no room for the tasks within GitHub's limit of ${MAX_BODY_CHARS}; shorten it`;
   throw new SwarmError('LIMIT_EXCEEDED', message);
@@ -44,9 +54,7 @@ export function bodyOf(work: Work, path: string, before = ''): string {
 /** The text around the generated part. GitHub's editor changes line endings to CRLF. */
 function userText(body: string): { readonly above: string; readonly below: string } {
   const parts = body.split(MARKER);
-  const opens = parts.map(
-    (part, index) => index > 0 && [`\n${HEADING}`, `\r\n${HEADING}`].some((one) => part.startsWith(one)),
-  );
+  const opens = parts.map((part, index) => index > 0 && OPENING.test(part));
   const at = opens.findLastIndex((isOpening, index) => isOpening && opens[index + 1] === false);
   if (at < 0) return { above: body.trim() === '' ? '' : `${body}\n\n`, below: '' };
   return { above: parts.slice(0, at).join(MARKER), below: parts.slice(at + 1).join(MARKER) };
@@ -72,6 +80,24 @@ class Room {
     const omitted = items.length - taken.length;
     return omitted === 0 ? taken : [...taken, `- … and ${omitted} ${more}; see \`raft-manager runs show\``];
   }
+}
+
+function goalLines({ goal, tasks }: Work, room: Room): readonly string[] {
+  const intro = [goalTitle(goal) ?? [], goalHeadline(goal) ?? []].flat().map((text) => `${markdownText(text)}\n`);
+  const sections = goalSections({ concerns: openConcerns(tasks, goal), goal, tasks });
+  return [
+    ...(goal === undefined ? [] : ['### Goal', ...room.take(intro, 0.5)]),
+    ...sections.flatMap(({ heading, items, key }) => {
+      const textOf = (text: string): string =>
+        markdownText(text, Math.ceil(SECTION_CHARS / Math.min(items.length, MAX_CRITERIA)));
+      const lines = items.map(({ evidence, label, status, text }) => {
+        const start = `${status ? `**${status}** ` : ''}${label ? `${markdownCode(label)}: ` : ''}`;
+        return `- ${start}${textOf(text)}${evidence ? `\n  - ${textOf(evidence)}` : ''}`;
+      });
+      const title = heading.replace(/^./, (first) => first.toUpperCase());
+      return [`### ${title}`, ...room.take(lines, key === 'criteria' ? 0.5 : 0.15), ''];
+    }),
+  ];
 }
 
 /** The lists take their room in the order of their importance. */
@@ -111,7 +137,7 @@ function generatedLines({ baseCommits = [], tasks, verify }: Work, path: string,
   ];
   const details = room.take(tasks.filter(({ state }) => state === 'completed').flatMap(detailsOf), 1);
   return [
-    HEADING,
+    '### Tasks',
     ...listed,
     ...(commits.length === 0 ? [] : ['', '### Earlier commits that are not from this run', ...commits]),
     '',
@@ -145,10 +171,10 @@ function taskLines(merged: readonly TaskJson[], path: string, room: Room): reado
   ];
 }
 
-/** One line, so that hundreds of tasks fit. The agent's summary is in the commit. */
+/** One line, so that hundreds of tasks fit. The agent's summary is in the commit, and open concerns are above. */
 function detailsOf(task: TaskJson): readonly string[] {
   const lines = evidenceLines(task)
-    .filter(({ label }) => label !== 'done')
+    .filter(({ label }) => label !== 'done' && !label.endsWith('concern'))
     .map((line) => (line.label === 'tree' ? { ...line, text: line.text.slice(0, 12) } : line));
   return lines.length === 0 ? [] : [`- ${markdownCode(task.id)}: ${lines.map(lineText).join(' · ')}`];
 }

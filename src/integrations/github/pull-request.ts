@@ -85,7 +85,10 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     await publish(place, { commit, prePush, ref: `refs/heads/${head}`, remote, signal });
     const describe = (before?: string): string => bodyOf(work, repository.path, before);
     if (open === undefined) {
-      return { url: await pulls.create({ head, title: titleOf(tasks), body: describe() }), change: 'opened' };
+      return {
+        url: await pulls.create({ head, title: titleOf(tasks, work.goal), body: describe() }),
+        change: 'opened',
+      };
     }
     step = `update the description of pull request ${open.url}, whose commits were pushed`;
     await pulls.updateBody(open, describe);
@@ -130,7 +133,9 @@ async function forkOwner(
 /** In UTF-16 code units, before escaping. GitHub's limit is 256 characters. */
 const MAX_TITLE_CHARS = 72;
 
-export function titleOf(tasks: readonly TaskJson[]): string {
+export function titleOf(tasks: readonly TaskJson[], goal?: Work['goal']): string {
+  const title = titleText(goal?.title ?? '', MAX_TITLE_CHARS);
+  if (title !== '') return title;
   const [first, ...others] = tasks.filter(({ merged }) => merged);
   const rest = others.length === 0 ? '' : `, and ${counted(others.length, 'more task')}`;
   const textOf = (text = ''): string => titleText(text, MAX_TITLE_CHARS - rest.length);

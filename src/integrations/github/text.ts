@@ -13,8 +13,8 @@ const REFERENCES = /#(?=\d)|GH-(?=\d)|\/(?:issues|pull)\/(?=\d)|@(?=\S)/gi;
 const AUTOLINKS = /:(?=\/\/|[\w+-]+:)|www(?=\.)/gi;
 
 /** Markdown that cannot add formatting, HTML, links or images, mention anyone, or refer to an issue. */
-export function markdownText(text: string): string {
-  return plainExcerpt(text, MAX_TEXT_CHARS)
+export function markdownText(text: string, limit = MAX_TEXT_CHARS): string {
+  return plainExcerpt(text, limit)
     .replace(REFERENCES, BREAK)
     .replace(AUTOLINKS, BREAK)
     .replace(/[\\`*_[\]<>|~&$]/g, '\\$&')

@@ -42,7 +42,7 @@ import { takeRunLock } from './lock.ts';
 import { OutageWatch } from './outage-watch.ts';
 import { placeRun } from './placement.ts';
 import type { PlannedRun } from './plan.ts';
-import { type RunReport, readPatches, saveFailureOutput, summaryOf } from './report.ts';
+import { outcomeOf, type RunReport, readPatches, saveFailureOutput } from './report.ts';
 import { outageLimitOf, worktreesOf } from './settings.ts';
 import {
   checkRunBudget,
@@ -142,7 +142,7 @@ function endOf(report: RunReport): RunEnd {
   // A command may contain a secret, which must not reach a webhook.
   const setup =
     landing?.setup === undefined ? '' : `; your checkout needs setup, see "raft-manager runs show ${run.id}"`;
-  return { state: run.state, summary: `${summaryOf(report)}${suffix}${setup}${stop}` };
+  return { state: run.state, summary: `${outcomeOf(report)}${suffix}${setup}${stop}` };
 }
 
 /** For the last command of a run that has failed, possibly because its swarm is gone. */

@@ -5,11 +5,15 @@ import { present } from '../../protocol/present.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
-import { allCompleted, isActive } from '../../tasks/run/completion.ts';
+import { openConcerns } from '../../tasks/goal/concerns.ts';
+import { isActive } from '../../tasks/run/completion.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '../../tasks/task/task.ts';
 import { addUsage, NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
 import { costUsdOf } from '../../views/cost-rows.ts';
+import { goalHeadline } from '../../views/goal-report.ts';
+import { stateAndPhase } from '../../views/queue-text.ts';
+import { isWorkDone } from '../../views/run-result.ts';
 import type { Landing } from '../land/landing.ts';
 
 /** A run that has stopped, whether or not its tasks are completed. */
@@ -38,14 +42,19 @@ export interface RunChanges {
   readonly omitted: number;
 }
 
-/** Whether all tasks are completed and the result has landed if it was to. */
+/** Whether all tasks are completed, the goal is not open, and the result has landed if it was to. */
 export function hasSucceeded({ landing, run, tasks }: RunReport): boolean {
-  return run.state === 'finished' && allCompleted(tasks) && landing?.record?.error === undefined;
+  return run.state === 'finished' && isWorkDone(run, tasks) && landing?.record?.error === undefined;
 }
 
 /** The state of a task after its run has stopped, when no task is running. */
 export function finalState(state: TaskState): string {
   return isActive(state) ? 'interrupted' : state;
+}
+
+/** `finalState`, which also marks a completed check that did not pass. */
+export function finalStateText(task: TaskJson): string {
+  return task.state === 'completed' ? stateAndPhase(task) : finalState(task.state);
 }
 
 const SUMMARY_ORDER: readonly TaskState[] = [
@@ -67,6 +76,11 @@ export function summaryOf({ durationMs, tasks }: Pick<RunReport, 'durationMs' | 
   return `${countsText(ordered) || 'no tasks'} in ${elapsed(durationMs)}`;
 }
 
+/** `goal met: 3 of 3 criteria; 4 completed in 3:07`. It has no evidence, which must not reach a webhook. */
+export function outcomeOf(report: RunReport): string {
+  return [goalHeadline(report.run.goal) ?? [], summaryOf(report)].flat().join('; ');
+}
+
 /** The object that `run --json` prints. */
 export function reportJson(report: RunReport): unknown {
   const { changes: _changes, durationMs, exhausted: budgetExhausted, landing, run, tasks, ...rest } = report;
@@ -78,6 +92,8 @@ export function reportJson(report: RunReport): unknown {
     run: run.id,
     state: run.state,
     ...present({ reason: run.reason }),
+    goal: run.goal ?? null,
+    concerns: openConcerns(tasks, run.goal),
     ...rest,
     ...result,
     ...present({ landingError: record?.error }),

@@ -287,7 +287,7 @@ export class Lander {
     const place = { repository, root, run, head: (await store.queue())?.head };
     const onRetry = (text: string): void => onEvent({ type: 'warning', text });
     if (baseCommits.length > 0) this.#notices.add(`the result includes ${lackedText(baseCommits, plan.base)}`);
-    const work = { baseCommits, place, plan, prePush, signal, tasks, verify };
+    const work = { baseCommits, goal: (await store.run()).goal, place, plan, prePush, signal, tasks, verify };
     return this.#publish(toolNamed('gh', repository, { onRetry, signal }), work);
   }
 

@@ -9,7 +9,7 @@ export interface Agenda {
   /** The unfinished runs and the latest that have ended, newest first. */
   readonly runs: readonly RunJson[];
   /** The tasks that need a decision, with full ids. */
-  readonly waiting: readonly Pick<TaskJson, 'id' | 'reason' | 'state'>[];
+  readonly waiting: readonly Pick<TaskJson, 'id' | 'reason' | 'role' | 'runId' | 'state'>[];
 }
 
 const MAX_ENDED_RUNS = 5;

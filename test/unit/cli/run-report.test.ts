@@ -202,6 +202,8 @@ describe('the report', () => {
       ...facts,
       run: 'release',
       state: 'finished',
+      goal: null,
+      concerns: [],
       budgetExhausted: exhausted,
       usage: NO_USAGE,
       tasks: [

@@ -43,7 +43,9 @@ export function criticalPathOf(tasks: readonly TaskJson[], timeline: ClosedTimel
     const limit = legs.at(-1)?.from ?? timeline.to;
     const leg = { task, from: Math.min(from, limit), to: Math.min(Math.max(from, to), limit) };
     const wait = waitForAgent(attempt, attempts, timeline);
-    const wasAddedLater = (task.submittedAt ?? 0) > (prerequisite?.to ?? timeline.from + HANDOVER_MS);
+    const wasAddedLater =
+      (task.role !== undefined && prerequisite === undefined) ||
+      (task.submittedAt ?? 0) > (prerequisite?.to ?? timeline.from + HANDOVER_MS);
     legs.push(wait === undefined ? leg : { ...leg, readyAt: wait.readyAt });
     if (wait !== undefined) attempt = wait.behind;
     else attempt = wasAddedLater ? addedDuring(latestBefore, task) : prerequisite;
