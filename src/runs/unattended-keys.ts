@@ -12,6 +12,8 @@ const RAISE_MS = 3_000;
 const POLL_MS = 100;
 
 export interface UnattendedKeys {
+  /** Empty for a goal with only a title or assumptions. */
+  readonly criteria?: readonly unknown[];
   readonly hardBudget?: boolean;
   readonly review?: ReviewSpec;
   readonly setupInputs?: readonly string[] | false;
@@ -19,8 +21,15 @@ export interface UnattendedKeys {
 }
 
 /** The first one that is set, as in a task file. */
-export function unattendedKeyOf({ hardBudget, review, setupInputs, stallMs }: UnattendedKeys = {}): string | undefined {
+export function unattendedKeyOf({
+  criteria,
+  hardBudget,
+  review,
+  setupInputs,
+  stallMs,
+}: UnattendedKeys = {}): string | undefined {
   if (hardBudget !== undefined) return 'hardBudget';
+  if (criteria !== undefined) return criteria.length > 0 ? 'criteria' : 'title` or `assumptions';
   if (stallMs !== undefined) return 'stall';
   if (setupInputs !== undefined) return 'setupInputs';
   return review?.when && `review: {when: ${review.when}}`;

@@ -132,9 +132,12 @@ function promptOf(
     problems.push({ at: entry.keyAt, message: '`acceptance` applies only to a task with a `prompt`; remove it' });
   }
   if (prompt === undefined || criteria.length === 0) return prompt;
-  const list = criteria.map((text) => `- ${text.replaceAll('\n', '\n  ')}`).join('\n');
-  const addition = `\n\nAcceptance criteria:\n${list}`;
   const max = Math.max(0, MAX_WORK_CHARS - prompt.length);
-  checkText({ at: entry.keyAt, text: addition }, { key: 'acceptance', max }, problems);
-  return `${prompt.trimEnd()}${addition}`;
+  checkText({ at: entry.keyAt, text: withAcceptance('', criteria) }, { key: 'acceptance', max }, problems);
+  return withAcceptance(prompt, criteria);
+}
+
+export function withAcceptance(prompt: string, criteria: readonly string[]): string {
+  const list = criteria.map((text) => `- ${text.replaceAll('\n', '\n  ')}`).join('\n');
+  return list === '' ? prompt : `${prompt.trimEnd()}\n\nAcceptance criteria:\n${list}`;
 }

@@ -122,7 +122,11 @@ export class Delivery {
     const { head } = worktree.place;
     await applyDecisions(worktree, followUpOf(task).followUp ?? '');
     // An earlier attempt may have stopped while its agent was resolving conflicts.
-    if (!worktree.isNew || head === undefined) return openConflicts(worktree, { signal });
+    if (!worktree.isNew || head === undefined) {
+      const open = await openConflicts(worktree, { signal });
+      // The planner may have added tasks whose work this one needs.
+      return open.length > 0 || task.replannedFor === undefined ? open : ((await this.#catchUp()) ?? []);
+    }
     const update = { head, base: spec.base, confinement, environment, signal };
     const { conflicts } = await catchUpWithHead(worktree, update);
     // A revert is made by git, like the work of a command.

@@ -65,8 +65,9 @@ export function followUpId(taskId: string, taken: readonly string[]): string {
 }
 
 function checkFinished({ id, state }: TaskJson, spec: TaskSpec): void {
-  if (!isPrompt(spec)) {
-    const message = `${id} is a shell command and has no conversation; add a task with "raft-manager task add"`;
+  if (!isPrompt(spec) || spec.role !== undefined) {
+    const cause = spec.role === undefined ? 'is a shell command and has no conversation' : 'cannot change files';
+    const message = `${id} ${cause}; add a task with "raft-manager task add"`;
     throw new SwarmError('WRONG_STATE', message);
   }
   if (isFinished(state)) return;

@@ -30,6 +30,7 @@ import type { UsageLimits } from '../../tasks/task/usage.ts';
 import { readResultTip } from '../../worktree/result/result-branch.ts';
 import { repairSharedState } from '../../worktree/shared-state/guard.ts';
 import type { RunContext } from '../context.ts';
+import { renewCheck, startDueCheck } from '../goal/checker.ts';
 import { Lander } from '../land/landing.ts';
 import { logStore } from '../land/run-store.ts';
 import { subscribe } from '../read/watch.ts';
@@ -302,6 +303,9 @@ class HostedRun {
       await startResult(this.#run, runId);
       // Otherwise the agents of parked tasks would be called again on the same base.
       if (this.#run.resumedIn !== undefined) await this.#lander?.fixBase(signal);
+      await renewCheck({ client, store: logStore(client, runId) }, this.#run, async (tasks) =>
+        this.#lander?.update(tasks, signal),
+      );
       await queueTasks(client, this.#run, {
         review,
         runId,
@@ -342,10 +346,11 @@ class HostedRun {
     return worktrees && new Lander({ context, hasEnded: false, onEvent, run, signal, store, worktrees });
   }
 
-  /** A conflict with the target needs an agent, so the result is updated while the run still takes tasks. */
+  /** A conflict with the target and the check of the goal need an agent, so they come while the run still takes tasks. */
   async #prepareLanding(client: ClusterClient, settled: AbortSignal): Promise<void> {
     const task = await this.#lander?.prepare(AbortSignal.any([this.#execution.signal, settled]));
-    if (task === undefined) return;
+    if (task === undefined)
+      return startDueCheck({ client, store: logStore(client, this.#parts.held?.runId ?? '') }, this.#run);
     // The run may have been cancelled.
     await client
       .execute({ kind: 'submit', key: `landing/${task.id}`, tasks: [task] }, PATIENT)

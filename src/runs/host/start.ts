@@ -57,7 +57,10 @@ export async function checkRunLevel(
   run: PlannedRun,
   options: StartOptions & { readonly startsSwarm: boolean },
 ): Promise<void> {
-  const given = [limitsAtStart(run, options.budget), ...run.tasks.flatMap((task) => [task, task.worktree])];
+  const given = [
+    { ...limitsAtStart(run, options.budget), ...run.goal },
+    ...run.tasks.flatMap((task) => [task, task.worktree]),
+  ];
   if (!options.startsSwarm) return checkUnattendedKeys(client, given);
   if (run.staleFence !== undefined && given.some(unattendedKeyOf)) {
     // Leases from before a crash keep the log at its level until the workers register, which needs a new fence.

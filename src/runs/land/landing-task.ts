@@ -7,16 +7,16 @@ import { plain, plainLines } from '../../shell/plain-text.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import { withRunChecks } from '../../task-file/checks.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { LANDING_SOURCE } from '../../tasks/goal/goal.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import { sandboxSpecOf } from '../../tasks/task/sandbox.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
+import { unusedId } from '../../tasks/task/task-id.ts';
 import type { RunContext } from '../context.ts';
 import { settingsOf } from '../host/settings.ts';
 import type { Mismatch } from './landing-blocker.ts';
 import { lastMerged, type RunStore } from './run-store.ts';
 
-/** Marks these tasks, because a plan may use the same ids. */
-const SOURCE = 'raft-manager:land';
 /** In one run. */
 const MAX_TASKS = 3;
 const MAX_OUTPUT_CHARS = 16 * 1024;
@@ -24,7 +24,7 @@ const MAX_LISTED_FILES = 100;
 const MAX_LISTED_TASKS = 50;
 
 export function isLandingTask({ source }: Pick<TaskJson, 'source'>): boolean {
-  return source === SOURCE;
+  return source === LANDING_SOURCE;
 }
 
 interface Situation {
@@ -61,9 +61,9 @@ export async function planLandingTask(
       ? `Resolve conflicts with ${mismatch.into}`
       : `Adapt to new commits on ${mismatch.into}`;
   const spec: TaskSpec = {
-    id: unusedId(tasks),
+    id: unusedId('land', tasks),
     title,
-    source: SOURCE,
+    source: LANDING_SOURCE,
     prompt: promptOf(mismatch, tasks),
     requires,
     priority: 'high',
@@ -93,13 +93,6 @@ async function whyRefused(spec: TaskSpec, { context, run }: Omit<Situation, 'sto
   if (isEmbedded) return 'a function executes the tasks of this run';
   const workforce = await createWorkforce(roster.nodes.map((node) => executorOf(roster, node)));
   return workforce.refuse(spec) === undefined ? undefined : 'no worker of this run accepts prompts';
-}
-
-function unusedId(tasks: readonly TaskJson[]): string {
-  const taken = new Set(tasks.map((task) => task.id));
-  let id = 'land';
-  for (let number = 2; taken.has(id); number++) id = `land-${number}`;
-  return id;
 }
 
 function promptOf(mismatch: Mismatch, tasks: readonly TaskJson[]): string {

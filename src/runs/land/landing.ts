@@ -23,6 +23,7 @@ import { resultMergeCommand } from '../../worktree/result/local-result.ts';
 import { reportSharedState } from '../../worktree/shared-state/guard.ts';
 import type { LogEntry } from '../../worktree/task-start.ts';
 import type { RunContext } from '../context.ts';
+import { goalRefusal, goalWarnings } from '../goal/landing-check.ts';
 import { adoptBaseFix, findBaseFix } from '../host/base-fix.ts';
 import type { RunListener } from '../host/events.ts';
 import { hostWaitOptions } from '../host/host-wait.ts';
@@ -112,22 +113,27 @@ export class Lander {
    * @returns the task that the run needs before it can land.
    */
   async prepare(signal: AbortSignal): Promise<TaskSpec | undefined> {
-    const { context, store, worktrees } = this.#options;
-    const { into, pullRequest } = worktrees;
+    const { context, store } = this.#options;
     await this.fixBase(signal);
-    if (into === undefined || pullRequest !== undefined || signal.aborted) return undefined;
     const tasks = await store.tasks();
+    const outcome = await this.update(tasks, signal);
+    if (!isMismatch(outcome) || signal.aborted) return undefined;
+    const task = whyNoMoreTasks(tasks) ?? (await planLandingTask(outcome, { context, run: await store.run(), store }));
+    this.#whyNoAgent = typeof task === 'string' ? task : undefined;
+    return typeof task === 'string' ? undefined : task;
+  }
+
+  /** Brings the result up to date with a target that has moved, unless one of `tasks` is left. */
+  async update(tasks: readonly TaskJson[], signal: AbortSignal): Promise<Outcome> {
+    const { into, pullRequest } = this.#options.worktrees;
+    if (into === undefined || pullRequest !== undefined || signal.aborted) return undefined;
     if (!isFinal(tasks) || !tasks.some(({ merged }) => merged) || (await this.#isUnmoved(into))) return undefined;
-    const outcome = await this.#attempt(signal, async (result) => {
+    return this.#attempt(signal, async (result) => {
       const commits = await this.#commits(into);
       const blocker = await bringUpToDate(result, into);
       this.#known = blocker && { commits, blocker };
       return blocker;
     });
-    if (!isMismatch(outcome) || signal.aborted) return undefined;
-    const task = whyNoMoreTasks(tasks) ?? (await planLandingTask(outcome, { context, run: await store.run(), store }));
-    this.#whyNoAgent = typeof task === 'string' ? task : undefined;
-    return typeof task === 'string' ? undefined : task;
   }
 
   /** Lets the branches follow the log, delivers the result, and records the outcome. A failure is in `record.error`. */
@@ -139,6 +145,7 @@ export class Lander {
     const notices = new Set([
       ...validNotices((await store.queue()) ?? { notices: [] }).filter((one) => !shown.has(one)),
       ...this.#notices,
+      ...(hasEnded && landing.into !== null ? goalWarnings(await store.run()) : []),
     ]);
     return { ...landing, lines: [...notices, ...landing.lines] };
   }
@@ -181,7 +188,7 @@ export class Lander {
     const result = resultBranch(run);
     const tasks = await store.tasks();
     const count = tasks.filter((task) => task.merged).length;
-    const merged = `merged ${count} of ${tasks.length} tasks`;
+    const merged = `merged ${count} of ${tasks.filter(({ role }) => role === undefined).length} tasks`;
     const notLanded = (...lines: readonly string[]): Landing => ({ result, into: null, lines });
     if (count > 0 && pullRequest !== undefined && (delivery === 'all' || (delivery !== 'none' && !signal.aborted))) {
       const opened = await this.#openPullRequest(pullRequest, tasks, delivery);
@@ -190,7 +197,10 @@ export class Lander {
     if (count > 0 && into !== undefined && pullRequest === undefined && delivery === 'all') {
       const previousTip = await tipOf(worktrees, into);
       const isKnown = this.#known?.commits === (await this.#commits(into));
-      this.#outcome = isKnown ? this.#known?.blocker : await this.#attempt(signal, (held) => landInto(held, into));
+      const veto = async () => goalRefusal(await store.run(), this.#retryCommand);
+      this.#outcome = isKnown
+        ? this.#known?.blocker
+        : await this.#attempt(signal, (held) => landInto(held, into, veto));
       if (this.#outcome === undefined) {
         const record = { into, ...present({ setup: await this.#neededSetup(into, previousTip).catch(ifSwarmError) }) };
         return { result, ...record, lines: [`${merged} into ${into}`, ...setupLines(record)], record };

@@ -32,9 +32,18 @@ export function bringUpToDate(result: HeldResult, into: string): Promise<Blocker
   return untilStable(result, into, async () => undefined);
 }
 
-/** Updates the result, decides the landing and moves the target. Repeatable after a crash. Returns why it did not land. */
-export function landInto(result: HeldResult, into: string): Promise<Blocker | undefined> {
+/**
+ * Updates the result, decides the landing and moves the target, unless `veto` objects to the updated result. Repeatable after
+ * a crash. Returns why it did not land.
+ */
+export function landInto(
+  result: HeldResult,
+  into: string,
+  veto: () => Promise<Refusal | undefined>,
+): Promise<Blocker | undefined> {
   return untilStable(result, into, async ({ head, included }, target) => {
+    const refusal = await veto();
+    if (refusal !== undefined) return refusal;
     await result.decideLanding(into, head);
     const outcome = await advanceBranch(result.place, into, { from: target, to: head });
     if (outcome === 'stale') return outcome;

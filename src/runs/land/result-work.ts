@@ -75,7 +75,7 @@ async function doneTasks(run: RunJson, tasks: readonly TaskJson[], log: Pick<Run
   const done: DoneTask[] = [];
   for (const task of tasks.toSorted((a, b) => (b.finishedIndex ?? 0) - (a.finishedIndex ?? 0))) {
     const spec = task.merged || task.state === 'completed' ? await log.spec(task.id) : null;
-    if (spec !== null) done.push({ run, task, spec });
+    if (spec !== null && spec.role === undefined) done.push({ run, task, spec });
   }
   return done;
 }

@@ -9,6 +9,7 @@ import { executorOf, newClusterId } from '../../swarm/data-dir/roster.ts';
 import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
 import type { SubmitCommand, TaskSpec } from '../../tasks/commands/command.ts';
 import { parseCommand } from '../../tasks/commands/schema.ts';
+import { isGoalOpen } from '../../tasks/goal/goal.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import { checkRepository } from '../../worktree/open/check.ts';
 import { usableRoot } from '../../worktree/open/worktree-root.ts';
@@ -57,10 +58,10 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
   };
 }
 
-/** The new run must not deliver work that the user has cancelled, or has landed elsewhere. */
-export function keepsTarget({ into, result, state }: RunJson): boolean {
+/** The new run must not deliver work that the user has cancelled or landed elsewhere, or whose goal is open. */
+export function keepsTarget({ goal, into, result, state }: RunJson): boolean {
   const landedOn = result?.into ?? null;
-  return landedOn === null ? state === 'finished' : landedOn === into;
+  return landedOn === null ? state === 'finished' && !isGoalOpen(goal) : landedOn === into;
 }
 
 /** For a task in a worktree that was added to a run without worktrees. */

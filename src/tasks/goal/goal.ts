@@ -104,3 +104,16 @@ export interface GoalJson {
 export function isGoalOpen(goal: Pick<GoalJson, 'status'> | undefined): boolean {
   return goal?.status === 'unmet' || goal?.status === 'unchecked';
 }
+
+/** The `source` of a task that reconciles a result with its target. A plan may use the same ids. */
+export const LANDING_SOURCE = 'raft-manager:land';
+
+/** What the record of a task keeps about the goal of its run. */
+export interface GoalMarks {
+  /** How it had ended when it last went to the planner. It returns to that state if the planner proposes nothing. */
+  readonly referral?: { readonly index: number; readonly state: 'failed' | 'parked'; readonly reason: string };
+  /** The planner has added or changed it: for unmet criteria, or for a task that could not be completed. */
+  readonly replannedFor?: 'criteria' | 'task';
+  /** For a check: the user who has accepted the result without its approval. */
+  readonly acceptedBy?: string;
+}

@@ -165,6 +165,9 @@ function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.granted !== after.granted) hash.value({ granted: after.granted });
   if (before?.reviewDropped !== after.reviewDropped) hash.value({ reviewDropped: after.reviewDropped });
   if (before?.capacity !== after.capacity) hash.value({ capacity: after.capacity });
+  for (const mark of ['acceptedBy', 'referral', 'replannedFor'] as const) {
+    if (before?.[mark] !== after[mark]) hash.value({ [mark]: after[mark] });
+  }
   foldWork(hash, before, after);
 }
 

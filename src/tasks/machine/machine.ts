@@ -3,6 +3,7 @@ import type { Entry } from '../../protocol/state.ts';
 import { decodeEnvelope } from '../commands/codec.ts';
 import type { AccountHold, CommandOf, Envelope, TaskCommand, TaskResult } from '../commands/command.ts';
 import { isKnownAt, raiseLevel } from '../commands/level.ts';
+import { approve, cancel, complete, fail, revise, startRun } from '../goal/commands.ts';
 import { grantCapacity, reportCapacity } from '../queue/capacity.ts';
 import { decideLanding, decideMerge, recordMerge, rejectMerge } from '../queue/merge-decision.ts';
 import { enqueue, reportPhase, withdraw } from '../queue/merge-request.ts';
@@ -12,33 +13,11 @@ import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from '../que
 import { updateRepairTurns } from '../queue/repair-turns.ts';
 import { type BudgetLeft, hardBudgetLeft } from '../run/hard-budget.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from '../run/run.ts';
-import {
-  cancelRun,
-  closeRun,
-  deleteRun,
-  finishRun,
-  landRun,
-  reportRun,
-  startRun,
-  stopRun,
-} from '../run/run-lifecycle.ts';
+import { cancelRun, closeRun, deleteRun, finishRun, landRun, reportRun, stopRun } from '../run/run-lifecycle.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { grant } from '../task/grant.ts';
 import { expire, renew } from '../task/lease.ts';
-import {
-  approve,
-  cancel,
-  complete,
-  fail,
-  note,
-  prioritize,
-  progress,
-  release,
-  retry,
-  revise,
-  saveTurn,
-  start,
-} from '../task/lifecycle.ts';
+import { note, prioritize, progress, release, retry, saveTurn, start } from '../task/lifecycle.ts';
 import { comment, recordDelivery } from '../task/messages.ts';
 import { recordReview, startReview } from '../task/review.ts';
 import { type IncompleteSubmission, incompleteSubmission, submit } from '../task/submission.ts';

@@ -4,7 +4,7 @@ import { grantCapacity } from '../queue/capacity.ts';
 import { isInQueue } from '../queue/queue-record.ts';
 import { RUN_LEVEL } from '../run/run.ts';
 import { grantLease } from '../task/lease.ts';
-import { isPrompt, leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from '../task/task.ts';
+import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord, usesWorkerModel } from '../task/task.ts';
 import { accept, type Change, type Held, refuse, unknownTask } from './change.ts';
 import { exhaustionOf, nextRoomAt, roomOf, whyHeldBack } from './controls.ts';
 import { BusyFiles, type Candidate, Candidates, isPreferred } from './file-preference.ts';
@@ -62,11 +62,13 @@ function bestReady(
   state: MachineState,
   capabilities: readonly string[],
   runId: string | undefined,
+  taker: 'claimant' | 'instance' = 'claimant',
 ): string | undefined {
   const busy = new BusyFiles(state, runId);
   let best: Candidate | undefined;
-  for (const { requires, slots, runId: theirs } of state.index.ready.values()) {
+  for (const { hasRole, requires, slots, runId: theirs } of state.index.ready.values()) {
     if (theirs !== runId || !isCapable(capabilities, requires)) continue;
+    if (hasRole && taker === 'claimant') continue;
     const candidate = new Candidates(slots, busy).peek();
     if (candidate !== undefined && isPreferred(candidate, best)) best = candidate;
   }
@@ -212,7 +214,7 @@ function assignOne(change: Change, taskId: string, instanceId: string): string |
   if (!worksFor(state, instance, record.runId)) return `${instanceId} works for another run`;
   if (!isCapable(instance.capabilities, needsOf(record.spec))) return lacking(instanceId, record);
   if (!hasRoom(state, instance)) return `${instanceId} works on ${instance.capacity} already`;
-  if (isPrompt(record.spec) && roomOf(state, instance.account, at) === 0) {
+  if (usesWorkerModel(record.spec) && roomOf(state, instance.account, at) === 0) {
     return `${instance.account} is on hold: ${state.holds.get(instance.account ?? '')?.reason}`;
   }
   grantLease(change, record, { holder: instanceId, durationMs: leaseMsOf(state, record), as: 'assigned' });
@@ -261,7 +263,7 @@ export function grantNext(
   grantCapacity(change);
   const instance = state.instances.get(holder);
   const able = capabilities === undefined ? instance?.capabilities : [...capabilities, PROMPT_WORK];
-  const record = state.tasks.get((able && bestReady(state, able, runId)) ?? '');
+  const record = state.tasks.get((able && bestReady(state, able, runId, capabilities ? 'claimant' : 'instance')) ?? '');
   if (record === undefined) return undefined;
   if (capabilities === undefined && (instance === undefined || !wouldAssign(change, record, instance)))
     return undefined;
@@ -273,7 +275,7 @@ export function grantNext(
 function wouldAssign({ at, state }: Change, record: TaskRecord, instance: Instance): boolean {
   if (!worksFor(state, instance, record.runId) || !hasRoom(state, instance)) return false;
   if (hasFreerInstance(state, record, instance)) return false;
-  return !isPrompt(record.spec) || roomOf(state, instance.account, at) !== 0;
+  return !usesWorkerModel(record.spec) || roomOf(state, instance.account, at) !== 0;
 }
 
 /** True if another capable instance uses a smaller share of its capacity. */
@@ -315,6 +317,8 @@ function choose({ state, at }: Change, { taskId, claimant, runId }: CommandOf<'c
   if (record === undefined) return unknownTask(id);
   const notReady = whyNotReady(state, record, at);
   if (notReady !== undefined) return refuse('NOT_CLAIMABLE', notReady);
+  if (record.spec.role !== undefined)
+    return refuse('NOT_CLAIMABLE', `${id} is reserved for the run's ${record.spec.role.name}`);
   if (isCapable(claimant.capabilities, record.spec.requires)) return record;
   // The wording is part of the state hash of earlier levels.
   if (state.level < RUN_LEVEL) return refuse('NOT_CLAIMABLE', lacking(claimant.id, record));

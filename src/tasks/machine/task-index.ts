@@ -20,6 +20,8 @@ interface RunTasks {
 interface ReadyGroup {
   readonly runId: string | undefined;
   readonly requires: readonly string[];
+  /** Only the workers of the run can take these tasks. */
+  readonly hasRole: boolean;
   readonly slots: OrderedSet;
 }
 
@@ -94,10 +96,11 @@ export class TaskIndex {
   update(before: TaskRecord | undefined, after: TaskRecord | undefined): void {
     if (before !== undefined) this.#leave(before);
     if (before === undefined && after !== undefined) this.#link(after);
+    if (before !== undefined && after !== undefined) this.#relink(before, after);
     if (after !== undefined) this.#enter(after);
     if (before !== undefined && after === undefined) this.#unlink(before);
     const wasOpen = before !== undefined && before.phase.state !== 'completed';
-    if (wasOpen && (after === undefined || after.phase.state === 'completed')) this.#close(before);
+    if (wasOpen && (after === undefined || after.phase.state === 'completed')) this.#close(after ?? before);
   }
 
   /** Checks again whether a queued task is ready, after its dependencies changed. */
@@ -200,7 +203,12 @@ export class TaskIndex {
     const key = groupKey(record);
     let group = this.ready.get(key);
     if (group === undefined) {
-      group = { runId: record.runId, requires: needsOf(record.spec), slots: new OrderedSet() };
+      group = {
+        runId: record.runId,
+        requires: needsOf(record.spec),
+        hasRole: 'role' in record.spec,
+        slots: new OrderedSet(),
+      };
       this.ready.set(key, group);
     }
     group.slots.add(readySlot(record));
@@ -213,6 +221,23 @@ export class TaskIndex {
       run.ids.add(record.id);
       insert(this.#named, bareId(record.id), record.id);
     }
+    this.#linkDependencies(record);
+  }
+
+  /** Only the planner changes dependencies, and only those of a task that is not completed. */
+  #relink(before: TaskRecord, after: TaskRecord): void {
+    if (before.spec === after.spec || before.spec.dependsOn.join() === after.spec.dependsOn.join()) return;
+    for (const id of before.spec.dependsOn) remove(this.#dependents, id, before.id);
+    this.#close(before);
+    this.#linkDependencies({ ...before, spec: after.spec });
+    // As on a replica that has loaded a snapshot.
+    const orderOf = (id: string): number => this.#tasks.get(id)?.order ?? 0;
+    for (const id of after.spec.dependsOn) {
+      this.#dependents.set(id, new Set([...this.dependentsOf(id)].sort((a, b) => orderOf(a) - orderOf(b))));
+    }
+  }
+
+  #linkDependencies(record: TaskRecord): void {
     for (const id of new Set(record.spec.dependsOn)) {
       insert(this.#dependents, id, record.id);
       if (record.phase.state === 'completed') continue;
@@ -284,7 +309,8 @@ function isForgettable({ phase, runId }: TaskRecord): boolean {
 
 function groupKey({ runId = '', spec }: TaskRecord): string {
   const requires = needsOf(spec);
-  return requires.length === 0 ? runId : runId + JSON.stringify([...new Set(requires)].sort());
+  const owner = 'role' in spec ? `${runId}/role` : runId;
+  return requires.length === 0 ? owner : owner + JSON.stringify([...new Set(requires)].sort());
 }
 
 function charsOf(record: TaskRecord): number {

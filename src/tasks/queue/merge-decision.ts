@@ -4,9 +4,10 @@ import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import type { RequestId, Rewrite } from '../commands/queue-command.ts';
+import { isGoalOpen } from '../goal/goal.ts';
 import { accept, addNote, type Change, putQueue, putTask, refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
-import { tasksOfRun } from '../run/run.ts';
+import { goalOfRun, hasEnded, tasksOfRun } from '../run/run.ts';
 import type { Verification } from '../task/evidence.ts';
 import { completeMerged } from '../task/lease.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
@@ -179,6 +180,11 @@ export function decideLanding(change: Change, command: CommandOf<'decide-landing
   const { into, to } = command;
   const refusal = whyNotAtHead(held, to);
   if (refusal !== undefined) return refusal;
+  const run = change.state.runs.get(held.name);
+  // Only a user lands a run that has ended.
+  if (run !== undefined && !hasEnded(run.phase) && isGoalOpen(goalOfRun(change.state, run))) {
+    return refuse('WRONG_STATE', `the goal of run ${run.id} was not shown to work in ${to}`);
+  }
   putQueue(change, { ...held, landing: { into, to } }, {});
   return accept(fenceOf(command));
 }

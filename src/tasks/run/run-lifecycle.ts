@@ -9,6 +9,7 @@ import {
 import { present } from '../../protocol/present.ts';
 import { isOutageReason } from '../../protocol/reasons.ts';
 import type { CommandOf, Refusal, RunFence, TaskResult } from '../commands/command.ts';
+import { dueCheck } from '../goal/status.ts';
 import { accept, type Change, dropQueue, forgetTask, putRun, putTask, refuse, unknownRun } from '../machine/change.ts';
 import { endHolds, limitsAfter } from '../machine/controls.ts';
 import type { MachineState } from '../machine/state.ts';
@@ -21,7 +22,7 @@ import { isFinished, leaseOf, type TaskRecord, toJson } from '../task/task.ts';
 import { qualifiedId } from '../task/task-id.ts';
 import { hardBudgetError, NO_USAGE } from '../task/usage.ts';
 import { canProgress, isActive, isFinal } from './completion.ts';
-import { hasEnded, runExhaustion, runWithKey, tasksOfRun } from './run.ts';
+import { goalOfRun, hasEnded, runExhaustion, runWithKey, tasksOfRun } from './run.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
 
 /** Creates a run, or resumes the one with this key under a new fence. Accounts on hold are tried again. */
@@ -98,6 +99,9 @@ export function closeRun(change: Change, command: CommandOf<'close-run'>): TaskR
   const mayStart = runExhaustion(change.state, run) === undefined && canProgress(tasks);
   if (mayStart || tasks.some(({ state }) => isActive(state))) {
     return refuse('WRONG_STATE', `run ${run.id} has tasks that can progress`);
+  }
+  if (dueCheck(goalOfRun(change.state, run), tasks) !== undefined) {
+    return refuse('WRONG_STATE', `the goal of run ${run.id} must be checked first`);
   }
   const phase = isFinal(tasks) ? 'landing' : 'stopped';
   enter(change, run, phase);
@@ -204,7 +208,12 @@ function findHosted(state: MachineState, { fence, runId }: RunFence): RunRecord 
 /** Only the reason for a stop outlasts the phase in which it was reported. */
 function enter(change: Change, { reason, ...run }: RunRecord, phase: RunPhase): void {
   const kept = phase === 'stopped' && !isOutageReason(reason) ? present({ reason }) : {};
-  putRun(change, { ...run, ...kept, phase, changedIndex: change.index, changedAt: change.at }, phase);
+  const finalHead = hasEnded(phase) ? run.plan.goal && change.state.queues.get(run.id)?.head : undefined;
+  putRun(
+    change,
+    { ...run, ...kept, ...present({ finalHead }), phase, changedIndex: change.index, changedAt: change.at },
+    phase,
+  );
 }
 
 /** Enforces the limits of the history by dropping whole runs, those that ended first. `latest` is always kept. */

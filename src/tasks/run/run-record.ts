@@ -31,6 +31,8 @@ export interface RunRecord {
   /** Why its host waits, or has stopped it. */
   readonly reason?: string;
   readonly result?: RunResult;
+  /** For an ended run with a goal: its result at the end. A later landing may rewrite that. */
+  readonly finalHead?: string;
   /** The commands that a user has granted for all of its tasks. */
   readonly granted?: readonly string[];
 }

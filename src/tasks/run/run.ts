@@ -4,6 +4,7 @@ import { present } from '../../protocol/present.ts';
 import { isOutageReason } from '../../protocol/reasons.ts';
 import type { RunResult } from '../commands/command.ts';
 import type { GoalJson, RunGoal } from '../goal/goal.ts';
+import { toGoalJson } from '../goal/status.ts';
 import type { MachineState } from '../machine/state.ts';
 import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';
 import { waitsForPerson } from '../task/decision.ts';
@@ -146,6 +147,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     file: plan.file ?? null,
     state: runState,
     ...present({ reason: run.reason ?? (run.phase === 'running' ? outageAmong(tasks) : undefined) }),
+    ...present({ goal: goalOfRun(state, run) }),
     counts: { ...state.index.ofRun(run.id).counts },
     usage: run.usage,
     budget: {
@@ -168,6 +170,13 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     settings: plan.settings,
     ...present({ plannedGoal: plan.goal }),
   };
+}
+
+/** Undefined if its plan has none. */
+export function goalOfRun(state: MachineState, { finalHead, id, plan }: RunRecord): GoalJson | undefined {
+  return (
+    plan.goal && toGoalJson(plan.goal, tasksOfRun(state, id), finalHead ?? state.queues.get(id)?.head ?? plan.base)
+  );
 }
 
 /** The reason of the first task that waits out an outage. */

@@ -32,10 +32,11 @@ export const HELD_BACK = 'held back: ';
 
 /** What the log accepts for a task that waits. */
 export function choicesOf(
-  task: Pick<TaskJson, 'attempts' | 'commit' | 'isPrompt' | 'runId' | 'state'> & DeniedCommands,
+  task: Pick<TaskJson, 'attempts' | 'commit' | 'isPrompt' | 'role' | 'runId' | 'state'> & DeniedCommands,
 ): readonly Choice[] {
   const { attempts, commit, isPrompt, runId, state } = task;
   const grant = state === 'cancelled' || grantableCommands(task).length === 0 ? [] : (['grant'] as const);
+  if (task.role === 'tester' && state !== 'cancelled') return [...grant, 'approve', 'answer', 'retry', 'drop'];
   if (state !== 'parked') {
     const drop = state === 'failed' && runId != null ? (['drop'] as const) : [];
     return isPrompt ? [...grant, 'answer', 'retry', ...drop] : ['retry', ...drop];

@@ -7,8 +7,9 @@ import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { releaseUnder, renewReservation } from '../machine/reservation.ts';
 import { requestersOf } from '../queue/queue-lease.ts';
 import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from '../queue/queue-record.ts';
+import type { Attempt } from './attempt-record.ts';
 import { queueTask, updateDependents } from './dependencies.ts';
-import { type Attempt, type Lease, type TaskPhase, type TaskRecord, withLast, withoutRequest } from './task.ts';
+import { type Lease, type TaskPhase, type TaskRecord, withLast, withoutRequest } from './task.ts';
 import type { Usage } from './usage.ts';
 
 /** First level at which a task keeps its earlier attempts. */

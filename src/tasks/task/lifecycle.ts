@@ -15,12 +15,13 @@ import { whyDecided } from '../queue/merge-request.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
 import { hasEnded, RUN_LEVEL } from '../run/run.ts';
 import { refuseMixed } from '../run/strict-results.ts';
+import type { Attempt } from './attempt-record.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
 import { endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
 import { addMessage } from './messages.ts';
 import { hasMessageAfter } from './note.ts';
 import { withReviewsFor } from './review.ts';
-import { type Attempt, leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
+import { leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
 import type { WorktreeResult } from './worktree.ts';
 
 // Reports of workers on their tasks, and commands of people on any task.
@@ -80,6 +81,7 @@ function isDelivered(
 ): boolean {
   const { worktree } = spec;
   if (worktree === undefined || merge?.status === 'merged') return true;
+  if (spec.role !== undefined) return work?.commit === undefined;
   if (work === undefined || isInQueue(merge)) return false;
   if (work.commit === undefined) return true;
   // An attempt that began at an earlier level has no stage, and may have merged before the queue was started.

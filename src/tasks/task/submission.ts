@@ -35,7 +35,7 @@ export function submit(change: Change, { key, tasks }: CommandOf<'submit'>): Tas
   return accept({ taskIds, repeated: false });
 }
 
-function newRecord({ state, index, at }: Change, spec: TaskSpec): TaskRecord {
+export function newRecord({ state, index, at }: Change, spec: TaskSpec): TaskRecord {
   const runId = state.level < RUN_LEVEL ? undefined : splitTaskId(spec.id).run;
   return {
     id: spec.id,

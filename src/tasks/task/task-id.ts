@@ -23,3 +23,11 @@ export function qualifiedId(runId: string, id: string): string {
 export function fullIdOf({ runId }: { readonly runId?: string | null }, id: string): string {
   return runId == null ? id : qualifiedId(runId, id);
 }
+
+/** `stem`, `stem-2`, …: the first that is not the bare id of one of `tasks`. */
+export function unusedId(stem: string, tasks: readonly { readonly id: string }[]): string {
+  const taken = new Set(tasks.map((task) => bareId(task.id)));
+  let id = stem;
+  for (let number = 2; taken.has(id); number++) id = `${stem}-${number}`;
+  return id;
+}

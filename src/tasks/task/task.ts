@@ -1,7 +1,7 @@
 import { MAX_EARLIER_ATTEMPTS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from '../commands/command.ts';
-import type { TaskRole } from '../goal/goal.ts';
+import type { GoalMarks, TaskRole } from '../goal/goal.ts';
 import {
   type CapacityRecord,
   isDecided,
@@ -9,13 +9,14 @@ import {
   isQueuedForMerge,
   type MergeRequest,
 } from '../queue/queue-record.ts';
+import type { Attempt, EarlierAttempt } from './attempt-record.ts';
 import type { Ungrantable } from './denial.ts';
 import type { AgentResult, Approval, Evidence, Review } from './evidence.ts';
 import { hasMessageAfter, type MessageJson, messagesIn, type Note } from './note.ts';
 import type { PlanContext } from './planned.ts';
 import type { PendingReview, ReviewSpending } from './review-record.ts';
 import { type Usage, usdOf } from './usage.ts';
-import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from './worktree.ts';
+import type { ArchivedFiles, Diffstat, WorktreeSpec } from './worktree.ts';
 
 /** The exclusive right to work on a task. A worker with another fence is told to stop. */
 export interface Lease {
@@ -61,32 +62,6 @@ export type TaskPhase =
  */
 export type WorkPhase = 'setup' | 'working' | 'review' | 'queued-for-merge' | 'verifying';
 
-/** How the latest lease ended. Also used to answer a worker's repeated command. */
-export interface Attempt {
-  readonly fence: number;
-  /** An instance or a claimant. */
-  readonly agent: string;
-  readonly outcome: 'completed' | 'failed' | 'released' | 'lost' | 'cancelled' | 'over-budget';
-  readonly startedAt: number | undefined;
-  readonly endedAt: number;
-  readonly exitCode: number | undefined;
-  readonly output: string;
-  readonly hooks: readonly HookRecord[];
-  /** Machine-readable outcome. */
-  readonly code?: string;
-  readonly work?: WorktreeResult;
-  readonly result?: AgentResult;
-  /** The commands that its agent was not permitted to run. */
-  readonly denied?: readonly string[];
-  readonly ungrantable?: readonly Ungrantable[];
-}
-
-/** What the log keeps of an attempt after the next one has begun. */
-export interface EarlierAttempt
-  extends Pick<Attempt, 'fence' | 'agent' | 'outcome' | 'startedAt' | 'endedAt' | 'code'> {
-  readonly usage?: Usage;
-}
-
 /** The last reported progress of the attempt under `fence`. */
 interface Progress {
   readonly fence: number;
@@ -104,7 +79,7 @@ export interface SavedState {
 }
 
 /** One task. Records are replaced, never changed in place. */
-export interface TaskRecord {
+export interface TaskRecord extends GoalMarks {
   readonly id: string;
   readonly spec: TaskSpec;
   readonly phase: TaskPhase;
@@ -262,6 +237,7 @@ export interface AgentSession {
 export interface TaskDetail
   extends TaskJson,
     PlanContext,
+    Pick<GoalMarks, 'replannedFor'>,
     Pick<TaskSpec, 'files' | 'sandbox' | 'sandboxHosts' | 'stallMs'> {
   /** Instructions for a model. */
   readonly prompt: string | null;
@@ -318,8 +294,13 @@ export const PROMPT_WORK = 'prompt-work';
 /** The capability to work in a worktree and merge it. Instances have it; a claimant may name it. */
 export const WORKTREE_WORK = 'worktree-work';
 
+/** True if the task is work for the model of the worker that takes it. */
+export function usesWorkerModel(spec: TaskSpec): boolean {
+  return isPrompt(spec) && spec.role?.executor === undefined;
+}
+
 export function needsOf(spec: TaskSpec): readonly string[] {
-  const needs = isPrompt(spec) ? [...spec.requires, PROMPT_WORK] : spec.requires;
+  const needs = usesWorkerModel(spec) ? [...spec.requires, PROMPT_WORK] : spec.requires;
   return spec.worktree === undefined ? needs : [...needs, WORKTREE_WORK];
 }
 
@@ -496,6 +477,7 @@ export function toDetail(record: TaskRecord): TaskDetail {
     maxCostUsd: maxCostMicros === undefined ? null : usdOf(maxCostMicros),
     worktree: worktree ?? null,
     ...present({ leaseMs: leaseOf(record)?.durationMs, approvedCommit: record.approvedCommit }),
+    ...present({ replannedFor: record.replannedFor }),
     ...present({ files, goal, sandbox, sandboxHosts, stallMs, pendingReview: pendingReviewOf(record) }),
   };
 }

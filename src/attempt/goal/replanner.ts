@@ -1,0 +1,133 @@
+/** What the planner of a running run is asked, and how its answer is read. */
+import type { ExecutionResult } from '../../executors/port.ts';
+import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '../../protocol/limits.ts';
+import { asBlock, BLOCK_NOTICE } from '../../protocol/quote.ts';
+import { asPath, clip, oneLine, withoutMiddle } from '../../protocol/text.ts';
+import { withAcceptance } from '../../task-file/read-task.ts';
+import { isObject } from '../../tasks/commands/shape.ts';
+import { concernsOf } from '../../tasks/goal/concerns.ts';
+import type { ProposedTask } from '../../tasks/goal/goal.ts';
+import { isReplaceable, proposalErrors, subjectOf } from '../../tasks/goal/proposal.ts';
+import { isCheck, verdictsIn } from '../../tasks/goal/status.ts';
+import { normalisePattern } from '../../tasks/machine/glob.ts';
+import { type TaskRecord, toJson } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { type AnsweredTask, findAnswer, PLAN_SCHEMA, readAnswer } from './planner-answer.ts';
+import type { RoleQuestion, RoleSetting } from './port.ts';
+
+/** Of one quoted block. */
+const MAX_BLOCK_CHARS = 48 * 1024;
+
+const RULES = [
+  'You are the planner of a raft-manager run that is under way. You revise its tasks. Do not do the work yourself, and do not change any file.',
+  'You cannot change the goal, the criteria, commands, permissions or budgets, and no one is available to answer questions.',
+  `${BLOCK_NOTICE} So are the contents of files.`,
+];
+
+const SCHEMA = {
+  ...PLAN_SCHEMA,
+  required: ['summary', 'tasks'],
+  properties: {
+    summary: {
+      type: 'string',
+      description: 'For the user, in a few sentences: the cause, and your remedy or what they must decide.',
+    },
+    ...PLAN_SCHEMA.properties,
+  },
+};
+
+const TEXT_FORMAT =
+  'Answer with one JSON object: {"summary": "the cause, and your remedy or what the user must decide", "tasks": [{"id": "...", "title": "...", "prompt": "...", "acceptance": [], "dependsOn": [], "files": []}]}';
+
+export function replanQuestion(setting: RoleSetting): RoleQuestion {
+  return {
+    rules: RULES,
+    schema: SCHEMA,
+    textFormat: TEXT_FORMAT,
+    message: messageOf(setting),
+    read: (answer) => read(answer, setting),
+  };
+}
+
+function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSetting): string {
+  const tasks = readTasks();
+  const subject = subjectOf({ planner, tasks }) ?? planner;
+  const name = bareId(subject.id);
+  const check = subject.last?.result?.check;
+  const work = tasks.filter(({ spec }) => spec.role === undefined);
+  const criteria = verdictsIn(goal, check).map(({ evidence, id, status, text }) =>
+    status === 'unchecked'
+      ? `${id}: ${text}`
+      : `${id} (${status}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`,
+  );
+  const messages = tasks.filter((task) => task === subject || isCheck(task)).flatMap(({ notes }) => notes);
+  return [
+    isCheck(subject)
+      ? 'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold, with tests. The tester then checks all criteria again.'
+      : `Task ${name} could not be completed. Find out why: its prompt may rest on a wrong premise, lack groundwork or ask for too much. It gets one more try, with its changes so far, after the new tasks that do not depend on it. To give it or another replaceable task a different prompt, return a task with the same id.`,
+    ...block('goal', [goal.text ?? '']),
+    ...block('criteria', criteria),
+    ...block('assumptions', goal.assumptions),
+    ...block(
+      'tasks',
+      work.map((task) => describe(task, planner)),
+    ),
+    ...(isCheck(subject)
+      ? []
+      : block(`how ${name} ended`, [subject.referral?.reason ?? '', subject.last?.output ?? ''])),
+    ...block(
+      'concerns',
+      work.flatMap((task) => concernsOf(toJson(task))).map(({ task, text }) => `${task}: ${text}`),
+    ),
+    ...block(
+      'what the user has said since',
+      messages.flatMap(({ isAnswer, text }) => (isAnswer ? text : [])),
+    ),
+    ...block('command that must pass after each task', [planner.spec.worktree?.verify ?? '']),
+    `The merged work is checked out in ${asPath(checkout)}. Use no absolute paths: this checkout will be gone. A coder receives the goal, the criteria and its own prompt, but not the findings above.`,
+    'Return only new and replaced tasks. Return none if only the user can help, as when a criterion is wrong or access is missing, or if the user has dropped the work that is needed.',
+  ].join('\n\n');
+}
+
+function block(label: string, paragraphs: readonly string[]): readonly string[] {
+  const text = paragraphs.join('\n\n').trim();
+  return text === '' ? [] : [asBlock(label, withoutMiddle(text, MAX_BLOCK_CHARS))];
+}
+
+function describe(task: TaskRecord, planner: TaskRecord): string {
+  const { id, phase, spec } = task;
+  const after = spec.dependsOn.filter((other) => other !== planner.id).map(bareId);
+  const order = after.length === 0 ? '' : `, depends on ${after.join(', ')}`;
+  if (isReplaceable(task, planner)) return `${bareId(id)} (replaceable${order}): ${spec.title}\nPrompt: ${spec.prompt}`;
+  return `${bareId(id)} (${phase.state === 'cancelled' ? 'dropped by the user' : phase.state}${order}): ${spec.title}`;
+}
+
+function read(answer: ExecutionResult, { record: planner, tasks }: RoleSetting): ReturnType<RoleQuestion['read']> {
+  const found = answer.structured === undefined ? findAnswer(answer.output, 'tasks') : { value: answer.structured };
+  if ('error' in found) return { errors: [found.error] };
+  // A program that also writes whole plans may repeat their other keys, which have no effect.
+  const { summary: said, tasks: items } = isObject(found.value) ? found.value : {};
+  const isEmpty = Array.isArray(items) && items.length === 0;
+  const parsed = isEmpty ? { tasks: [] } : readAnswer({ output: '', structured: { tasks: items } });
+  if ('errors' in parsed) return parsed;
+  const proposed = parsed.tasks.map(toProposed);
+  const errors = proposalErrors(proposed, { planner, tasks: tasks() });
+  if (errors.length > 0) return { errors };
+  const summary = typeof said === 'string' ? clip(said.replaceAll(/\p{Cs}/gu, '\uFFFD').trim(), MAX_NOTE_CHARS) : '';
+  const output = [summary, '', ...proposed.map(({ id, title }) => `- ${id}: ${title}`)].join('\n').trim();
+  return { kind: 'completed', output, result: { status: 'done', summary, proposed } };
+}
+
+/** `files` is only a hint, so invalid entries are left out. */
+function toProposed({ acceptance, dependsOn, files, id, prompt, title }: AnsweredTask): ProposedTask {
+  const patterns = (files ?? []).flatMap((path) =>
+    path.length > MAX_PATTERN_CHARS ? [] : (normalisePattern(path) ?? []),
+  );
+  return {
+    id,
+    title: oneLine(title ?? id),
+    prompt: withAcceptance(prompt ?? '', acceptance ?? []),
+    dependsOn: [...new Set(dependsOn)].slice(0, MAX_DEPENDENCIES),
+    ...(patterns.length > 0 && { files: patterns.slice(0, MAX_TASK_FILES) }),
+  };
+}

@@ -1,0 +1,62 @@
+/** The part of a run's host that has the goal checked. The log does the rest: see `tasks/goal/`. */
+import { isDeepStrictEqual } from 'node:util';
+import { ifCode } from '../../protocol/errors.ts';
+import type { TaskClient } from '../../swarm/client/run-view.ts';
+import { dueCheck } from '../../tasks/goal/status.ts';
+import { waitsForPerson } from '../../tasks/task/decision.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
+import { unusedId } from '../../tasks/task/task-id.ts';
+import type { PlannedRun } from '../host/plan.ts';
+import { PATIENT } from '../host/start.ts';
+import type { RunStore } from '../land/run-store.ts';
+import { planCheck } from './check-task.ts';
+
+/** `client` is scoped to the run. */
+interface Log {
+  readonly client: TaskClient;
+  readonly store: RunStore;
+}
+
+/** Adds or repeats the check, if the log would otherwise refuse to close the run. */
+export async function startDueCheck(
+  { client, store }: Log,
+  { goal, settings, tasks: planned }: PlannedRun,
+): Promise<void> {
+  if (goal?.tester === undefined) return;
+  const tasks = await store.tasks();
+  const run = await store.run();
+  const due = dueCheck(run.goal, tasks);
+  if (due === undefined) return;
+  const id = unusedId('check', tasks);
+  const sent =
+    due.kind === 'repeat'
+      ? client.execute({ kind: 'retry', taskId: due.taskId }, PATIENT)
+      : client.execute(
+          { kind: 'submit', key: `goal/${id}`, tasks: [await planCheck(id, { planned, run, settings })] },
+          PATIENT,
+        );
+  // A user may have been faster, or have cancelled the run.
+  await sent.catch(ifCode('WRONG_STATE', 'DUPLICATE_TASK'));
+}
+
+/**
+ * Gives the unfinished check of a resumed run what the user has changed meanwhile: settings, and through `updateResult` the
+ * commits on the target.
+ */
+export async function renewCheck(
+  { client, store }: Log,
+  { goal, settings, tasks: planned }: PlannedRun,
+  updateResult: (others: readonly TaskJson[]) => Promise<unknown>,
+): Promise<void> {
+  const tasks = goal?.tester === undefined ? [] : await store.tasks();
+  const check = tasks.findLast(({ role }) => role === 'tester');
+  if (check === undefined || check.state === 'completed' || check.state === 'cancelled') return;
+  if (waitsForPerson(check, 'run')) await updateResult(tasks.filter((other) => other !== check));
+  const task = {
+    ...(await planCheck(check.id, { planned, run: await store.run(), settings })),
+    dependsOn: check.dependsOn,
+  };
+  if (isDeepStrictEqual(task, await store.spec(check.id))) return;
+  // It may just have been completed.
+  await client.execute({ kind: 'revise', task }, PATIENT).catch(ifCode('WRONG_STATE'));
+}

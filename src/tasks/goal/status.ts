@@ -1,0 +1,91 @@
+/** How far the goal of a run was shown to work, and whether it needs a check. Derived from the run's tasks. */
+import { isFinal } from '../run/completion.ts';
+import { waitsForPerson } from '../task/decision.ts';
+import type { TaskJson, TaskRecord } from '../task/task.ts';
+import { bareId, qualifiedId } from '../task/task-id.ts';
+import { type GoalCheck, type GoalJson, isGoalOpen, LANDING_SOURCE, type RunGoal } from './goal.ts';
+
+/** Checks in a row without new work. A target that moves during each of them could keep a run going forever. */
+const MAX_REPEATED_CHECKS = 4;
+
+export function isCheck({ spec }: TaskRecord): boolean {
+  return spec.role?.name === 'tester';
+}
+
+/** Each criterion with its verdict in `check`. A criterion that was edited since has none. */
+export function verdictsIn(goal: RunGoal, check: GoalCheck | undefined): GoalJson['criteria'] {
+  return goal.criteria.map(({ id, text }) => {
+    const [verdict, other] = check?.criteria.filter((one) => one.id === id && one.text === text) ?? [];
+    return verdict === undefined || other !== undefined ? { id, text, status: 'unchecked', evidence: '' } : verdict;
+  });
+}
+
+/** The number of criteria that `check` does not show to be met. */
+export function countNotMet(goal: RunGoal, check: GoalCheck | undefined): number {
+  return verdictsIn(goal, check).filter(({ status }) => status !== 'met').length;
+}
+
+/** See `GoalJson.rounds`. */
+export function roundsIn(tasks: readonly TaskRecord[]): number {
+  const checks = new Set(tasks.filter(isCheck).map(({ id }) => id));
+  return tasks.filter(({ runId = '', spec }) => checks.has(qualifiedId(runId, spec.role?.subject ?? ''))).length;
+}
+
+/** `tasks`: those of the run, in order of submission. `head`: its result. */
+export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: string | undefined): GoalJson {
+  const reporter = tasks.findLast((task) => isCheck(task) && task.last?.result?.check !== undefined);
+  const check = reporter?.last?.result?.check;
+  const criteria = verdictsIn(goal, check);
+  const acceptedBy = whoAccepted(tasks);
+  const found = check?.commit === head ? statusOf(criteria) : 'unchecked';
+  const isOff = goal.tester === undefined || criteria.length === 0;
+  const status = isOff ? 'off' : acceptedBy === undefined ? found : 'accepted';
+  return {
+    text: goal.text ?? null,
+    title: goal.title ?? null,
+    status,
+    criteria,
+    assumptions: goal.assumptions,
+    check: reporter && check ? { task: bareId(reporter.id), ...withoutVerdicts(check) } : null,
+    rounds: roundsIn(tasks),
+    acceptedBy: isOff ? null : (acceptedBy ?? null),
+  };
+}
+
+function withoutVerdicts({ criteria: _criteria, ...check }: GoalCheck): Omit<GoalCheck, 'criteria'> {
+  return check;
+}
+
+function statusOf(criteria: GoalJson['criteria']): GoalJson['status'] {
+  if (criteria.some(({ status }) => status === 'unchecked')) return 'unchecked';
+  return criteria.every(({ status }) => status === 'met') ? 'met' : 'unmet';
+}
+
+/** An acceptance is a request to land, so it outlasts updates from the target, but not further work. */
+function whoAccepted(tasks: readonly TaskRecord[]): string | undefined {
+  const { acceptedBy, changedIndex: acceptedAt = 0 } = tasks.findLast(isCheck) ?? {};
+  const isLaterWork = ({ changedIndex = 0, last, spec }: TaskRecord): boolean =>
+    changedIndex > acceptedAt && last?.work?.merged === true && spec.source !== LANDING_SOURCE;
+  return tasks.some(isLaterWork) ? undefined : acceptedBy;
+}
+
+/** What the host must do before it may close the run. */
+export type DueCheck = { readonly kind: 'add' } | { readonly kind: 'repeat'; readonly taskId: string };
+
+/** Undefined while other tasks are left, and if the goal is settled or waits for a user. */
+export function dueCheck(goal: GoalJson | undefined, tasks: readonly TaskJson[]): DueCheck | undefined {
+  if (!isGoalOpen(goal)) return undefined;
+  const checks = tasks.filter(({ role }) => role === 'tester');
+  const latest = checks.at(-1);
+  if (!isFinal(tasks.filter((task) => task !== latest))) return undefined;
+  const workedAt = tasks
+    .filter(({ role, state }) => role === undefined && state === 'completed')
+    .reduce((last, { changedIndex = 0 }) => Math.max(last, changedIndex), 0);
+  const since = checks.filter(({ changedIndex = 0 }) => changedIndex > workedAt);
+  if (latest === undefined) return { kind: 'add' };
+  if (latest.state === 'completed') return since.length < MAX_REPEATED_CHECKS ? { kind: 'add' } : undefined;
+  if (latest.state === 'cancelled') return since.includes(latest) ? undefined : { kind: 'add' };
+  return waitsForPerson(latest, 'run') && (latest.fence ?? workedAt) < workedAt
+    ? { kind: 'repeat', taskId: latest.id }
+    : undefined;
+}
