@@ -21,7 +21,7 @@ import {
   skippedCheckWarnings,
 } from './project-keys.ts';
 import { type PlacedTask, readMap, readTask, rejectWorktreeKeys } from './read-task.ts';
-import { CRITERIA_NEED_WORKTREES, runGoalOf } from './run-goal.ts';
+import { runGoalOf } from './run-goal.ts';
 import { reject } from './values.ts';
 
 /** The content of a task file, with the position of each value. */
@@ -129,7 +129,9 @@ function readTopLevel(root: YamlValue, name: string, problems: Problem[]): Retur
 function checkWithoutWorktrees(entries: YamlEntries, goal: RunGoal | undefined, problems: Problem[]): void {
   rejectWorktreeKeys(entries, FILE_KEYS, problems);
   const criteria = entries.get('criteria');
-  if (criteria && goal?.tester) problems.push({ at: criteria.keyAt, message: CRITERIA_NEED_WORKTREES });
+  const message =
+    '`criteria` are checked on the merged work of tasks in worktrees; add `workspace: worktree`, or `tester: false`';
+  if (criteria && goal?.tester) problems.push({ at: criteria.keyAt, message });
 }
 
 /** A default of the project does not lift the `strict` of an agent file. */

@@ -4,8 +4,10 @@ import type { AgentChoice, RunGoal } from '../tasks/goal/goal.ts';
 import type { Fields } from './fields.ts';
 import type { GOAL } from './goal-keys.ts';
 
-export const CRITERIA_NEED_WORKTREES =
-  '`criteria` are checked on the merged work of tasks in worktrees; add `workspace: worktree`, or `tester: false`';
+/** The ids of the criteria whose text `edited` lacks. Generated ids shift with an edit, so they are not compared. */
+export function lostCriteria({ criteria }: RunGoal, edited: RunGoal | undefined): readonly string[] {
+  return criteria.filter(({ text }) => !edited?.criteria.some((kept) => kept.text === text)).map(({ id }) => id);
+}
 
 /** The last of `layers` that is set decides, and `true` keeps the agent of an earlier one. Undefined: turned off. */
 export function chooseAgent(...layers: readonly (AgentChoice | boolean | undefined)[]): AgentChoice | undefined {

@@ -76,6 +76,7 @@ const WITH_RESUME: readonly string[] = [
   'review',
   'sandbox',
   'sandboxHosts',
+  'tester',
 ] satisfies (keyof Flags)[];
 
 async function run(file: string | undefined, flags: Flags, command: Command): Promise<void> {

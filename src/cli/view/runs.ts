@@ -192,7 +192,7 @@ export function detachedLines(
 
 /** The output of `run --dry-run`. */
 export function previewLines(
-  { base, into, stages, tasks }: RunPreview,
+  { base, goal, into, stages, tasks }: RunPreview,
   { file, ...options }: TableOptions & { readonly file: string },
 ): readonly string[] {
   const byId = new Map(tasks.map((task) => [task.id, task]));
@@ -207,10 +207,14 @@ export function previewLines(
     { title: 'VERIFY', value: ({ worktree }) => worktree?.verify ?? '-', least: 10 },
     { title: 'WORK', value: ({ prompt, run }) => firstLine(prompt ?? run ?? ''), least: 12 },
   ];
+  const criteria = goal?.criteria.map(({ id, text }) => `  ${id}: ${plain(firstLine(text))}`) ?? [];
   const target = into === null ? 'stays on its branch' : `goes into ${plain(into)}`;
   return [
     ...table(rows, columns, options),
     '',
+    ...(criteria.length === 0
+      ? []
+      : [`criteria (${goal?.tester ? 'checked by a tester' : 'not checked'}):`, ...criteria, '']),
     ...(base === null ? [] : [`worktrees start at ${base.slice(0, 12)}; the result ${target}`]),
     `${file === '-' ? 'the plan' : plain(basename(file))} is valid (${counted(tasks.length, 'task')}); nothing was started`,
   ];

@@ -121,7 +121,7 @@ export async function withDefaultReview(
   return options.review === true ? { ...options, review: { when } } : { ...options, defaultReview: { when } };
 }
 
-/** Adds the default executor for prompts and reviewers, if the options, their agent files and the project file name none. */
+/** Adds the default executor for prompts, reviewers and the tester, unless the user has named one. */
 export async function withPromptExecutor(
   options: PlanOptions,
   source: PlanSource,
@@ -131,8 +131,10 @@ export async function withPromptExecutor(
   // As an option, because the model's file must not choose another.
   if (project?.executor !== undefined) return { ...options, executor: project.executor };
   const besides = { given: taskDefaults(options), project, otherwise: present({ review: options.defaultReview }) };
-  const { origin, tasks } = admitTasks(await openTasks(source), besides);
-  const lendsExecutor = origin.tasks.some(({ steps }) => steps?.review && steps.review.executor === undefined);
+  const { origin, runGoal, tasks } = admitTasks(await openTasks(source), besides);
+  const lendsExecutor = [runGoal?.tester, ...origin.tasks.map(({ steps }) => steps?.review)].some(
+    (agent) => agent && agent.executor === undefined,
+  );
   return lendsExecutor || tasks.some(isPrompt) ? { ...options, executor: DEFAULT_EXECUTOR } : options;
 }
 

@@ -8,7 +8,7 @@ import type { Decision } from '../../tasks/task/decision.ts';
 import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
 import type { UsageLimits } from '../../tasks/task/usage.ts';
 import { loadProjectFile } from '../config/project-file.ts';
-import { checkLandingWithin, checkRunWithin, checkTasksWithin } from '../config/restrictions.ts';
+import { checkGoalWithin, checkLandingWithin, checkRunWithin, checkTasksWithin } from '../config/restrictions.ts';
 import type { RunContext } from '../context.ts';
 import { detachRun, UNATTENDED } from '../host/detach.ts';
 import { type PlannedRun, planRun } from '../host/plan.ts';
@@ -163,6 +163,7 @@ export class DelegatedRuns {
     checkAgentVariables(planned.changed, planned.settings.besides.project);
     checkRunWithin(keys, planned.settings.defaults ?? {});
     checkTasksWithin(keys, planned.changed);
+    checkGoalWithin(planned.settings.besides, planned.goal, run.plannedGoal);
     return planned;
   }
 
@@ -173,12 +174,13 @@ export class DelegatedRuns {
   }
 }
 
-function checkWithinProject({ hardBudget, settings, tasks }: PlannedRun, budget: UsageLimits): void {
+function checkWithinProject({ goal, hardBudget, settings, tasks }: PlannedRun, budget: UsageLimits): void {
   const { besides, defaults, roster, startKeys } = settings;
   const { project = {} } = besides;
   const options = present({ agents: roster.nodes.length, budgetUsd: budget.maxCostMicros ?? undefined, hardBudget });
   checkRunWithin(project, { ...defaults, ...startKeys, ...options });
   checkTasksWithin(project, tasks);
+  checkGoalWithin(besides, goal);
 }
 
 function checkSharedBudget({ budget, level }: Overview): void {

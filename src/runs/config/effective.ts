@@ -6,6 +6,7 @@ import { overlay } from '../../task-file/checks.ts';
 import { KEYS, writeKeys } from '../../task-file/fields.ts';
 import { PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '../../task-file/project-keys.ts';
 import { openTasks } from '../../task-file/source.ts';
+import { ROLES } from '../../tasks/goal/goal.ts';
 import { withoutSecret } from '../../views/secrets.ts';
 import type { RunContext } from '../context.ts';
 import { detectClient } from '../planning/detect/client.ts';
@@ -52,7 +53,9 @@ export async function effectiveConfig(context: Context, taskFile?: string): Prom
   const project = file?.keys ?? {};
   const admitted =
     taskFile === undefined ? undefined : admitTasks(await openTasks({ path: taskFile }), { project: file?.keys });
-  const inTaskFile = admitted?.topLevel ?? {};
+  const inTaskFile = { ...admitted?.topLevel };
+  // `true` keeps the agent of the project.
+  for (const role of ROLES) if (inTaskFile[role] === true && project[role]) delete inTaskFile[role];
   const [values, overrides] = [valuesOf(overlay<ProjectKeys>(project, inTaskFile)), valuesOf(inTaskFile)];
   // `run` detects no commands.
   const choices = [

@@ -6,7 +6,9 @@ import { present } from '../../protocol/present.ts';
 import { checkSpecOf, loosensSetupInputs } from '../../task-file/checks.ts';
 import { quoted } from '../../task-file/problems.ts';
 import { PROJECT_FILE_NAME, PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '../../task-file/project-keys.ts';
+import { chooseAgent, lostCriteria } from '../../task-file/run-goal.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { ROLES, type RunGoal } from '../../tasks/goal/goal.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
 import type { RunSettings } from '../host/settings.ts';
 
@@ -80,6 +82,30 @@ export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
     pr: project.pr === true && keys.pr === false,
   };
   rejectLoosened(rules, 'the run');
+}
+
+/**
+ * `saved` is the goal of a run that is resumed with `goal`.
+ *
+ * @throws SwarmError BAD_INPUT if `goal` loses a checked criterion, has another tester or planner than the run or the user's
+ *   settings, or names a program for one.
+ */
+export function checkGoalWithin({ project, tester }: RunSettings['besides'], goal?: RunGoal, saved?: RunGoal): void {
+  const refusal = (change: string): SwarmError =>
+    new SwarmError(
+      'BAD_INPUT',
+      `the task file ${change}, which only the user may do; undo that, or ask the user to use the command line`,
+    );
+  if (saved?.tester && lostCriteria(saved, goal).length > 0) throw refusal('removes or rewords `criteria` of the run');
+  if (!goal?.criteria.length) return;
+  const settings = { tester: [project?.tester, tester], planner: [project?.planner] };
+  // Without a planner, the user decides.
+  for (const role of ROLES.filter((name) => name === 'tester' || goal.planner)) {
+    const layers = saved?.criteria.length ? [saved[role] ?? false] : settings[role];
+    if (isDeepStrictEqual(goal[role], chooseAgent(...layers))) continue;
+    if (layers.some((layer) => layer !== undefined)) throw refusal(`overrides the user's \`${role}\``);
+    if (goal[role]?.executor?.startsWith('exec:')) throw refusal(`names a program as \`${role}\``);
+  }
 }
 
 /** @throws SwarmError BAD_INPUT if the project asks for pull requests, and this landing would update a local branch. */

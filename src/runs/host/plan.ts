@@ -96,7 +96,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   });
   if (!isEmbedded) checkWork(taskFile, await workforceFrom(options));
   checkVariables(taskFile, environment);
-  for (const warning of warningsOf(taskFile)) warn(warning);
+  for (const warning of warningsOf(taskFile, given)) warn(warning);
 
   for (const note of await checkStrict(taskFile.tasks, { environment, repository: worktrees?.repository })) warn(note);
 
@@ -174,8 +174,12 @@ function hardBudgetOf(
   return { hardBudget: true, isHardInRoster: (given.budgetUsd ?? given.budgetTokens) !== undefined };
 }
 
-function warningsOf({ tasks, warnings }: TaskFile): readonly string[] {
-  return warnings.concat(secretWarning(tasks) ?? []);
+function warningsOf({ runGoal, tasks, topLevel, warnings }: TaskFile, { tester }: PlanOptions): readonly string[] {
+  const isTesterIdle = (tester ?? topLevel.tester) && runGoal?.tester === undefined;
+  return warnings.concat(
+    secretWarning(tasks) ?? [],
+    isTesterIdle ? 'no tester runs, because the plan has no `criteria`' : [],
+  );
 }
 
 /** Task ids in groups. Each task depends on a task of the group before it, and on none of a later group. */
@@ -211,8 +215,9 @@ export interface RunPreview {
   /** Null for a run without worktrees. */
   readonly base: string | null;
   readonly into: string | null;
+  readonly goal?: RunGoal;
 }
 
-export function previewOf({ base, into, tasks }: PlannedRun): RunPreview {
-  return { tasks, stages: stagesOf(tasks), base: base ?? null, into: into ?? null };
+export function previewOf({ base, goal, into, tasks }: PlannedRun): RunPreview {
+  return { tasks, stages: stagesOf(tasks), base: base ?? null, into: into ?? null, ...present({ goal }) };
 }

@@ -25,6 +25,7 @@ import { checkStrict, checkStrictKept } from '../submit/strict-checks.ts';
 import { checkDirectories } from '../submit/task-directories.ts';
 import { ignoredEdits } from './file-options.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
+import { lostCheckWarnings, withGoal, withTester } from './resumed-goal.ts';
 import { type RunSettings, settingsOf } from './settings.ts';
 import { findPullRequestTarget } from './worktree-plan.ts';
 
@@ -37,7 +38,7 @@ export interface ResumeChoice {
 /** The options of a run that can change when it is resumed. */
 export type ResumeOptions = Pick<
   PlanOptions,
-  'compactEtcd' | 'outageLimitMs' | 'pr' | 'prePush' | 'review' | 'sandbox' | 'sandboxHosts'
+  'compactEtcd' | 'outageLimitMs' | 'pr' | 'prePush' | 'review' | 'sandbox' | 'sandboxHosts' | 'tester'
 >;
 
 /**
@@ -75,7 +76,7 @@ export async function planResume(
       `run ${run.id} stopped before its tasks were submitted; delete it, and start a new run`,
     );
   }
-  const resumed = await withOptions(planned, { options, workforce }, context);
+  const resumed = await withOptions(withTester(planned, options), { options, workforce }, context);
   if (workforce !== undefined) await checkReviews(resumed.tasks, resumed.settings, environment);
   checkStrictKept(planned.tasks, resumed.tasks);
   await checkStrict(resumed.tasks, { environment, repository: settings.worktrees?.repository });
@@ -194,8 +195,9 @@ async function withEdits(
   if (repository !== undefined) for (const warning of await checkDirectories(repository, changed)) warn(warning);
   if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);
   const outageLimitMs = { ...settings.outageLimitMs, inFile: read.outageLimitMs };
+  for (const warning of lostCheckWarnings(run, read.runGoal)) warn(warning);
   return {
-    ...run,
+    ...withGoal(run, read.runGoal),
     settings: { ...settings, defaults: read.defaults, outageLimitMs, merging },
     changed,
     tasks,

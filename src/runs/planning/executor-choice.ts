@@ -32,9 +32,10 @@ export async function executorFor(
 }
 
 /** A client costs money, so a task file gets one unasked only with a goal, or in a project that the user has set up. */
-export function detectsClient({ defaults, hasProjectFile, origin, tasks }: TaskFile): boolean {
-  if (!hasProjectFile) return defaults.goal !== undefined && tasks.some(isPrompt);
-  return tasks.some(isPrompt) || origin.tasks.some(({ steps }) => steps?.review && !steps.review.executor);
+export function detectsClient({ defaults, hasProjectFile, origin, runGoal, tasks }: TaskFile): boolean {
+  const needsAgent = tasks.some(isPrompt) || (runGoal?.tester !== undefined && !runGoal.tester.executor);
+  if (!hasProjectFile) return defaults.goal !== undefined && needsAgent;
+  return needsAgent || origin.tasks.some(({ steps }) => steps?.review && !steps.review.executor);
 }
 
 /** Undefined if no client was found. */

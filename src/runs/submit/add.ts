@@ -30,7 +30,7 @@ import type { SubmitContext, Target } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
 import { checkPlacement, planBranches } from './submit-worktrees.ts';
 
-export interface AddRequest extends Omit<KeyOptions, 'into'>, Pick<WorktreeOptions, 'remote'> {
+export interface AddRequest extends Omit<KeyOptions, 'into' | 'tester'>, Pick<WorktreeOptions, 'remote'> {
   /** The `KeyOptions` of the request apply to tasks without their own. */
   readonly tasks: readonly InlineTask[] | PlanSource;
   /** `tasks`, if the caller has opened them: standard input can be read only once. */
@@ -67,7 +67,7 @@ export function isInline(source: AddRequest['tasks']): source is readonly Inline
 }
 
 function admitFor(request: AddRequest, input: TaskInput, besides: Besides): TaskFile {
-  const admitted = admitTasks(input, { ...besides, given: taskDefaults(request) });
+  const admitted = admitTasks(input, { ...besides, given: taskDefaults(request), tester: false });
   if (admitted.origin.tasks.every(({ steps }) => steps === undefined)) checkNoWorktrees(request);
   return admitted;
 }
@@ -84,7 +84,6 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
   const { projectKeys = {} } = request;
   const defaults = await defaultsFor(target, context, projectKeys);
   const admitted = admitFor(request, input, { otherwise: defaults, known });
-  const { executor, into } = admitted;
   const { tasks } = admitted.origin;
   const file = isInline(request.tasks) ? undefined : input.name;
   await checkLevelForChecks(
@@ -114,13 +113,7 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
     ...unusedKeyWarnings(projectKeys, specs),
     ...(branches?.notes ?? []),
     ...notes,
-    ...(into === undefined || into === target.run?.into
-      ? []
-      : [`results will not be merged into ${into}; only "run" does that`]),
-    ...(executor === undefined ? [] : ['`executor` is ignored: added tasks go to the existing workers']),
-    ...[...START_KEYS, 'notify' as const]
-      .filter((key) => admitted[key])
-      .map((key) => `\`${key}\` is ignored: it applies only when "run" starts a new run`),
+    ...ignoredKeyWarnings(admitted, target),
     ...(repeated ? [secretWarning(specs) ?? []].flat() : await warningsAbout(command.tasks, target, context)),
   ];
   const runId = target.run?.id ?? null;
@@ -131,6 +124,20 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
   };
   const records = request.withRecords ? await Promise.all(taskIds.map(recordInLog)) : undefined;
   return { taskIds: taskIds.map(inLog), runId, repeated, warnings, ...present({ records }) };
+}
+
+function ignoredKeyWarnings(admitted: TaskFile, target: Target): readonly string[] {
+  const { executor, into, runGoal } = admitted;
+  return [
+    ...(into === undefined || into === target.run?.into
+      ? []
+      : [`results will not be merged into ${into}; only "run" does that`]),
+    ...(executor === undefined ? [] : ['`executor` is ignored: added tasks go to the existing workers']),
+    ...(runGoal?.criteria.length ? ['the `criteria` of this file will not be checked; only "run" does that'] : []),
+    ...[...START_KEYS, 'notify' as const]
+      .filter((key) => admitted[key])
+      .map((key) => `\`${key}\` is ignored: it applies only when "run" starts a new run`),
+  ];
 }
 
 function stepsOf(worktree: WorktreeSpec): Partial<WorktreeSpec> {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { checkRunWithin } from '../../../../src/runs/config/restrictions.ts';
+import { checkGoalWithin, checkRunWithin } from '../../../../src/runs/config/restrictions.ts';
 import { parseProjectFile } from '../../../../src/task-file/project-file.ts';
+import { planWith } from '../../task-file/task-files.ts';
 
 function check(projectText: string, chosenText: string): void {
   const [project = {}, chosen] = [projectText, chosenText].map((text) => parseProjectFile('p.yaml', text)?.keys);
@@ -37,4 +38,29 @@ test.each([
   expect(() => check(`${key}: ${tight}`, `${key}: ${loose}`)).toThrow(`overrides \`${key}\``);
   expect(() => check(`${key}: ${loose}`, `${key}: ${tight}`)).not.toThrow();
   expect(() => check('', `${key}: ${loose}`)).not.toThrow();
+});
+
+function checkGoal({ file = '', project = '', saved = '' }): void {
+  const besides = { given: {}, otherwise: {}, project: parseProjectFile('p.yaml', project)?.keys ?? {} };
+  checkGoalWithin(besides, planWith(`criteria: [A, B], ${file}`, besides).runGoal, planWith(saved).runGoal);
+}
+
+test.each([
+  { project: 'tester: true', file: 'tester: false', error: "the user's `tester`" },
+  { project: 'tester: {model: opus}', file: 'tester: {model: haiku}', error: "the user's `tester`" },
+  { project: 'planner: false', file: 'planner: true', error: "the user's `planner`" },
+  { file: 'tester: {executor: "exec: yes"}', error: 'a program as `tester`' },
+  { file: 'planner: {executor: "exec: yes"}', error: 'a program as `planner`' },
+  { saved: 'criteria: [A]', file: 'tester: false', error: "the user's `tester`" },
+  { saved: 'criteria: [A, C]', file: '', error: 'removes or rewords' },
+])("a model's file cannot have $file after $project or $saved", (keys) => {
+  expect(() => checkGoal(keys)).toThrow(keys.error);
+});
+
+test.each([
+  { project: 'tester: {executor: "exec: yes"}', file: 'tester: true' },
+  { saved: 'criteria: [B], tester: {executor: "exec: yes"}', file: 'tester: {executor: "exec: yes"}' },
+  { file: 'tester: false' },
+])("a model's file can have $file after $project or $saved", (keys) => {
+  expect(() => checkGoal(keys)).not.toThrow();
 });

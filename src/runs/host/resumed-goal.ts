@@ -1,0 +1,36 @@
+/** How an option and the edits to a task file change the goal of a resumed run. */
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { chooseAgent, lostCriteria } from '../../task-file/run-goal.ts';
+import type { RunGoal } from '../../tasks/goal/goal.ts';
+import type { PlannedRun, PlanOptions } from './plan.ts';
+
+/** Turns the tester on or off, also for later resumptions. @throws SwarmError BAD_INPUT as `withGoal` */
+export function withTester(run: PlannedRun, { tester }: Pick<PlanOptions, 'tester'>): PlannedRun {
+  if (tester === undefined) return run;
+  const { besides } = run.settings;
+  const stored = tester === true ? besides.tester || tester : tester;
+  const updated = { ...run, settings: { ...run.settings, besides: { ...besides, tester: stored } } };
+  if (!run.goal?.criteria.length) return updated;
+  const { tester: saved, ...goal } = run.goal;
+  return withGoal(updated, { ...goal, ...present({ tester: chooseAgent(besides.project?.tester, saved, tester) }) });
+}
+
+/** @throws SwarmError BAD_INPUT if `goal` has a tester, and the run has no worktrees. */
+export function withGoal({ goal: _replaced, ...run }: PlannedRun, goal: RunGoal | undefined): PlannedRun {
+  if (goal?.tester === undefined || run.base !== undefined) return { ...run, ...present({ goal }) };
+  throw new SwarmError(
+    'BAD_INPUT',
+    `run ${run.name} started without worktrees, so no tester can check its \`criteria\`; use --no-tester, or start a new run`,
+  );
+}
+
+/** Names the checks that the run loses if `edited` replaces its goal. */
+export function lostCheckWarnings({ file, goal }: PlannedRun, edited: RunGoal | undefined): readonly string[] {
+  if (goal?.tester === undefined) return [];
+  const lost = lostCriteria(goal, edited);
+  return [
+    ...(lost.length > 0 ? [`criteria were removed or reworded in ${file}: ${lost.join(', ')}`] : []),
+    ...(edited?.tester ? [] : [`after the edits to ${file}, no tester checks the result before it lands`]),
+  ];
+}
