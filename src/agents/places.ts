@@ -91,7 +91,10 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '8627876b833ade95163326386e8f9ccaf61284a59c27483ca3b97226cef4a347',
     '789c031b1bd5146df38648fc0eba672a51a8d6ad229c7edfe2302715f1a390f0',
   ],
-  'planner.md': ['84bc91e5b696bf9109f9ad212e7a212bdeb192258b32c76c43eaf86fd809a68e'],
+  'planner.md': [
+    '84bc91e5b696bf9109f9ad212e7a212bdeb192258b32c76c43eaf86fd809a68e',
+    '41bd4a32ff70b4aa3038c08f6c516e54a50b7eee0c47a129b908a12eb7e031ee',
+  ],
   'quorum-manager.md': [
     '2c69018172bf8baf8bc27268f3a6b1a6089da37294e83062654a31e0999f747e',
     '07c3923c72ee11b54d3efb59779cc6150a98a15c082b5307a4f1d42d96e39fa8',

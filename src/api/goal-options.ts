@@ -26,6 +26,7 @@ const optionsSchema = z
     overwrite: z.boolean(),
     timeoutMs: z.int().min(1).max(MAX_TIMEOUT_MS),
     signal: z.instanceof(AbortSignal),
+    ask: callback,
     onProgress: callback,
     onWarning: callback,
   })
@@ -43,8 +44,8 @@ const optionsSchema = z
 /** @throws SwarmError BAD_INPUT that names each invalid or unknown option. */
 export function goalRequestOf(goal: string, options: PlanGoalOptions): GoalRequest {
   checkArguments('planGoal', z.object({ goal: z.string(), options: optionsSchema }), { goal, options });
-  const { cwd = '.', executor, from, model, out, planner, revise, signal, timeoutMs } = options;
-  const planning = present({ executor, model, out, planner, signal, timeoutMs });
+  const { ask, cwd = '.', executor, from, model, out, planner, revise, signal, timeoutMs } = options;
+  const planning = present({ ask, executor, model, out, planner, signal, timeoutMs });
   if (revise !== undefined) return { ...planning, revise: { plan: revise, text: goal } };
   const request = from === undefined ? { goal } : { from: resolve(cwd, from), ...(goal.trim() !== '' && { goal }) };
   return { ...planning, ...request, ...readOptions('plan', options) };

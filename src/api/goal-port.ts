@@ -5,11 +5,11 @@ import type { GoalPlan, PlanningEvent } from '../runs/planning/goal-plan.ts';
 import type { SandboxSpec } from '../tasks/task/sandbox.ts';
 import type { ProjectOptions } from './run-port.ts';
 
-/** `setup`, `verify`, `into`, `review`, `sandbox` and `sandboxHosts` are written to the task file. */
+/** `setup`, `verify`, `into`, `review`, `tester`, `sandbox` and `sandboxHosts` are written to the task file. */
 export interface PlanGoalOptions extends ProjectOptions, SandboxSpec {
   /** The executor of the tasks. Default: the installed client. */
   readonly executor?: ExecutorName;
-  /** The executor of the planner. Default: that of the tasks. */
+  /** The executor of the planner, also during the run. Default: that of the project's `planner`, or else of the tasks. */
   readonly planner?: ExecutorName;
   /** The model of the tasks, and of a planner with the same executor. */
   readonly model?: string;
@@ -23,9 +23,11 @@ export interface PlanGoalOptions extends ProjectOptions, SandboxSpec {
   readonly into?: string;
   /** Whether a reviewer agent must approve each task, or only those with findings. Default: true. */
   readonly review?: boolean | { readonly when: 'always' | 'findings' };
+  /** Whether a tester agent checks the plan's criteria. Default: true, if it can run commands on this machine. */
+  readonly tester?: boolean;
   /**
-   * An earlier plan, whose `text` may have been edited. The first argument then says how to change its tasks. Its other keys
-   * stay, so the options that are written to the file, and `from`, are rejected.
+   * An earlier plan, whose `text` may have been edited. The first argument then says how to change its tasks, title, criteria
+   * and assumptions. Its other keys stay, so the options that are written to the file, and `from`, are rejected.
    */
   readonly revise?: GoalPlan;
   /** Saves the task file under this path, which is checked before the planner starts. Default: no file is written. */
@@ -36,6 +38,11 @@ export interface PlanGoalOptions extends ProjectOptions, SandboxSpec {
   readonly timeoutMs?: Millis;
   /** Stops the planner. */
   readonly signal?: AbortSignal;
+  /**
+   * Lets the planner of a new plan ask up to three questions, once; they are not escaped. Returns the answers in their order.
+   * An empty one leaves the choice to the planner. The wait does not count towards `timeoutMs`. Default: the planner assumes.
+   */
+  ask?(questions: readonly string[]): Promise<readonly string[]>;
   /** Receives the planner's progress. Its texts may be the output of a model, and are not escaped. */
   onProgress?(event: PlanningProgress): void;
 }

@@ -9,7 +9,7 @@ import type { PlanGoalOptions, PlannedGoal } from './goal-port.ts';
  * pass the result to `runPlan`. With `options.revise`, `goal` says how to change that plan.
  *
  * @throws SwarmError BAD_INPUT for an empty goal, invalid options, an `out` that exists or cannot be written, a directory
- *   outside a repository, or if no client is installed. PLANNING_FAILED if the planner has no login, times out, or returns an
+ *   outside a repository, or if no client is installed. PLANNING_FAILED if the planner has no login, times out, objects, or returns an
  *   invalid plan three times; `details.usage` is what it has used. The abort reason of `signal`. No file is written in any of
  *   these cases; if only saving failed, `details.plan` has the plan.
  */

@@ -138,3 +138,10 @@ export function requestFailureOf(error: unknown): string {
   if (error.name === 'TimeoutError') return 'the request timed out';
   return error.cause === undefined ? error.message.trim() : requestFailureOf(error.cause);
 }
+
+export function whenAborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve(), { once: true });
+  });
+}

@@ -49,6 +49,8 @@ const text = z
 /** As in a task file, an id may be a number. */
 const id = z.preprocess((value) => (typeof value === 'number' ? String(value) : value), text);
 
+export const ANSWER_VALUES = { id, text };
+
 const list = (item: z.ZodType<string>) =>
   z
     .array(item, 'must be a list of strings')
@@ -89,7 +91,7 @@ export type Answer = ({ readonly tasks: readonly AnsweredTask[] } | { readonly e
   readonly said?: string;
 };
 
-const TOO_LONG = `the answer has more than ${MAX_ANSWER_CHARS} characters; use fewer tasks or shorter prompts`;
+export const TOO_LONG = `the answer has more than ${MAX_ANSWER_CHARS} characters; use fewer tasks or shorter prompts`;
 
 /** The tasks in the structured output, or else in the last JSON object of the message that has the key `tasks`. */
 export function readAnswer({ output, structured }: Pick<ExecutionResult, 'output' | 'structured'>): Answer {
@@ -100,16 +102,27 @@ export function readAnswer({ output, structured }: Pick<ExecutionResult, 'output
   const { data, error } = planSchema.safeParse(found.value);
   if (data !== undefined) return data;
   const isEmpty = error.issues.some(({ code, path }) => code === 'too_small' && path.length === 1);
-  return { errors: error.issues.flatMap(describe).slice(0, MAX_ERRORS), ...(isEmpty && { said: output }) };
+  return {
+    errors: issueTexts(error, { answer: ['tasks'], item: keysOf('planner') }),
+    ...(isEmpty && { said: output }),
+  };
 }
 
-function describe(issue: z.core.$ZodIssue): readonly string[] {
+/** Of the answer, and of the objects in its lists. */
+type AllowedKeys = Readonly<Record<'answer' | 'item', readonly string[]>>;
+
+/** What the planner must correct. */
+export function issueTexts({ issues }: z.ZodError, keys: AllowedKeys): readonly string[] {
+  return issues.flatMap((issue) => describe(issue, keys)).slice(0, MAX_ERRORS);
+}
+
+function describe(issue: z.core.$ZodIssue, keys: AllowedKeys): readonly string[] {
   const path = issue.path.map((part, at) =>
     typeof part === 'number' ? `[${part}]` : `${at > 0 ? '.' : ''}${String(part)}`,
   );
   const where = path.join('') || 'the answer';
   if (issue.code !== 'unrecognized_keys') return [`${where} ${issue.message}`];
-  const allowed = path.length === 0 ? ['tasks'] : keysOf('planner');
+  const allowed = path.length === 0 ? keys.answer : keys.item;
   return issue.keys.map((key) => `${where} has the key ${quoted(key)}; a planner may set only ${allowed.join(', ')}`);
 }
 
@@ -122,7 +135,7 @@ export function findAnswer(output: string, key: string): { readonly value: unkno
     error:
       output.trim() === '' ? 'the answer is empty' : `the answer contains no JSON object with the key ${quoted(key)}`,
   };
-  const opening = new RegExp(String.raw`^\{\s*"${key}"\s*:\s*\[\s*\{`);
+  const opening = new RegExp(String.raw`^\{\s*(?:"(?:title|criteria|assumptions)"[^]*)?"${key}"\s*:\s*\[\s*\{`);
   const start = /\{\s*"/g;
   for (
     let invalid = 0, match = start.exec(output);

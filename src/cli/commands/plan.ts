@@ -28,8 +28,9 @@ A read-only planner explores the committed files and writes a task file, which
 first, and you can run, edit or revise the plan. Budgets do not include planning.
 
 --executor, --model, --setup, --verify, --into, --sandbox, --sandbox-host,
---review-when and --no-review are written to the file. --yes does not imply
---force. With --run, the exit code is that of the run, or 1 if you quit.
+--review-when, --no-review and --no-tester are written to the file, and so is
+--planner if the plan has criteria. --yes does not imply --force. With --run,
+the exit code is that of the run, or 1 if you quit.
 
 Examples:
   raft-manager plan "Move all date handling to Temporal" --run
@@ -51,7 +52,7 @@ export function definePlan(command: Command): void {
     )
     .option('--planner-timeout <time>', 'time limit for planning (default: 30m)', parseTime)
     .option('--run', 'show the plan, ask for confirmation, and run it')
-    .option('--yes', 'with --run: do not ask; required without a terminal');
+    .option('--yes', 'ask nothing: the planner assumes, and --run starts; --run needs it without a terminal');
   const shared = sharedOptions(command);
   const needsRun = shared.filter((option) => !WITHOUT_RUN.includes(option.attributeName()));
   for (const option of shared) option.description = DESCRIPTIONS[option.long ?? ''] ?? option.description;

@@ -36,6 +36,7 @@ import {
   detailLines,
   ownCommandLines,
   settingLines,
+  summaryLines,
   targetSetting,
   taskLines,
   usageSettings,
@@ -84,6 +85,7 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
   if (flags.run) return runPlan(plan, invocation);
   printResult(flags, { file, ...plan, text }, () => [
     '',
+    ...summaryLines(plan),
     ...taskLines(plan, tableOptions()),
     '',
     ...choiceLines(plan.choices),
@@ -173,12 +175,15 @@ function runOptionsOf(flags: PlanFlags): PlanOptions {
 
 async function draft(request: GoalRequest, { context, flags }: Invocation): Promise<GoalPlan> {
   const { executor = flags.worker?.[0], model, out, planner, plannerTimeout: timeoutMs, worktrees } = flags;
+  const { agentFile, checkChanges, testChanges } = flags;
   const interrupts = new Interrupts();
   try {
     return await draftPlan(
       {
         ...request,
         ...present({ executor, model, out, planner, timeoutMs, worktrees }),
+        ...(hasTerminal(flags) && !flags.yes && !flags.json && { ask: askQuestions }),
+        runOptions: present({ agentFile, checkChanges, testChanges }),
         stdin: process.stdin,
         signal: interrupts.signal,
         onEvent: planningProgress(),
@@ -191,6 +196,17 @@ async function draft(request: GoalRequest, { context, flags }: Invocation): Prom
   } finally {
     interrupts.close();
   }
+}
+
+async function askQuestions(questions: readonly string[]): Promise<readonly string[]> {
+  const answers: string[] = [];
+  for (const question of questions) {
+    const message = `The planner asks: ${plain(question)} (Enter lets it choose)`;
+    const answer = await askText({ input: process.stdin, output: process.stderr }, message);
+    if (answer === undefined) throw new SwarmError('STOPPED', 'the question was cancelled');
+    answers.push(answer);
+  }
+  return answers;
 }
 
 /** Exits with 1, because the usual exit code of STOPPED means that a swarm is unreachable. Rethrows other errors. */
@@ -262,6 +278,7 @@ async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise
   const warnings = [...notes, ...deliveryWarnings(run)];
   const overview = [
     '',
+    ...summaryLines(plan),
     ...taskLines(plan, tableOptions()),
     '',
     ...choiceLines(plan.choices.filter(({ what }) => what !== 'client')),

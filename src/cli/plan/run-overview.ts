@@ -20,9 +20,20 @@ export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEn
   return [
     ['agents', [...executors].map(([name, count]) => `${count} x ${name}`).join(', ')],
     ['review', reviewText(run)],
+    ...testerSettings(run),
     ['sandbox', await sandboxText(run, environment)],
     ['budget', limits.join(', ') || 'none; --budget-usd sets one'],
     targetSetting({ ...run, pr: worktrees?.pullRequest !== undefined }),
+  ];
+}
+
+function testerSettings({ goal }: PlannedRun): readonly Setting[] {
+  if (!goal?.criteria.length) return [];
+  return [
+    [
+      'tester',
+      goal.tester ? 'an agent checks the criteria after the last merge' : 'none; the criteria are not checked',
+    ],
   ];
 }
 

@@ -28,6 +28,18 @@ export function choiceLines(choices: readonly Choice[]): readonly string[] {
   );
 }
 
+/** The title, criteria and assumptions, each followed by an empty line. They are never truncated. */
+export function summaryLines({ assumptions = [], criteria = [], title }: GoalPlan): readonly string[] {
+  const section = (heading: string, items: readonly string[]): readonly string[] =>
+    items.length === 0 ? [] : [heading, ...items.map((item) => `  - ${plain(item)}`), ''];
+  const outcomes = criteria.map(({ id, text }) => `${id}: ${text}`);
+  return [
+    ...(title === undefined ? [] : [...settingLines([['title', title]]), '']),
+    ...section('criteria', outcomes),
+    ...section('assumptions', assumptions),
+  ];
+}
+
 /** The tasks in order. Those of one stage can run concurrently. */
 export function taskLines({ stages, tasks }: GoalPlan, options: TableOptions): readonly string[] {
   const byId = new Map(tasks.map((task) => [task.id, task]));

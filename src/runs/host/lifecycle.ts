@@ -10,6 +10,7 @@ import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import { rmSync } from '../../shell/files.ts';
+import { whenAborted } from '../../shell/retry.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { createTimeline, timelinePath } from '../../shell/timeline.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
@@ -435,11 +436,4 @@ async function closeOrStop(client: ClusterClient, held: RunFence): Promise<boole
     await client.execute({ kind: 'stop-run', ...held }, PATIENT).catch(ifCode('STALE_FENCE'));
     return false;
   }
-}
-
-function whenAborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }

@@ -3,7 +3,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
-import { type AnsweredTask, PLAN_SCHEMA, readAnswer } from '../../attempt/goal/planner-answer.ts';
+import type { AnsweredTask } from '../../attempt/goal/planner-answer.ts';
+import { whyTesterCannotExecute } from '../../attempt/goal/tester-ability.ts';
 import { loadRoleAgent } from '../../attempt/reviewer/agent.ts';
 import type { ConsultedAgent } from '../../attempt/reviewer/consultation.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
@@ -12,11 +13,13 @@ import { checkBranchName } from '../../git/branches.ts';
 import type { Worktree } from '../../git/place.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { whenAborted } from '../../shell/retry.ts';
 import { DEFAULT_PLAN_FILE } from '../../shell/state-layout.ts';
 import { realPathOf } from '../../swarm/data-dir/discovery.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import { withoutFirstUse } from '../../task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
+import { chooseAgent } from '../../task-file/run-goal.ts';
 import { parseTaskFile } from '../../task-file/task-file.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
 import { checkRepository, findRepository } from '../../worktree/open/check.ts';
@@ -25,22 +28,22 @@ import { withPlanningCheckout } from '../../worktree/open/planning-checkout.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
 import { directoryOf } from '../submit/task-directories.ts';
+import { goalSchema, readGoalAnswer } from './answer.ts';
 import { checkLocalSettings, removeClientFiles } from './client-files.ts';
+import { coderAbilities } from './coder-abilities.ts';
 import type { Choice } from './detect/choice.ts';
 import { detectClient } from './detect/client.ts';
 import { detectCommands } from './detect/commands.ts';
 import { executorOf, noClient } from './executor-choice.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
-import { PLANNING_RULES, planningMessage } from './messages.ts';
-import { type ChangedPlan, emptyPlan, plannedTasks, withTasks } from './plan-file.ts';
-import { type Assignment, askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
+import { PLANNING_RULES, planningMessage, type Reply, repliesMessage, TEXT_FORMAT } from './messages.ts';
+import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from './plan-file.ts';
+import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
-import { projectChoice, readPlan } from './read-plan.ts';
-import { checkedText, readObjective } from './specification.ts';
+import { projectChoice, readPlan, summaryOf } from './read-plan.ts';
+import { checkedText, type Objective, readObjective, withReplies } from './specification.ts';
 
 export const PLANNER_TIMEOUT_MS = 30 * 60_000;
-
-const ASSIGNMENT: Assignment = { noun: 'plan', rules: PLANNING_RULES, schema: PLAN_SCHEMA };
 
 type Context = Pick<RunContext, 'cwd' | 'environment' | 'project' | 'warn'>;
 
@@ -106,22 +109,59 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   const subject = 'The planner and the worktrees';
   const { base, notes, repository, root } = await checkRepository(cwd, { subject, taskFile: out, worktrees });
   if (into !== undefined) await checkBranchName({ repository }, into);
-  const { directory: named } = current
-    ? parseTaskFile(out, current.text, { project: projectKeys }).defaults
-    : projectKeys;
+  const edited = current && parseTaskFile(out, current.text, { project: projectKeys });
+  const { directory: named } = edited?.defaults ?? projectKeys;
   const started = named ?? (repository === realPathOf(cwd) ? undefined : directoryOf(cwd));
   const directory = started === TOP_DIRECTORY ? undefined : started;
   const error = directory && (await checkDirectory({ repository }, { commit: base, directory }));
   if (error) throw new SwarmError('BAD_INPUT', `cannot plan in ${directory}: ${error.cause}`);
   const client = await chooseClient(planning, current);
-  const agent = await choosePlanner(planning, { client, current, directory, repository });
+  const agent = await choosePlanner(planning, { client, current, directory, edited, repository });
   if (current === undefined) for (const note of notes) warn(note);
   const start = current ?? (await newDraft(planning, { ...objective, client, directory, repository }));
   const draft = await withPlanningCheckout({ commit: base, repository, root, signal, warn }, (checkout) =>
-    consult(planning, { agent, checkout, directory, start }),
+    consult(planning, { agent, checkout, client, directory, start }),
   );
+  const text = await withRoles(draft.text, planning, { agent, client, current, repository });
   signal.throwIfAborted();
-  return readPlan(draft, out, planning);
+  const result = await readPlan({ ...draft, text }, out, planning);
+  warnOfLostCriteria({ before: current, after: result }, warn);
+  return result;
+}
+
+function warnOfLostCriteria(
+  { after, before }: Record<'after' | 'before', GoalPlan | undefined>,
+  warn: Context['warn'],
+): void {
+  const lost = before?.criteria?.filter((old) => !after?.criteria?.some((kept) => kept.text === old.text)) ?? [];
+  if (lost.length > 0) warn(`the revision changed or removed these criteria: ${lost.map(({ id }) => id).join(', ')}`);
+}
+
+/** In a plan with criteria, records the requested planner, and turns off a tester that could run nothing. */
+async function withRoles(
+  text: string,
+  { environment, model, out, planner, projectKeys, warn }: Planning,
+  { agent, client, current, repository }: PlannerSource & Pick<Consulted, 'agent'>,
+): Promise<string> {
+  const { defaults, runGoal, topLevel } = parseTaskFile(out, text, { project: projectKeys });
+  // After the first draft with criteria, these keys are the user's.
+  if (runGoal === undefined || current?.criteria !== undefined) return text;
+  const isRequested = planner !== undefined || (model !== undefined && model === agent.model);
+  const choice = present({ agent: runGoal.planner?.agent, executor: agent.executor.name, model: agent.model });
+  const setting = { ...defaults, environment, executor: client.value ?? agent.executor.name, repository };
+  const reason =
+    runGoal.tester &&
+    (await whyTesterCannotExecute(runGoal.tester, setting).catch((error: unknown) => {
+      if (!hasCode(error, 'BAD_INPUT')) throw error;
+      // The plan is paid for, and the user can repair the agent file before the run.
+      warn(error.message);
+    }));
+  if (reason !== undefined)
+    warn(`the criteria will not be checked ("tester: false"), because the tester could run no command: ${reason}`);
+  return withKeys(text, {
+    ...(isRequested && runGoal.planner && topLevel.planner === undefined && { planner: choice }),
+    ...(reason !== undefined && { tester: false }),
+  });
 }
 
 /** The executor of the tasks. One that the user names must work before the planner is paid for. */
@@ -155,6 +195,8 @@ async function openExecutor(name: string, environment: Context['environment']): 
 interface PlannerSource {
   readonly client: Choice;
   readonly current?: GoalPlan | undefined;
+  /** The content of `current`. */
+  readonly edited?: TaskFile | undefined;
   readonly directory?: string | undefined;
   readonly repository: string;
 }
@@ -162,16 +204,23 @@ interface PlannerSource {
 /** The read-only planner. @throws SwarmError BAD_INPUT if its executor is not available; HOOK_DENIED. */
 export async function choosePlanner(
   { environment, model, planner, projectKeys }: Pick<Planning, 'environment' | 'model' | 'planner' | 'projectKeys'>,
-  { client, current, directory = '', repository }: PlannerSource,
+  { client, current, directory = '', edited, repository }: PlannerSource,
 ): Promise<ConsultedAgent> {
-  const name = planner ?? current?.planner ?? executorOf(client);
+  // `planner: false` turns off only the planning during a run.
+  const choice = chooseAgent(projectKeys.planner, edited?.topLevel.planner, true) ?? {};
+  const name = planner ?? current?.planner ?? choice.executor ?? executorOf(client);
   if (name === undefined) throw noClient(client);
   const executor = await openExecutor(name, environment);
-  const definition = await loadRoleAgent({ name: 'planner', executor: name }, { directory, environment, repository });
+  const definition = await loadRoleAgent(
+    { ...choice, name: 'planner', executor: name },
+    { directory, environment, repository },
+  );
+  // Another client would reject the name of the model.
+  const chosenModel = name === (choice.executor ?? projectKeys.executor ?? client.value) ? choice.model : undefined;
   return {
     definition,
     executor,
-    model: name === client.value ? (model ?? keysForExecutor(projectKeys, name).model) : undefined,
+    model: name === client.value ? (model ?? chosenModel ?? keysForExecutor(projectKeys, name).model) : chosenModel,
   };
 }
 
@@ -217,12 +266,16 @@ const SAMPLE: AnsweredTask = { id: 'sample', prompt: 'sample' };
 interface Consulted {
   readonly agent: ConsultedAgent;
   readonly checkout: Worktree;
+  readonly client: Choice;
   readonly directory: string | undefined;
   /** The plan to fill or revise. */
   readonly start: PlanDraft;
 }
 
-async function consult(planning: Planning, { agent, checkout, directory, start }: Consulted): Promise<PlanDraft> {
+async function consult(
+  planning: Planning,
+  { agent, checkout, client, directory, start }: Consulted,
+): Promise<PlanDraft> {
   const cwd = enterDirectory(checkout, directory);
   const { environment, onEvent, out, revise, signal, timeoutMs = PLANNER_TIMEOUT_MS, warn } = planning;
   const model = revise === undefined ? planning.model : undefined;
@@ -235,8 +288,18 @@ async function consult(planning: Planning, { agent, checkout, directory, start }
   const planner = agent.executor.name as ExecutorName;
   if (planner === 'claude-code') await checkLocalSettings(checkout, cwd);
   const confinement = await plannerConfinement(settings, { ...planning, ...agent, ...checkout.place });
+  const request = start.specification ?? goal;
+  const earlierTasks = plannedTasks(start.text);
+  const commandIds = earlierTasks.flatMap(({ id, run }) => (run === undefined ? [] : id));
+  const { agentFile, ...waivers } = planning.runOptions ?? {};
+  const coders = { agentFile, defaults: { ...settings.defaults, ...waivers }, executor: client.value ?? planner };
+  let mayAsk = planning.ask !== undefined && revise === undefined;
+  let clarified: Objective | undefined;
   const message = planningMessage({
-    request: start.specification ?? goal,
+    request,
+    planner,
+    mayAsk,
+    abilities: await coderAbilities({ ...planning, ...coders }),
     isShared: start.specification === undefined,
     checkout: checkout.path,
     directory,
@@ -244,22 +307,39 @@ async function consult(planning: Planning, { agent, checkout, directory, start }
     verify,
     // Our own executor loads no settings.
     removed: planner === 'claude' ? [] : await removeClientFiles(checkout, cwd),
-    ...(revise && { revision: { tasks: plannedTasks(start.text), text: revise.text } }),
+    ...(revise && { revision: { summary: summaryOf(settings.runGoal), tasks: earlierTasks, text: revise.text } }),
   });
   const accept = (result: ExecutionResult): CheckedAnswer<ChangedPlan> => {
-    const answer = readAnswer(result);
-    if ('errors' in answer) return answer;
-    const changed = withTasks(start.text, answer.tasks, model);
+    const answer = readGoalAnswer(result, { commandIds, mayAsk });
+    if (!('plan' in answer)) return answer;
+    const { tasks, ...summary } = answer.plan;
+    const changed = withTasks(withKeys(start.text, present({ goal: clarified?.goal, ...summary })), tasks, model);
     const checked = validate(planning, changed.text);
     return 'errors' in checked ? checked : { plan: changed };
   };
+  const ask = async (questions: readonly string[]): Promise<string> => {
+    mayAsk = false;
+    const replies = await askUser(planning, questions);
+    clarified = withReplies(request, replies);
+    return repliesMessage(replies, { isShared: clarified.specification === undefined });
+  };
+  const format = { rules: PLANNING_RULES, schema: goalSchema(planner, { mayAsk }), textFormat: TEXT_FORMAT };
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
   const conversation = { agent, checkout, confinement, cwd, environment, message, timeoutMs, signal, accept, onEvent };
-  const { plan: changed, usage: used } = await askPlanner({ ...ASSIGNMENT, ...conversation });
+  const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...format, ...conversation, ask });
   for (const { id, keys } of changed.dropped)
     warn(`the revision removed task ${id}, and with it your ${keys.join(', ')}`);
   const usage = totalOf(start.usage, used);
-  return { ...start, text: changed.text, planner, ...present({ usage }) };
+  return { ...start, text: changed.text, planner, ...present({ specification: clarified?.specification, usage }) };
+}
+
+/** Stops waiting after `signal`. @throws SwarmError BAD_INPUT if `ask` returns anything but strings. */
+async function askUser({ ask, signal }: Planning, questions: readonly string[]): Promise<readonly Reply[]> {
+  const answers = await Promise.race([ask?.(questions), whenAborted(signal)]);
+  signal.throwIfAborted();
+  if (!Array.isArray(answers) || answers.some((answer) => typeof answer !== 'string'))
+    throw new SwarmError('BAD_INPUT', '`ask` must resolve to a list of strings, one for each question');
+  return questions.map((question, at) => ({ question, answer: answers[at]?.trim() ?? '' }));
 }
 
 /** The errors have no positions, because no one has seen the text. */

@@ -21,8 +21,10 @@ export interface GoalRequest extends PlanningKeys {
   readonly executor?: ExecutorName;
   /** The model of the tasks, and of a planner with the same executor. */
   readonly model?: string;
-  /** The executor of the planner. Default: that of the tasks. */
+  /** The executor of the planner, also during the run. Default: that of the project's `planner`, or else of the tasks. */
   readonly planner?: ExecutorName;
+  /** Options of the run that the file does not record, but that decide what its agents may do. */
+  readonly runOptions?: Fields<'checkChanges' | 'testChanges'> & { readonly agentFile?: readonly string[] };
   /** The parent directory of the planner's checkout. Default: that of a run's worktrees. */
   readonly worktrees?: string;
   /** The name of the task file in its comments and in messages. Default: `plan.yaml`. */
@@ -30,8 +32,8 @@ export interface GoalRequest extends PlanningKeys {
   /** For all calls of the planner together. Default: 30 minutes. */
   readonly timeoutMs?: Millis;
   /**
-   * Changes the tasks of `plan` as `text` says. Its other keys and comments stay, so only `planner`, `executor` and `model`
-   * (for the planner), `worktrees`, `out`, `timeoutMs`, `signal` and `onEvent` apply besides.
+   * Changes the tasks and the `GoalSummary` of `plan` as `text` says. Its other keys and comments stay, so only `planner`,
+   * `executor` and `model` (for the planner), `worktrees`, `out`, `timeoutMs`, `signal` and `onEvent` apply besides.
    */
   readonly revise?: { readonly plan: PlanDraft; readonly text: string };
   readonly signal?: AbortSignal;
@@ -57,16 +59,20 @@ export type PlanningEvent =
   /** The planner's answer was invalid, and it is asked to correct these errors. */
   | { readonly type: 'rejected'; readonly errors: readonly string[] };
 
-/** A valid task file and its content. Plain data. */
-export interface GoalPlan {
-  /** As the agents receive it. */
-  readonly goal: string;
+/** What a plan says about its goal. */
+export interface GoalSummary {
   /** One short line. */
   readonly title?: string;
   /** What is true when the goal is reached. Absent if there are none. */
   readonly criteria?: readonly Criterion[];
   /** What the plan takes for granted. Absent if there are none. */
   readonly assumptions?: readonly string[];
+}
+
+/** A valid task file and its content. Plain data. */
+export interface GoalPlan extends GoalSummary {
+  /** As the agents receive it. */
+  readonly goal: string;
   /** The task file, in YAML. */
   readonly text: string;
   readonly tasks: readonly PlannedTask[];

@@ -165,6 +165,39 @@ function replace(entry: YAMLMap, key: string, node: Node): void {
   entry.set(entry.has(key) ? key : new Scalar(key), node);
 }
 
+/**
+ * The task file `text` with these top-level keys. An empty list removes its key, and new keys go before the tasks. Unchanged
+ * values and list items keep their comments.
+ */
+export function withKeys(text: string, keys: object): string {
+  const document = editableYaml(text);
+  const root: unknown = document.contents;
+  invariant(isMap(root), 'a valid task file is a map');
+  const nodeOf = (value: unknown, before?: unknown): Node => {
+    const earlier = isSeq(before) ? [before, ...before.items] : [before];
+    const same = earlier.filter(isNode).find((node) => isDeepStrictEqual(node.toJS(document), value));
+    if (same !== undefined) return same;
+    if (typeof value === 'string') return textNode(value);
+    if (typeof value !== 'object' || value === null) return new Scalar(String(value));
+    if (Array.isArray(value)) return Object.assign(new YAMLSeq(), { items: value.map((item) => nodeOf(item, before)) });
+    const items = Object.entries(value).map(([key, item]) => new Pair(new Scalar(key), nodeOf(item)));
+    return Object.assign(new YAMLMap(), { items });
+  };
+  for (const [key, value] of Object.entries(keys)) {
+    if (Array.isArray(value) && value.length === 0) root.delete(key);
+    else if (root.has(key)) replace(root, key, nodeOf(value, root.get(key, true)));
+    else {
+      const at = root.items.findIndex((pair) => String(pair.key) === 'tasks');
+      root.items.splice(
+        at,
+        0,
+        new Pair(Object.assign(new Scalar(key), { spaceBefore: key === 'title' }), nodeOf(value)),
+      );
+    }
+  }
+  return withCommentGaps({ before: text, after: yamlText(document) });
+}
+
 /** The tasks of a valid task file, as they are written. */
 export function plannedTasks(text: string): readonly PlannedTask[] {
   return tasksIn(editableYaml(text)).entries.map((entry) => {

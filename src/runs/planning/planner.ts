@@ -4,7 +4,7 @@ import { outlastingOutages } from '../../executors/model-outage.ts';
 import type { Execution, ExecutionResult, SavedTurn } from '../../executors/port.ts';
 import type { Worktree } from '../../git/place.ts';
 import type { Environment } from '../../hooks/environment.ts';
-import { SwarmError } from '../../protocol/errors.ts';
+import { invariant, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
 import { withoutWorkerSteps } from '../../protocol/reasons.ts';
@@ -31,11 +31,14 @@ export interface Assignment {
   readonly noun: 'plan' | 'proposal';
   readonly rules: readonly string[];
   readonly schema: NonNullable<Execution['answerSchema']>;
+  readonly textFormat?: string;
 }
 
 /** `said`: the message of a planner that gave no answer. */
 export type CheckedAnswer<Plan> =
   | { readonly plan: Plan }
+  | { readonly questions: readonly string[] }
+  | { readonly objection: string }
   | { readonly errors: readonly string[]; readonly said?: string };
 
 export interface Conversation<Plan> extends Assignment {
@@ -50,6 +53,8 @@ export interface Conversation<Plan> extends Assignment {
   readonly confinement: Confinement | undefined;
   /** Reads an answer, or says what is wrong with it. */
   accept(result: ExecutionResult): CheckedAnswer<Plan>;
+  /** Asks the user the questions that `accept` has returned, and returns the next message. */
+  ask?(questions: readonly string[]): Promise<string>;
   onEvent(event: PlanningEvent): void;
 }
 
@@ -68,8 +73,10 @@ export async function askPlanner<Plan>(
     limitMs: timeoutMs,
     show: (reason) => reason !== undefined && onEvent({ type: 'output', text: `${reason}\n` }),
   });
-  let state: CallState = { attempt: 1, errors: [], saved: {}, timeoutMs, usage: undefined };
+  let state: CallState = { attempt: 1, message: conversation.message, saved: {}, timeoutMs, usage: undefined };
   let said = '';
+  let rejections = 0;
+  let history = conversation.message;
   for (;;) {
     const execution = executionOf(conversation, state);
     const call = () => guardSubmodules(checkout, confinement, () => executor.execute(execution));
@@ -81,16 +88,34 @@ export async function askPlanner<Plan>(
     }
     const checked = accept(result);
     if ('plan' in checked) return { plan: checked.plan, usage };
+    if ('objection' in checked) {
+      const message = `the planner wrote no ${noun}${quote('It said', checked.objection)}`;
+      throw new SwarmError('PLANNING_FAILED', message, present({ usage }));
+    }
+    state = {
+      ...state,
+      attempt: state.attempt + 1,
+      timeoutMs: Math.max(1, state.timeoutMs - result.durationMs),
+      usage,
+    };
+    if ('questions' in checked) {
+      invariant(conversation.ask !== undefined, 'questions are accepted only if someone can answer');
+      const followUp = await conversation.ask(checked.questions);
+      history = `${history}\n\n${followUp}`;
+      state = { ...state, followUp, message: history };
+      continue;
+    }
+    rejections += 1;
     const errors = checked.errors.map(plain);
     // The first refusal has the reason; later ones refer to it.
     said = checked.said === undefined ? '' : said || checked.said.trim();
-    if (state.attempt === MAX_CALLS) {
+    if (rejections === MAX_CALLS) {
       const message = `the planner gave no valid ${noun} in ${MAX_CALLS} attempts: ${errors.join('; ')}${quote('It said', said)}`;
       throw new SwarmError('PLANNING_FAILED', message, { errors, ...present({ usage }) });
     }
     onEvent({ type: 'rejected', errors });
-    const remainingMs = Math.max(1, state.timeoutMs - result.durationMs);
-    state = { ...state, attempt: state.attempt + 1, errors, timeoutMs: remainingMs, usage };
+    const followUp = rejectionMessage(noun, errors);
+    state = { ...state, followUp, message: `${history}\n\n${followUp}` };
   }
 }
 
@@ -101,8 +126,10 @@ export function totalOf(one: Usage | undefined, other: Usage | undefined): Usage
 
 interface CallState {
   readonly attempt: number;
-  /** Why the previous answer was rejected. */
-  readonly errors: readonly string[];
+  /** The reply to the previous answer. */
+  readonly followUp?: string;
+  /** An executor that cannot continue its conversation starts again with this. */
+  readonly message: string;
   /** Where the executor has left the conversation. */
   readonly saved: { turn?: SavedTurn };
   readonly timeoutMs: Millis;
@@ -110,28 +137,13 @@ interface CallState {
 }
 
 function executionOf(
-  {
-    agent,
-    checkout,
-    confinement,
-    cwd,
-    environment,
-    message,
-    noun,
-    onEvent,
-    rules,
-    schema,
-    signal,
-  }: Conversation<unknown>,
-  { attempt, errors, saved, timeoutMs, usage: spent = NO_USAGE }: CallState,
+  { agent, checkout, confinement, cwd, environment, onEvent, rules, schema, signal, textFormat }: Conversation<unknown>,
+  { attempt, followUp, message, saved, timeoutMs, usage: spent = NO_USAGE }: CallState,
 ): Execution {
-  const followUp = errors.length === 0 ? undefined : rejectionMessage(noun, errors);
-  // An executor that cannot continue its conversation starts again with this.
-  const whole = followUp === undefined ? message : `${message}\n\n${followUp}`;
   const env = { ...planningMark(checkout.place), RAFT_PLAN_ATTEMPT: String(attempt) };
   const variables = taskEnvironment({ env }, environment, checkout);
   return {
-    ...consultationOf(agent, { checkout, cwd, variables, rules, message: whole, schema }),
+    ...consultationOf(agent, { checkout, cwd, variables, rules, message, schema, ...present({ textFormat }) }),
     ...present({ followUp, sandbox: confinement?.policyIn(checkout.path) }),
     taskId: 'plan',
     title: 'Plan',

@@ -9,7 +9,7 @@ import { stagesOf } from '../host/plan.ts';
 import type { Choice } from './detect/choice.ts';
 import { detectClient } from './detect/client.ts';
 import { executorOf } from './executor-choice.ts';
-import type { GoalPlan, PlanDraft } from './goal-plan.ts';
+import type { GoalPlan, GoalSummary, PlanDraft } from './goal-plan.ts';
 import { plannedTasks } from './plan-file.ts';
 
 /**
@@ -23,7 +23,7 @@ export async function readPlan(
   { cwd, environment, warn }: Pick<RunContext, 'cwd' | 'environment' | 'warn'>,
 ): Promise<GoalPlan> {
   const project = (await loadProjectFile({ cwd, environment }))?.keys ?? {};
-  const { defaults, executor, into, pr, tasks, warnings } = parseTaskFile(name, text, { project });
+  const { defaults, executor, into, pr, runGoal, tasks, warnings } = parseTaskFile(name, text, { project });
   for (const warning of warnings) warn(warning);
   const choiceOf = (what: Choice['what'], value: string | null): Choice =>
     [...earlier, projectChoice(what, project)].find((one) => one?.what === what && one.value === value) ?? {
@@ -34,12 +34,22 @@ export async function readPlan(
   const client = executor === undefined ? await detectClient(environment) : choiceOf('client', executor);
   return {
     goal: defaults.goal ?? '',
+    ...summaryOf(runGoal),
     text,
     tasks: plannedTasks(text),
     stages: stagesOf(tasks),
     executor: executorOf(client) ?? null,
     choices: [client, choiceOf('setup', defaults.setup ?? null), choiceOf('verify', defaults.verify ?? null)],
     ...present({ into, planner, pr, specification, usage }),
+  };
+}
+
+/** Without empty lists. */
+export function summaryOf({ assumptions = [], criteria = [], title }: GoalSummary = {}): GoalSummary {
+  return {
+    ...present({ title }),
+    ...(criteria.length > 0 && { criteria }),
+    ...(assumptions.length > 0 && { assumptions }),
   };
 }
 

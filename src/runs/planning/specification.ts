@@ -5,8 +5,9 @@ import { addAbortSignal } from 'node:stream';
 import { decode } from '../../integrations/import/source.ts';
 import { isCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { MAX_GOAL_CHARS } from '../../protocol/limits.ts';
-import { clip } from '../../protocol/text.ts';
+import { clip, shortened } from '../../protocol/text.ts';
 import type { GoalRequest } from './goal-plan.ts';
+import type { Reply } from './messages.ts';
 
 /** About 64,000 tokens, which leaves most of a model's context for the repository. */
 export const MAX_SPECIFICATION_BYTES = 256 * 1024;
@@ -28,13 +29,29 @@ export async function readObjective(request: GoalRequest, cwd: string): Promise<
     ...(from !== undefined && (goal ?? '').trim() === '' ? [] : [checkedText(goal, 'goal')]),
     ...(from === undefined ? [] : [await readSpecification(from, request, cwd)]),
   ];
-  const whole = parts.join('\n\n');
-  if (whole.length <= MAX_GOAL_CHARS) return { goal: whole };
-  const notice = '[This is the start of a longer specification. Each task contains the parts that concern it.]';
-  return { goal: `${clip(whole, EXCERPT_CHARS).trimEnd()}\n\n${notice}`, specification: whole };
+  return objectiveOf(parts.join('\n\n'));
 }
 
-const EXAMPLES = { goal: 'Move all date handling to Temporal', revision: 'Split the first task in two' };
+/** `request` with the answered questions, which so reach every agent. @throws SwarmError as `checkedText` */
+export function withReplies(request: string, replies: readonly Reply[]): Objective {
+  const answered = replies
+    .filter(({ answer }) => answer !== '')
+    .map(
+      ({ answer, question }) =>
+        `\n\nThe planner asked: ${question}\nThe user answered: ${checkedText(answer, 'answer')}`,
+    );
+  return objectiveOf(request, answered.join(''));
+}
+
+function objectiveOf(request: string, answers = ''): Objective {
+  const whole = `${request}${answers}`;
+  if (whole.length <= MAX_GOAL_CHARS) return { goal: whole };
+  const notice = '[This is the start of a longer specification. Each task contains the parts that concern it.]';
+  const goal = `${clip(request, EXCERPT_CHARS).trimEnd()}\n\n${notice}${answers}`;
+  return { goal: shortened(goal, MAX_GOAL_CHARS), specification: whole };
+}
+
+const EXAMPLES = { goal: 'Move all date handling to Temporal', revision: 'Split the first task in two', answer: 'Yes' };
 
 /** `text` without surrounding whitespace. @throws SwarmError BAD_INPUT if it is empty, too long or not text. */
 export function checkedText(text: string | undefined, what: keyof typeof EXAMPLES): string {

@@ -63,17 +63,19 @@ test("Claude Code: only reads, obeys the project's deny rules, and corrects its 
   const bench = clonedRepository();
   const api = await withClaudeCode(bench, [
     wants(use('Read', { file_path: 'price.txt' }), use('Read', { file_path: 'secret.txt' })),
+    wants(use('StructuredOutput', { questions: ['Which colour?'], tasks: [] })),
     wants(use('StructuredOutput', INVALID)),
-    wants(use('StructuredOutput', PLAN)),
+    wants(use('StructuredOutput', { ...PLAN, criteria: [{ id: 'costs', text: 'It is 12.', coveredBy: ['price'] }] })),
   ]);
   const before = bench.state();
-  const plan = await draftPlan({ goal: 'Sell roses' }, bench.context());
-  expect(plan).toMatchObject({ ...PLAN, executor: 'claude-code', usage: { outputTokens: 15 } });
+  const plan = await draftPlan({ goal: 'Sell roses', ask: async () => ['Crimson'], sandbox: 'off' }, bench.context());
+  expect(plan.text).toMatch(/id: costs.*\ntester: false\n/s);
+  expect(plan).toMatchObject({ ...PLAN, executor: 'claude-code', usage: { outputTokens: 20 } });
   expect(plan.usage?.costMicros).toBeGreaterThan(0);
   const last = JSON.stringify(api.requests.at(-1)?.body);
   const tools = toolsIn(last).filter((name) => name !== 'DeferredToolPlaceholder');
   expect(tools.toSorted()).toEqual(['Glob', 'Grep', 'Read', 'StructuredOutput']);
-  expect(last).toMatch(/price: 10.*Your answer was rejected.*`nothing`/);
+  expect(last).toMatch(/price: 10.*Crimson.*Your answer was rejected.*`nothing`/);
   expect(last.match(/Sell roses/g)).toHaveLength(1);
   expect(last).not.toContain('the margin');
   expect([readdirSync(bench.out), bench.state()]).toEqual([[], before]);

@@ -64,6 +64,22 @@ test('Ctrl-C at the question keeps the plan, and says how to run it', async () =
   expect(repository.git('branch', '--list', 'raft/*')).toBe('');
 });
 
+test('the planner asks first, and its criteria are shown before the run', async () => {
+  const criteria = [{ id: 'exists', text: 'ls shows \u001B[8mfirst.txt.' }];
+  const planned = { title: 'Files', criteria, assumptions: ['UTF-8.'], tasks: [{ id: 'first', prompt: 'Write.' }] };
+  const { answer, plan, planText } = openTerminal('--force --verify true --no-tester', {
+    prepare({ project }) {
+      project.write('plan.json', JSON.stringify({ questions: ['How many?', 'Which encoding?'] }));
+      project.write('revised.json', JSON.stringify(planned));
+    },
+  });
+  await answer(/How many\?/, 'add a third\r');
+  await answer(/Which encoding\?/, '\r');
+  await answer(/title +Files.*exists: ls shows first.*- UTF-8.*tester +none.*Run this plan\?/s, 'q\r');
+  await plan.ended;
+  expect(planText()).toMatch(/The user answered: add a third.*\ntester: false\n/s);
+});
+
 test('the detected client is shown, and is not a warning', async () => {
   const { answer, plan, screen } = openTerminal('--force --no-review --verify true', {
     client: { RAFT_MANAGER_CLAUDE: 'true' },

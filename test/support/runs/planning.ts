@@ -32,7 +32,7 @@ export class PlanningBench {
 
   /** A request whose planner runs `script`, and then prints the answer of its attempt, or else the last one. */
   request(answers: readonly unknown[], script = '') {
-    for (const attempt of [1, 2, 3]) {
+    for (const attempt of [1, 2, 3, 4]) {
       const answer = answers[attempt - 1] ?? answers.at(-1);
       write(this.out, { [`answer-${attempt}`]: typeof answer === 'string' ? answer : JSON.stringify(answer) });
     }

@@ -1,0 +1,113 @@
+/** Reads the answer to a goal: a plan that says what success is, questions, or an objection. */
+import * as z from 'zod';
+import {
+  ANSWER_VALUES,
+  type AnsweredTask,
+  findAnswer,
+  issueTexts,
+  MAX_ANSWER_CHARS,
+  PLAN_SCHEMA,
+  readAnswer,
+  TOO_LONG,
+} from '../../attempt/goal/planner-answer.ts';
+import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
+import { present } from '../../protocol/present.ts';
+import { quoted } from '../../task-file/problems.ts';
+import type { GoalSummary } from './goal-plan.ts';
+import type { CheckedAnswer } from './planner.ts';
+
+/** More would be an interview. */
+export const MAX_QUESTIONS = 3;
+const MAX_QUESTION_CHARS = 1_000;
+
+/** One of them marks an object in a message as the answer. */
+const ANSWER_KEYS = ['tasks', 'questions', 'objection'];
+const CANNOT_ASK = 'no one can answer questions now; plan with the likeliest answers, and list them in "assumptions"';
+
+const STRING = { type: 'string' };
+const STRINGS = { type: 'array', items: STRING };
+
+function objectSchema(properties: object, required = Object.keys(properties)): JsonSchema {
+  return { type: 'object', additionalProperties: false, required, properties };
+}
+
+/** For structured output. Only `tasks` is required, except by Codex, whose strict mode has no optional properties. */
+export function goalSchema(executor: string, { mayAsk }: { readonly mayAsk: boolean }): JsonSchema {
+  const properties = {
+    title: STRING,
+    criteria: { type: 'array', items: objectSchema({ id: STRING, text: STRING, coveredBy: STRINGS }) },
+    assumptions: STRINGS,
+    ...PLAN_SCHEMA.properties,
+    ...(mayAsk && { questions: STRINGS }),
+    objection: STRING,
+  };
+  return objectSchema(properties, executor === 'codex' ? undefined : ['tasks']);
+}
+
+const { id, text } = ANSWER_VALUES;
+const listOf = <Item>(item: z.ZodType<Item>) => z.array(item, 'must be a list');
+const optionalText = z.preprocess(
+  (value) => (typeof value === 'string' ? value.trim() || null : value),
+  text.nullish(),
+);
+const criterionShape = {
+  id,
+  text,
+  coveredBy: listOf(id).min(1, 'is empty; a task must achieve the criterion').nullish(),
+};
+const answerShape = {
+  tasks: z.unknown().optional(),
+  title: optionalText,
+  criteria: listOf(z.strictObject(criterionShape, 'must be an object with "id" and "text"')).nullish(),
+  assumptions: listOf(text).nullish(),
+  questions: listOf(text.max(MAX_QUESTION_CHARS, `has more than ${MAX_QUESTION_CHARS} characters`))
+    .max(MAX_QUESTIONS, `has more than ${MAX_QUESTIONS} questions`)
+    .nullish(),
+  objection: optionalText,
+};
+const answerSchema = z.strictObject(answerShape, 'must be an object such as {"tasks": [...]}');
+
+/** The task file's reader has yet to check ids and lengths. */
+interface AnsweredPlan extends GoalSummary {
+  readonly tasks: readonly AnsweredTask[];
+}
+
+/** `commandIds`: the tasks that the user has added, which may also cover a criterion. */
+export function readGoalAnswer(
+  { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
+  { commandIds, mayAsk }: { readonly commandIds: readonly string[]; readonly mayAsk: boolean },
+): CheckedAnswer<AnsweredPlan> {
+  const candidates =
+    structured === undefined ? ANSWER_KEYS.map((key) => findAnswer(output, key)) : [{ value: structured }];
+  const found = candidates.find((candidate) => 'value' in candidate);
+  const { data, error } = answerSchema.safeParse(found === undefined ? {} : found.value);
+  if (data === undefined)
+    return { errors: issueTexts(error, { answer: Object.keys(answerShape), item: Object.keys(criterionShape) }) };
+  if (JSON.stringify(data).length > MAX_ANSWER_CHARS) return { errors: [TOO_LONG] };
+  const { objection, questions, tasks } = data;
+  const hasTasks = Array.isArray(tasks) && tasks.length > 0;
+  if (questions?.length && mayAsk) return { questions };
+  if (objection && !hasTasks) return { objection };
+  if (questions?.length && !hasTasks) return { errors: [CANNOT_ASK], said: questions.join(' ') };
+  const answer = readAnswer({ output, structured: found && { tasks } });
+  return 'errors' in answer ? answer : checkPlan({ ...data, tasks: answer.tasks }, commandIds);
+}
+
+function checkPlan(
+  { assumptions, criteria, objection, tasks, title }: z.output<typeof answerSchema> & Pick<AnsweredPlan, 'tasks'>,
+  commandIds: readonly string[],
+): CheckedAnswer<AnsweredPlan> {
+  const known = new Set([...commandIds, ...tasks.map((task) => task.id)]);
+  const errors = (criteria ?? []).flatMap(({ coveredBy }, at) => {
+    const unknown = coveredBy?.find((taskId) => !known.has(taskId));
+    return unknown === undefined ? [] : `criteria[${at}].coveredBy names ${quoted(unknown)}, which is not a task`;
+  });
+  if (objection) errors.push('"objection" excludes tasks; if the goal can be reached, move it to "assumptions"');
+  if (errors.length > 0) return { errors };
+  const summary = present({
+    title: title ?? undefined,
+    criteria: criteria?.map(({ coveredBy: _coveredBy, ...criterion }) => criterion),
+    assumptions: assumptions ?? undefined,
+  });
+  return { plan: { ...summary, tasks } };
+}

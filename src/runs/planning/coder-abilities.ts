@@ -1,0 +1,47 @@
+/** Tells the planner what the agents of its tasks may do. */
+import type { AgentDefinition } from '../../agents/definition.ts';
+import { loadAgentFile } from '../../agents/load.ts';
+import { WORKTREE_AGENT } from '../../agents/places.ts';
+import { hasShell } from '../../executors/denials.ts';
+import { confinesUnderAuto } from '../../executors/port.ts';
+import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
+import { asData } from '../../protocol/text.ts';
+import { sandboxProblem } from '../../sandbox/availability.ts';
+import type { TaskDefaults } from '../../task-file/fields.ts';
+import type { RunContext } from '../context.ts';
+
+interface Coders extends Pick<RunContext, 'cwd' | 'environment'> {
+  readonly agentFile: readonly string[] | undefined;
+  readonly executor: string;
+  readonly defaults: TaskDefaults;
+}
+
+/** One paragraph. @throws SwarmError BAD_INPUT if an agent file is invalid. */
+export async function coderAbilities(coders: Coders): Promise<string> {
+  const { agentFile = [WORKTREE_AGENT], defaults } = coders;
+  const shells = await Promise.all(agentFile.map(async (file) => shellText(await loadAgentFile(file), coders)));
+  const held = [
+    ...(defaults.testChanges === 'allow' ? [] : ['removes, skips or contradicts existing tests']),
+    ...(defaults.checkChanges === 'allow' ? [] : ['loosens or suppresses other checks']),
+  ];
+  return [
+    `A coding agent ${[...new Set(shells)].join('. Another ')}.`,
+    'Its work is committed and merged for it. It can ask the user a question or report that it is blocked, which stops its task until someone responds.',
+    ...(held.length === 0
+      ? []
+      : [`Work that ${held.join(', or ')} is held for approval; if the goal needs that, say why in the prompt.`]),
+  ].join(' ');
+}
+
+async function shellText(agent: AgentDefinition, { cwd, defaults, environment, executor }: Coders): Promise<string> {
+  const mode = sandboxModeOf(defaults, agent);
+  const hosts = defaults.sandboxHosts?.length ? ` and ${asData(defaults.sandboxHosts)}` : '';
+  const sandbox = `in a sandbox: it can install packages into its worktree, but not globally, cannot use Docker, and reaches only package registries${hosts}`;
+  if (!confinesUnderAuto(executor))
+    return `is the user's own program, and runs ${mode === 'strict' ? sandbox : 'without a sandbox'}`;
+  if (!hasShell({ agent })) return 'has no shell, so it cannot install packages or run generators';
+  if (mode !== 'off' && decideUnasked(agent, cwd).unasked && (await sandboxProblem(environment)) === undefined)
+    return `can run any command ${sandbox}`;
+  const tools = agent.tools.allowed === undefined ? 'what its client permits' : asData(agent.tools.allowed);
+  return `may run the verification command, and use ${tools}. Beyond that, do not count on it to install packages, run generators or use the network`;
+}
