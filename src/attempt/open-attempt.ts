@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { withinHardBudget } from '../executors/hard-budget.ts';
 import { outlastingOutages } from '../executors/model-outage.ts';
 import { outlastingStalls } from '../executors/stall.ts';
-import type { RunPlace } from '../git/place.ts';
+import type { RunPlace, Worktree } from '../git/place.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
 import { type Measure, unmeasured, withTimeline } from '../merge-queue/measure.ts';
@@ -135,7 +135,7 @@ export function attemptEnvironment(
   { claim }: TaskLease,
   host: AttemptHost,
   task: Pick<WorktreeTask, 'attempts' | 'env' | 'envFrom'>,
-  worktree: TaskWorktree | undefined,
+  worktree: Worktree | undefined,
 ): Record<string, string> {
   return {
     ...taskEnvironment(task, host.environment, worktree),
@@ -147,7 +147,8 @@ export function attemptEnvironment(
   };
 }
 
-function checkedTaskOf(task: WorktreeTask): CheckedTask {
+/** The task as the merge queue knows it. */
+export function checkedTaskOf(task: WorktreeTask): CheckedTask {
   const { attempts, env, envFrom, id: taskId, worktree } = task;
   return { taskId, attempts, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(task) };
 }
@@ -204,15 +205,12 @@ function reviewerOf(attempt: Omit<Attempt, 'reviewer'>, task: WorktreeTask): Rev
   });
 }
 
-async function openTaskWorktree(
-  lease: TaskLease,
-  host: AttemptHost,
-  task: WorktreeTask,
-  merger: Merger,
-): Promise<TaskWorktree> {
-  const { claimant, confinement, workspace: cwd, worktrees } = host;
-  const { base, remote, run } = task.worktree;
-  const { signal } = lease;
+/** This machine's repository, which has the task's base afterwards, and the directory of its worktrees. */
+export async function locateClone(
+  { workspace: cwd, worktrees }: AttemptHost,
+  { base, remote, run }: WorktreeSpec,
+  signal: AbortSignal,
+): Promise<Pick<RunPlace, 'repository' | 'root'>> {
   if (remote !== undefined) {
     // This machine may not have the base commit yet.
     const clone = { repository: await findRepository(cwd), root: cwd, run };
@@ -220,9 +218,22 @@ async function openTaskWorktree(
     await fetchCommits(clone, [base], { remote, signal });
   }
   const { repository, root } = await checkWorktrees(cwd, { base, worktrees });
+  return { repository, root };
+}
+
+async function openTaskWorktree(
+  lease: TaskLease,
+  host: AttemptHost,
+  task: WorktreeTask,
+  merger: Merger,
+): Promise<TaskWorktree> {
+  const { claimant, confinement } = host;
+  const { remote } = task.worktree;
+  const { signal } = lease;
+  const clone = await locateClone(host, task.worktree, signal);
   // Another process of the claim may have had the lock, completed the task, and removed its worktree.
   const onLocked = claimant && (() => lease.task());
-  const worktree = await openWorktree(await merger.open({ repository, root }), bareId(task.id), { onLocked, signal });
+  const worktree = await openWorktree(await merger.open(clone), bareId(task.id), { onLocked, signal });
   try {
     if (!worktree.isNew) requireSpace(worktree);
     // An earlier attempt may have been killed while its agent worked.

@@ -5,13 +5,13 @@ import { levelOf } from '../tasks/commands/level.ts';
 import type { TaskLease } from './port.ts';
 
 /**
- * Shows why an attempt waits for its model; undefined: it no longer does. A log whose level cannot store the reason gets it
+ * Shows why an attempt waits; undefined: it no longer does. A log whose level cannot store the reason gets it
  * as output. Only for display, so a failure is ignored.
  */
 export async function showDelay(
   lease: Pick<TaskLease, 'claim' | 'level' | 'showProgress'>,
   log: CommandLog,
-  { phase, reason }: { readonly phase: 'review' | 'working'; readonly reason: string | undefined },
+  { phase, reason }: { readonly phase: 'review' | 'setup' | 'working'; readonly reason: string | undefined },
 ): Promise<void> {
   const command = { kind: 'report-phase', ...lease.claim, phase, ...present({ waitsFor: reason }) } as const;
   await tolerate(async () => {

@@ -17,6 +17,18 @@ export interface TaskHistory {
   earlier(): Uint8Array | undefined;
 }
 
+/** A history that also passes each entry to `onEntry`. */
+export function withHistoryListener(history: TaskHistory | undefined, onEntry: TaskHistory['record']): TaskHistory {
+  return {
+    record(entry) {
+      history?.record(entry);
+      onEntry(entry);
+    },
+    keep: (state) => history?.keep(state),
+    earlier: () => history?.earlier(),
+  };
+}
+
 /** The entry for a message; none if it is blank. */
 export function textEntries(type: 'text' | 'notice', text: string): readonly WorkEntry[] {
   return text.trim() === '' ? [] : [{ type, text: text.trim() }];

@@ -3,7 +3,7 @@ import { OutageWait, type OutageWaitOptions } from '../node/outage-wait.ts';
 import type { Outage } from '../protocol/outage.ts';
 import { FAILED } from './failures.ts';
 import { afterSpending, joinedResult } from './further-call.ts';
-import type { TaskHistory } from './history.ts';
+import { withHistoryListener } from './history.ts';
 import type { Execution, ExecutionResult, Executor } from './port.ts';
 
 const OUTAGE_CODES: readonly unknown[] = [FAILED.OVERLOADED.code, FAILED.MODEL_TIMEOUT.code, FAILED.UNREACHABLE.code];
@@ -29,7 +29,8 @@ export function outlastingOutages(
       let ending: Promise<unknown> = Promise.resolve();
       let repetitions = 0;
       // Clients report errors as text and as turns, but only a model that responds can call a tool.
-      const history = watchToolCalls(execution.history, () => {
+      const history = withHistoryListener(execution.history, ({ type }) => {
+        if (type !== 'tool-call') return;
         if (execution.consultation !== undefined && repetitions > MAX_CONSULTATION_RECOVERIES) return;
         ending = Promise.all([ending, wait.end()]);
       });
@@ -59,15 +60,4 @@ async function callOnce(executor: Pick<Executor, 'execute'>, execution: Executio
   });
   if (result.outcome !== 'timed-out' || retryNotice === undefined) return result;
   return { ...result, outcome: 'failed', reason: retryNotice, ...FAILED.MODEL_TIMEOUT };
-}
-
-function watchToolCalls(history: TaskHistory | undefined, onToolCall: () => void): TaskHistory {
-  return {
-    record(entry) {
-      history?.record(entry);
-      if (entry.type === 'tool-call') onToolCall();
-    },
-    keep: (state) => history?.keep(state),
-    earlier: () => history?.earlier(),
-  };
 }

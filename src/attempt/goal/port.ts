@@ -1,4 +1,5 @@
 /** What distinguishes the attempts of a tester and of a planner. */
+import type { WorkEntry } from '../../executors/history.ts';
 import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
 import type { RunGoal } from '../../tasks/goal/goal.ts';
 import type { TaskRecord } from '../../tasks/task/task.ts';
@@ -19,6 +20,17 @@ export interface RoleQuestion {
   readonly rules: readonly string[];
   readonly message: string;
   readonly schema: JsonSchema;
-  /** The end of the attempt, or the errors that the agent must correct. */
-  read(answer: ExecutionResult): Completed | Failed | { readonly errors: readonly string[] };
+  /** See `Execution.consultation`. */
+  readonly textFormat?: string;
+  /** Added to the agent's environment. */
+  readonly variables?: Readonly<Record<string, string>>;
+  /** Receives each step of the agent. */
+  onEntry?(entry: WorkEntry): void;
+  /**
+   * The end of the attempt, or the errors that the agent must correct. `fallback` ends it if no correction is left.
+   * `modified`: the tracked files that the agent has changed. They are restored before a correction.
+   */
+  read(
+    answer: ExecutionResult & { readonly modified?: readonly string[] },
+  ): Completed | Failed | { readonly errors: readonly string[]; readonly fallback?: Failed };
 }

@@ -81,7 +81,7 @@ export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<Ex
 }
 
 /** The repository's files that an `exec:` command line may name. A task must not be reviewed by a script it has edited. */
-function filesNamedIn(executor: string, { directory = '' }: WorktreeSpec): readonly string[] {
+export function filesNamedIn(executor: string, { directory = '' }: WorktreeSpec): readonly string[] {
   const words = executor.startsWith('exec:') ? splitWords(executor.slice('exec:'.length)) : [];
   return words
     .map((word) => word.replace(/^-[^=]*=/, '').replace(/^\{folder\}\//, ''))

@@ -56,9 +56,9 @@ export function readVerdict(
   { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
   id: string,
 ): Verdict | { readonly error: string } {
-  const [, marked, ...more] = `\n${output}`.split(`\n${markerOf(id)}`);
-  if (more.length > 0) return { error: 'its answer has several verdicts' };
-  const given = [...(structured === undefined ? [] : [structured]), ...(marked === undefined ? [] : [parse(marked)])];
+  const marked = markedValues(output, id);
+  if (marked.length > 1) return { error: 'its answer has several verdicts' };
+  const given = [...(structured === undefined ? [] : [structured]), ...marked];
   const [first, second] = given.map(validate);
   if (first === undefined) {
     return { error: output.trim() === '' ? 'its answer is empty' : 'its answer is not in the required format' };
@@ -66,6 +66,14 @@ export function readVerdict(
   if (second === undefined || 'error' in first) return first;
   if ('error' in second) return second;
   return first.verdict === second.verdict ? first : { error: 'its answer has two different verdicts' };
+}
+
+/** What follows each marker of `id` at the start of a line; undefined where that is not JSON. */
+export function markedValues(output: string, id: string): readonly unknown[] {
+  return `\n${output}`
+    .split(`\n${markerOf(id)}`)
+    .slice(1)
+    .map(parse);
 }
 
 /** Undefined unless `text` is one JSON value. The end of a code block may follow it. */

@@ -1,5 +1,5 @@
 /** The sandbox of a worker's executor. */
-import { confinesUnderAuto } from '../../executors/port.ts';
+import { confinesUnderAuto, type Executor } from '../../executors/port.ts';
 import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { taskPolicy } from '../../executors/trust/task-confinement.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
@@ -17,7 +17,9 @@ export interface AttemptSandbox {
   release(): Promise<void>;
 }
 
-type Settings = Pick<AttemptOptions, 'definition' | 'environment' | 'executor' | 'swarmRoot' | 'workspace'>;
+type Settings = Pick<AttemptOptions, 'definition' | 'environment' | 'swarmRoot' | 'workspace'> & {
+  readonly executor: Pick<Executor, 'name'>;
+};
 
 /**
  * The sandbox of an attempt that works in `root`. Undefined if its mode is `off`, or `auto` where no sandbox can run

@@ -19,7 +19,9 @@ export function spareDemand(machine: TaskMachine, { runId, spec }: TaskRecord): 
   const agents = [...machine.instances.values()]
     .filter((instance) => instance.runKey === runKey && instance.capabilities.includes(WORKTREE_WORK))
     .reduce((sum, { capacity }) => sum + capacity, 0);
-  const tasks = [...machine.tasks.values()].filter((task) => task.spec.worktree?.run === spec.worktree?.run);
+  const tasks = [...machine.tasks.values()].filter(
+    (task) => task.spec.worktree?.run === spec.worktree?.run && task.spec.role === undefined,
+  );
   const leased = tasks.filter((task) => leaseOf(task) !== undefined);
   const unstarted = tasks.filter(({ attempts, phase }) => phase.state === 'queued' && attempts === 0);
   const starting = leased.filter((task) => task.attempts === 1 && workPhaseOf(task) === 'setup');

@@ -29,6 +29,7 @@ import type { TaskWorktree } from '../../worktree/worktree.ts';
 import { untrackedFollowUpOf } from '../comments.ts';
 import { parkIfStopped } from '../delivery/stops.ts';
 import { AttemptDriver } from '../driver.ts';
+import { runRole } from '../goal/role-attempt.ts';
 import { attemptEnvironment, beginAttempt, type OpenedAttempt, openAttempt } from '../open-attempt.ts';
 import type { AttemptOutcome, Failed } from '../outcome.ts';
 import type { AttemptHost } from '../port.ts';
@@ -77,7 +78,7 @@ class WorkerAttempt {
       fence,
       key: variables().SWARM_ID,
       agent,
-      executor: executor.name,
+      executor: record.spec.role?.executor ?? executor.name,
     });
     this.#options = options;
     this.#record = record;
@@ -136,8 +137,21 @@ class WorkerAttempt {
     const { hooks } = this.#options;
     const refused = await this.#refusal();
     if (refused !== undefined) return refused;
-    const { env, envFrom, worktree } = this.#record.spec;
+    const { env, envFrom, role, worktree } = this.#record.spec;
     const task = worktree && { ...toDetail(this.#record), env, worktree, ...present({ envFrom }) };
+    if (role !== undefined && task !== undefined) {
+      const attempt = {
+        options: this.#options,
+        host: this.#host,
+        lease: this.#lease,
+        record: this.#record,
+        role,
+        task,
+      };
+      return this.#finish(
+        runRole({ ...attempt, execution: this.#execution([]), supervise: (one) => this.#supervised(one) }),
+      );
+    }
     this.#attempt = task && (await openAttempt(this.#lease, this.#host, task));
     this.#sandbox = await openSandbox(this.#options, this.#record.spec, this.#worktree?.path);
     const { pre: before, post: after } = this.#options.definition.hooks;
@@ -151,11 +165,12 @@ class WorkerAttempt {
       if (this.#lease.signal.aborted) return this.#aborted();
       return failed(`pre hook: ${pre.reason ?? pre.outcome}`, present({ exitCode: pre.exitCode }));
     }
-    return this.#workAndRunPostHook();
+    return this.#finish(this.#work());
   }
 
-  async #workAndRunPostHook(): Promise<AttemptOutcome> {
-    const outcome = await this.#work().catch((error: unknown) => this.#onFullDisk(error) ?? outcomeOfError(error));
+  /** Waits for the work, and runs the post hook. */
+  async #finish(work: Promise<AttemptOutcome>): Promise<AttemptOutcome> {
+    const outcome = await work.catch((error: unknown) => this.#onFullDisk(error) ?? outcomeOfError(error));
     await this.#lease.close(outcome.output ?? '');
     await this.#runPhase('post', outcome.kind === 'completed' ? 'true' : 'false');
     // An executor that was told to stop may end in any way.
@@ -168,7 +183,8 @@ class WorkerAttempt {
     const { environment, executor } = this.#options;
     const { id, spec } = this.#record;
     const impossible = executor.refuse({ id: bareId(id), run: spec.run, prompt: spec.prompt });
-    if (impossible !== undefined) return failed(impossible, { next: 'final' });
+    // A role may have another executor.
+    if (impossible !== undefined && spec.role === undefined) return failed(impossible, { next: 'final' });
     const lacking = lackingVariable(environment, spec.envFrom ?? []);
     // Another machine may have it.
     if (lacking !== undefined) return failed(lacking, { code: 'MISSING_VARIABLE' });
@@ -193,7 +209,7 @@ class WorkerAttempt {
   async #runPhase(phase: HookPhase, success?: 'true' | 'false'): Promise<HookReport | undefined> {
     const { definition, environment, hooks } = this.#options;
     const scripts = definition.hooks[phase];
-    if (hooks.kind === 'denied' || scripts.length === 0) return undefined;
+    if (hooks.kind === 'denied' || scripts.length === 0 || this.#record.spec.role !== undefined) return undefined;
     const context = success === undefined ? this.#context() : { ...this.#context(), SUCCESS: success };
     const worktree = this.#worktree;
     const inherited = inheritedEnvironment(environment);
@@ -236,31 +252,36 @@ class WorkerAttempt {
   }
 
   get #executor(): Pick<Executor, 'execute'> {
+    const executor = this.#supervised(this.#options.executor);
+    return {
+      execute: async (round) => {
+        // An earlier round may have deleted the directory.
+        const command = { ...round, cwd: this.#cwd };
+        const environment =
+          this.#worktree && (await executorEnvironment(this.#worktree, this.#host.confinement, command));
+        return executor.execute({ ...command, ...present({ environment }) });
+      },
+    };
+  }
+
+  #supervised(inner: Pick<Executor, 'execute' | 'name' | 'streams'>): Pick<Executor, 'execute'> {
     const { clock, random, session } = this.#options;
-    const watched = outlastingStalls(this.#options.executor, { clock, stallMs: this.#record.spec.stallMs });
+    const watched = outlastingStalls(inner, { clock, stallMs: this.#record.spec.stallMs });
     const patient = outlastingOutages(watched, {
       clock,
       random,
       show: (reason) => showDelay(this.#lease, session, { phase: 'working', reason }),
     });
-    const { confinement, hardBudget, transcript } = this.#host;
+    const { hardBudget, transcript } = this.#host;
     const executor = withinHardBudget(patient, hardBudget);
+    const record = (one: Execution) => transcript?.execute(executor, one) ?? executor.execute(one);
     return {
-      execute: async (round) => {
-        // An earlier round may have deleted the directory.
-        const command = { ...round, cwd: this.#cwd };
-        const environment = this.#worktree && (await executorEnvironment(this.#worktree, confinement, command));
-        const execution = { ...command, ...present({ environment }) };
-        return this.#measure(
+      execute: (execution) =>
+        this.#measure(
           'work',
-          () =>
-            this.#lease.denials.execute(
-              execution,
-              (one) => transcript?.execute(executor, one) ?? executor.execute(one),
-            ),
+          () => this.#lease.denials.execute(execution, record),
           ({ reason: error, usage }) => ({ error, usage }),
-        );
-      },
+        ),
     };
   }
 

@@ -174,10 +174,10 @@ const RESTART_INTERVAL_MS = 5_000;
 /** Time after the end of a hold from which the account has no limit. */
 const RESTART_MS = 5 * 60_000;
 
-/** Puts the account on hold that an attempt is using: its reviewer's, or its instance's. Claimants have no account. */
+/** Puts the account on hold that an attempt is using: its reviewer's, its role's or its instance's. Claimants have no account. */
 export function holdAccount({ state, at, hash, events }: Change, { lease, record }: Held, hold: AccountHold): void {
   const ofReviewer = record.stage === 'review' ? record.spec.worktree?.review?.executor : undefined;
-  const account = ofReviewer ?? state.instances.get(lease.holder)?.account;
+  const account = ofReviewer ?? record.spec.role?.executor ?? state.instances.get(lease.holder)?.account;
   if (account === undefined) return;
   for (const [name, { until }] of state.holds) if (until + RESTART_MS < at) state.holds.delete(name);
   const known = state.holds.get(account);

@@ -71,8 +71,26 @@ export async function executorEnvironment(
   return isolate(worktree, command, { layer: await pythonLayer(worktree, command), role: 'executor' });
 }
 
+/**
+ * The environment of the tester: as for `verify`, no search path leads into another checkout. Its `PATH` has directories
+ * of the worktree only if the whole client is confined.
+ *
+ * @throws as `pythonLayer`.
+ */
+export async function testerEnvironment(
+  worktree: Worktree,
+  confinement: Confinement | undefined,
+  command: Command,
+): Promise<Variables> {
+  const layer = await pythonLayer(worktree, {
+    ...command,
+    environment: confinement?.environment ?? command.environment,
+  });
+  return isolate(worktree, command, { layer, role: confinement === undefined ? 'tester' : 'check' });
+}
+
 /** An `executor` keeps the programs that only another checkout has: its own may be among them. */
-type Role = 'check' | 'executor';
+type Role = 'check' | 'executor' | 'tester';
 
 async function isolate(
   worktree: Worktree,
@@ -84,8 +102,9 @@ async function isolate(
     isGitWrapper(worktree, entry) ? entry : (counterpartOf(redirection, entry) ?? entry);
   const environment = { ...command.environment };
   for (const [name, value] of Object.entries(environment)) {
-    if (SEARCH_PATHS.test(name) || (name === 'PATH' && role === 'check')) {
-      environment[name] = value.split(':').map(redirect).join(':');
+    if (SEARCH_PATHS.test(name) || (name === 'PATH' && role !== 'executor')) {
+      const isKept = (entry: string): boolean => name !== 'PATH' || role === 'check' || redirect(entry) === entry;
+      environment[name] = value.split(':').filter(isKept).map(redirect).join(':');
     }
   }
   // Installers prefer these to the interpreter in `PATH`.
@@ -147,8 +166,8 @@ function foreignPrograms(redirection: Redirection, environment: Variables): read
 function targetOf({ counterpart, isLinked, path }: ForeignProgram, role: Role): string | undefined {
   const isOwnTool = OWN_TOOLS.includes(basename(path));
   if (role === 'executor') return !isOwnTool && existsSync(counterpart) ? counterpart : undefined;
-  if (isOwnTool && !existsSync(counterpart)) return path;
-  return isLinked ? counterpart : undefined;
+  if (isOwnTool && (role === 'tester' || !existsSync(counterpart))) return path;
+  return isLinked || (role === 'tester' && existsSync(counterpart)) ? counterpart : undefined;
 }
 
 function writeLaunchers(directory: string, programs: readonly ForeignProgram[], role: Role): void {

@@ -35,16 +35,21 @@ export async function withReviewCheckout<T>(
   request: Request,
   use: (opened: ReviewCheckout) => Promise<T>,
 ): Promise<T> {
-  const { commit, signal } = request;
-  const checkout = await openCheckout(place, { purpose: 'review', signal });
+  const checkout = await openCheckout(place, { purpose: 'review', signal: request.signal });
   try {
-    await makeClean(checkout, commit, { signal });
-    const restored = await restoreClientFiles(checkout, request);
-    await Promise.all([copyLocalInstructions(checkout, signal), recordMiseTrust(checkout, signal)]);
-    return await use({ checkout, restored });
+    return await use({ checkout, restored: await resetReviewCheckout(checkout, request) });
   } finally {
     checkout.release();
   }
+}
+
+/** Gives an open checkout the files that `withReviewCheckout` describes, and returns `ReviewCheckout.restored`. */
+export async function resetReviewCheckout(checkout: Worktree, request: Request): Promise<readonly string[]> {
+  const { commit, signal } = request;
+  await makeClean(checkout, commit, { signal });
+  const restored = await restoreClientFiles(checkout, request);
+  await Promise.all([copyLocalInstructions(checkout, signal), recordMiseTrust(checkout, signal)]);
+  return restored;
 }
 
 async function restoreClientFiles(

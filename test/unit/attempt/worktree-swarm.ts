@@ -11,8 +11,10 @@ import { createSwarmTools } from '../../../src/swarm/server/swarm-tools.ts';
 import { encodeEnvelope } from '../../../src/tasks/commands/codec.ts';
 import type { TaskCommand } from '../../../src/tasks/commands/command.ts';
 import { parseCommand } from '../../../src/tasks/commands/schema.ts';
+import type { RunGoal } from '../../../src/tasks/goal/goal.ts';
 import type { ReviewSpec } from '../../../src/tasks/task/evidence.ts';
 import { isSettled, PROMPT_WORK, type TaskJson, toJson, WORKTREE_WORK } from '../../../src/tasks/task/task.ts';
+import { bareId } from '../../../src/tasks/task/task-id.ts';
 import { agentOf } from '../../support/executors/execution.ts';
 import { PATH } from '../../support/shell/playground.ts';
 import { Log } from '../../support/tasks/log.ts';
@@ -38,6 +40,8 @@ interface Plan {
   readonly verifyJobs?: number;
   /** Variables of the workers besides `PATH` and `HOME`. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** With it, the tasks belong to the run `r1`. */
+  readonly goal?: RunGoal;
   /** Of the log. Default: 6. */
   readonly level?: number;
   /** Each agent works on a machine of its own, with a clone of the repository. */
@@ -53,7 +57,9 @@ export class WorktreeSwarm {
   readonly #workers = new Map<string, Worker>();
   readonly #spec: Readonly<Record<string, unknown>>;
   readonly #verifyJobs: number | undefined;
-  readonly #environment: Plan['environment'];
+  /** Of the workers. */
+  readonly environment: Record<string, string>;
+  readonly #runKey: string | undefined;
   readonly #preHook: string | undefined;
   /** The Raft term that the workers see. */
   term = 1;
@@ -72,17 +78,20 @@ export class WorktreeSwarm {
     verifyJobs,
     environment,
     preHook,
+    goal,
     ...steps
   }: Plan = {}) {
     this.#verifyJobs = verifyJobs;
-    this.#environment = environment;
+    this.#runKey = goal && 'r1';
     this.#preHook = preHook;
     this.repository = TestRepository.withFiles(files);
+    this.environment = { PATH, HOME: this.repository.folder, ...environment };
     const base = this.repository.git('rev-parse', 'HEAD');
     const remote = machines === 'one' ? {} : { remote: 'origin' };
     if (machines === 'several') this.#makeRemote();
     this.log.at = Date.now();
     this.log.ok({ kind: 'raise-level', level });
+    if (goal) this.log.ok({ kind: 'start-run', key: 'r1', name: 'r1', taken: [], plan: { settings: '{}', goal } });
     this.#spec = { run: 'r1', base, ...remote, ...steps };
     for (let agent = 1; agent <= agents; agent++) {
       const top = machines === 'one' || agent === 1 ? this.repository.top : this.#clone(agent);
@@ -110,7 +119,7 @@ export class WorktreeSwarm {
     for (const [id, script] of Object.entries(scripts)) this.scripts.set(id, script);
     for (const worker of this.#workers.values()) await worker.join();
     const tasks = Object.keys(scripts).map((id) =>
-      present({ id, prompt: `do ${id}`, worktree: this.#spec, ...specs[id] }),
+      present({ id: this.#runKey ? `r1/${id}` : id, prompt: `do ${id}`, worktree: this.#spec, ...specs[id] }),
     );
     await this.execute(parseCommand({ kind: 'submit', key: `${this.log.index}`, tasks }));
     return this.settled();
@@ -129,7 +138,9 @@ export class WorktreeSwarm {
         this.#onChange = resolve;
       });
     }
-    return Object.fromEntries([...this.log.machine.tasks.values()].map((record) => [record.id, toJson(record)]));
+    return Object.fromEntries(
+      [...this.log.machine.tasks.values()].map((record) => [bareId(record.id), toJson(record)]),
+    );
   }
 
   /** As the node of an instance does, and its coordinator. */
@@ -160,7 +171,7 @@ export class WorktreeSwarm {
       hooks: { kind: 'allowed' },
       workspace,
       verifyJobs: this.#verifyJobs,
-      environment: { PATH, HOME: this.repository.folder, ...this.#environment },
+      environment: this.environment,
       status: () => ({ term: this.term, leaderId: instanceId, role: 'leader', configuration: {}, peers: [] }) as never,
     };
     const services: InstanceServices = {
@@ -175,6 +186,7 @@ export class WorktreeSwarm {
       agent: 'coder',
       capabilities: [PROMPT_WORK, WORKTREE_WORK],
       capacity: 1,
+      runKey: this.#runKey,
     };
     return new Worker({
       ...options,

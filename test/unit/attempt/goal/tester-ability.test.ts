@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { whyTesterCannotExecute } from '../../../../src/attempt/goal/tester-ability.ts';
+import { loadRoleAgent } from '../../../../src/attempt/reviewer/agent.ts';
+import { checkRoles } from '../../../../src/runs/submit/review-preflight.ts';
+import { ownFolder, PATH } from '../../../support/shell/playground.ts';
+import { write } from '../../../support/worktree/repository.ts';
+
+/** A project with its own tester, if that has `tools`. */
+function projectWith(tools?: string) {
+  const repository = ownFolder();
+  const agent = `---\nname: tester\ndescription: writes tests\ntools: ${tools}\n---\nWrite tests.\n`;
+  write(repository, { '.git/HEAD': '', ...(tools && { '.claude/agents/tester.md': agent }) });
+  return { repository, environment: { HOME: ownFolder(), PATH } };
+}
+
+test.each([
+  { why: 'a program', choice: { executor: 'exec: sh' } },
+  { why: 'a named agent with commands', choice: { agent: 'tester' }, tools: 'Bash(node *)' },
+  { why: 'the packaged agent', reason: 'the sandbox is turned off' },
+  { why: 'an agent without a shell', tools: 'Read', reason: 'gives it no shell' },
+  { why: 'an untrusted agent of the repository', tools: 'Bash', reason: 'raft-manager trust' },
+])('the ability of $why without a sandbox', async ({ choice = {}, reason, tools }) => {
+  const setting = { ...projectWith(tools), executor: 'claude-code', sandbox: 'off' } as const;
+  expect(await whyTesterCannotExecute(choice, setting)).toEqual(reason && expect.stringContaining(reason));
+});
+
+test("a repository's tester gets no unconfined shell unless the user names it", async () => {
+  const agent = await loadRoleAgent({ name: 'tester', executor: 'claude' }, projectWith('Read, Bash, WebFetch'));
+  expect(agent).toMatchObject({ sandbox: 'auto', tools: { allowed: ['Read', 'Bash(git status)'] } });
+});
+
+test('workers that run only commands need a chosen tester, and do without the default planner', async () => {
+  const { environment, repository } = projectWith();
+  const settings = { roster: { workspace: repository, executor: 'command', nodes: [{}] } as never };
+  const goal = { criteria: [{ id: 'a', text: 'It works.' }], assumptions: [], tester: { executor: 'exec: sh' } };
+  const check = (roles: object) => checkRoles({ ...goal, ...roles }, settings, environment);
+  expect(await check({ planner: {} })).toEqual(goal);
+  await expect(check({ tester: {} })).rejects.toThrow(/cannot run a tester.*--no-tester/);
+  await expect(check({ planner: { model: 'opus' } })).rejects.toThrow('`planner: false`');
+});
