@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { replanQuestion } from '../../../../src/attempt/goal/replanner.ts';
+import { GoalLog } from '../../../support/tasks/goal-log.ts';
+
+function questionAfter(end: (log: GoalLog) => void) {
+  const log = new GoalLog();
+  log.work('done');
+  end(log);
+  const goal = log.run('r').plannedGoal ?? expect.unreachable();
+  const tasks = () => [...log.machine.tasks.values()];
+  const { message, read } = replanQuestion({ checkout: '/checkout', goal, record: log.task('r/replan'), tasks });
+  const answer = (output: string) =>
+    read({ outcome: 'completed', exitCode: 0, reason: undefined, durationMs: 0, output });
+  return { answer, message };
+}
+
+test('the planner gets the evidence of unmet criteria', () => {
+  expect(questionAfter((log) => log.check(1)).message).toContain('c1 (unmet): c1 holds\nEvidence: ran c1\n\nc2 (met)');
+});
+
+test('the planner gets the prompt, last words and concerns of a blocked task', () => {
+  const { message } = questionAfter((log) => {
+    log.add('a', {}, { prompt: 'Extend <Parser>.' });
+    log.stop('a', {
+      output: 'There is no parser.',
+      result: { status: 'blocked', summary: '', concerns: ['No tests.'] },
+    });
+  });
+  for (const text of ['a (replaceable)', 'Extend <Parser>.', 'There is no parser.', 'a: No tests.'])
+    expect(message).toContain(text);
+});
+
+test.each([
+  ['{"tasks": [], "summary": "Ask the user."}', { result: { summary: 'Ask the user.', proposed: [] } }],
+  [
+    '{"criteria": [], "tasks": [{"id": "x", "prompt": "Fix.", "acceptance": ["works"], "files": ["../out", "a.js"]}]}',
+    { result: { proposed: [{ id: 'x', prompt: 'Fix.\n\nAcceptance criteria:\n- works', files: ['a.js'] }] } },
+  ],
+  [
+    '{"tasks": [{"id": "x", "prompt": "Fix.", "verify": "true"}]}',
+    { errors: [expect.stringContaining('a planner may set only')] },
+  ],
+  ['{"tasks": [{"id": "done", "prompt": "Again."}]}', { errors: [expect.stringContaining('cannot be replaced')] }],
+  ['Nothing to do.', { errors: [expect.stringContaining('no JSON object')] }],
+])('the answer %s', (output, expected) => {
+  expect(questionAfter((log) => log.check(1)).answer(output)).toMatchObject(expected);
+});
