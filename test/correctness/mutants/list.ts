@@ -1,3 +1,4 @@
+import { GOAL_MUTANTS } from './goal.ts';
 import { MERGE_QUEUE_MUTANTS } from './merge-queue.ts';
 import type { Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node.ts';
@@ -15,6 +16,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...TASK_MUTANTS,
   ...SWARM_MUTANTS,
   ...MERGE_QUEUE_MUTANTS,
+  ...GOAL_MUTANTS,
   ...SIBLING_MUTANTS,
   ...OUTAGE_MUTANTS,
 ];

@@ -16,6 +16,7 @@ import { isUndelivered } from '../../../../src/tasks/task/note.ts';
 import { bareId } from '../../../../src/tasks/task/task-id.ts';
 import { AttemptSteps, MAX_AGENT_MS } from './attempt-steps.ts';
 import type { DelayChecks } from './delay-checks.ts';
+import { addedTask, roleAttempt } from './goal.ts';
 import type { QueueLedger } from './ledger.ts';
 import { type Effect, type PlannedTask, QUEUE } from './plan.ts';
 import type { Host, World } from './world.ts';
@@ -32,8 +33,14 @@ interface Setting {
 const RETRY_MS = 300;
 
 export function modelAttempts(setting: Setting): AttemptRunner {
+  const { host, world } = setting;
+  const run: AttemptRunner = (attempt) => {
+    if (attempt.record.spec.role === undefined) return new ModelAttempt(setting, attempt).run();
+    const readHead = async () => (await attempt.queues.logOf(QUEUE).read()).view?.head ?? world.repository.base;
+    return roleAttempt(world, host, { ...attempt, readHead });
+  };
   return (attempt) =>
-    new ModelAttempt(setting, attempt).run().catch((error: unknown): AttemptOutcome => {
+    run(attempt).catch((error: unknown): AttemptOutcome => {
       if (!attempt.signal.aborted && !hasCode(error, 'STALE_FENCE', 'STOPPED')) setting.world.fail(error);
       return attempt.signal.reason === 'stopping' ? { kind: 'handed-back', reason: '' } : { kind: 'lost' };
     });
@@ -55,7 +62,7 @@ class ModelAttempt {
 
   constructor(setting: Setting, { fence, queues, record, signal }: Parameters<AttemptRunner>[0]) {
     const { plan, repository } = setting.world;
-    const planned = plan.tasks.find(({ id }) => id === bareId(record.id));
+    const planned = plan.tasks.find(({ id }) => id === bareId(record.id)) ?? addedTask(record);
     if (planned === undefined) throw new Error(`${record.id} is not in the plan`);
     this.#setting = setting;
     this.#task = { taskId: record.id, fence };

@@ -164,7 +164,7 @@ export class QueueLedger {
       throw new Violation('Completed means merged', `the head is ${queue.head}, but ${this.#head} was decided`);
     }
     for (const record of machine.tasks.values()) {
-      if (record.spec.worktree === undefined) continue;
+      if (record.spec.worktree === undefined || record.spec.role !== undefined) continue;
       this.#checkMerged(record);
       const before = this.#submitted.get(record.id) ?? record;
       if (record.attempts > before.attempts || record.failures > before.failures || record.losses > before.losses) {

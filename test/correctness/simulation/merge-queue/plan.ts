@@ -47,6 +47,8 @@ export interface QueuePlan {
   readonly hasRepairTurns?: true;
   /** Attempts release their agents for checks, which those of level 6 do not. */
   readonly hasChecks?: true;
+  /** The run has a goal, and its planned tasks leave this many criteria unmet. */
+  readonly unmetCriteria?: number;
   /** Of each worker. */
   readonly capacities: readonly number[];
   /** Tests of `MAIN_VERIFY` that fail on the base. */

@@ -8,6 +8,7 @@ import { type TaskJson, type TaskRecord, toJson } from '../../../../src/tasks/ta
 import { bareId } from '../../../../src/tasks/task/task-id.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { Violation } from '../violation.ts';
+import { GOAL } from './goal.ts';
 import { OUTAGE_LIMIT_MS, QUEUE } from './plan.ts';
 import type { SharedLog } from './shared-log.ts';
 import type { World } from './world.ts';
@@ -36,8 +37,11 @@ export class RunHost {
   /** Starts or resumes the run, unless it was cancelled. */
   start(): void {
     const { machine } = this.#log;
-    if (!this.#log.execute({ kind: 'start-run', key: QUEUE, name: QUEUE, plan: { settings: '{}' } }).ok) return;
-    if (this.#world.plan.outages.length === 0) return;
+    const { plan, repository } = this.#world;
+    const goal = plan.unmetCriteria !== undefined && { base: repository.base, goal: GOAL };
+    if (!this.#log.execute({ kind: 'start-run', key: QUEUE, name: QUEUE, plan: { settings: '{}', ...goal } }).ok)
+      return;
+    if (plan.outages.length === 0) return;
     this.#watch = new OutageWatch({
       clock: this.#clock,
       limitMs: OUTAGE_LIMIT_MS,

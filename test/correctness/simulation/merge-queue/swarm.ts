@@ -2,8 +2,10 @@
 
 import type { Millis } from '../../../../src/protocol/ids.ts';
 import { present } from '../../../../src/protocol/present.ts';
+import { hasEnded } from '../../../../src/tasks/run/run.ts';
 import { isFinished, type TaskRecord } from '../../../../src/tasks/task/task.ts';
 import { qualifiedId } from '../../../../src/tasks/task/task-id.ts';
+import { GoalHost } from './goal-host.ts';
 import { LEASE_MS, type PlannedTask, QUEUE, SECRET_VERIFY } from './plan.ts';
 import { RunHost } from './run-host.ts';
 import { SharedLog } from './shared-log.ts';
@@ -71,6 +73,7 @@ export class QueueSwarm {
       });
     }
     for (const at of plan.capacities.keys()) this.#launch(`w${at + 1}`);
+    if (plan.unmetCriteria !== undefined) new GoalHost(this.#world, this.log, () => this.#host.start()).step();
   }
 
   #submit(tasks: readonly PlannedTask[], base: string): void {
@@ -172,7 +175,9 @@ export class QueueSwarm {
   /** A stopped run is resumed, and the decision of a cancelled one may still wait for git. */
   get isBusy(): boolean {
     const { hasWork, instances, queues, runs } = this.log.machine;
-    const isRestarting = runs.get(QUEUE)?.phase === 'stopped' || this.processes.some(({ isAlive }) => !isAlive);
+    const run = runs.get(QUEUE);
+    if (run?.plan.goal !== undefined && !hasEnded(run.phase)) return true;
+    const isRestarting = run?.phase === 'stopped' || this.processes.some(({ isAlive }) => !isAlive);
     return hasWork || isRestarting || instances.size < this.processes.length || queues.get(QUEUE)?.lease !== undefined;
   }
 

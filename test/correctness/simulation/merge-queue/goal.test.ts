@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { SEED } from '../../../support/seed.ts';
+import { simulateQueue } from './simulation.ts';
+
+const SEEDS_PER_PART = 10;
+const EVENTS = [
+  'landed met',
+  'landed accepted',
+  'not landed',
+  'last round',
+  'task replanned',
+  'role lost',
+  'host replaced',
+];
+
+const seen = new Set<string>();
+
+test.each([0, 1, 2])(
+  'despite faults, a run ends, and lands only a goal that is met or accepted: part %i',
+  async (part) => {
+    const first = SEED + part * SEEDS_PER_PART;
+    for (let seed = first; seed < first + SEEDS_PER_PART; seed++) {
+      const plan = { hasRun: true, hasRepairTurns: true, unmetCriteria: seed % 6, faultsUntil: 150_000 } as const;
+      const { counts, failure } = await simulateQueue({ seed, plan });
+      expect(failure, `seed ${seed}: ${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();
+      for (const name of counts.keys()) seen.add(name);
+    }
+  },
+);
+
+test('every kind of event has occurred', () => {
+  expect(EVENTS.filter((name) => !seen.has(name))).toEqual([]);
+});

@@ -1,0 +1,61 @@
+/** A run with a goal: which results meet it, and the attempts of its tester and planner. */
+import type { AttemptOutcome } from '../../../../src/attempt/outcome.ts';
+import type { RunGoal } from '../../../../src/tasks/goal/goal.ts';
+import type { TaskRecord } from '../../../../src/tasks/task/task.ts';
+import { MAX_AGENT_MS } from './attempt-steps.ts';
+import type { PlannedTask } from './plan.ts';
+import type { Host, World } from './world.ts';
+
+const FIX = 'goal-fix';
+
+export const GOAL: RunGoal = {
+  criteria: Array.from({ length: 6 }, (_, at) => ({ id: `c${at}`, text: 'holds' })),
+  assumptions: [],
+  tester: {},
+  planner: {},
+};
+
+/** Each task of the planner meets one more criterion, and each commit of the user breaks one. */
+export function countUnmet({ plan, repository }: World, commit: string): number {
+  const count = (prefix: string) => repository.changesOf(commit).filter(({ name }) => name.startsWith(prefix)).length;
+  return Math.max(0, (plan.unmetCriteria ?? 0) + count('user-') - count(FIX));
+}
+
+/** Undefined unless the planner has added the task. */
+export function addedTask({ id, spec }: TaskRecord): PlannedTask | undefined {
+  if (!id.includes(FIX)) return undefined;
+  return { id, verify: spec.worktree?.verify, dependsOn: [], effect: {}, isStubborn: false, isLate: false };
+}
+
+interface RoleAttempt {
+  readonly fence: number;
+  readonly record: TaskRecord;
+  readonly signal: AbortSignal;
+  readHead(): Promise<string>;
+}
+
+/** Both agents sometimes fail. The tester's worker may claim success wrongly, and the planner may propose nonsense. */
+export async function roleAttempt(world: World, host: Host, attempt: RoleAttempt): Promise<AttemptOutcome> {
+  const { chance } = world;
+  const { name, subject = '' } = attempt.record.spec.role ?? {};
+  const commit = await attempt.readHead();
+  for (let step = 0; step < 4; step++) await host.step(MAX_AGENT_MS / 4, attempt.signal);
+  attempt.signal.throwIfAborted();
+  if (chance.happens(0.1))
+    return { kind: 'failed', next: chance.pick(['retry', 'final'] as const), reason: 'no answer' };
+  const done = { status: 'done', summary: '' } as const;
+  if (name === 'planner') {
+    const fix = `${FIX}-${attempt.fence}`;
+    const other = world.plan.tasks.findLast(({ isLate }) => !isLate)?.id ?? subject;
+    const ids = chance.pick([[], [fix], [fix], [fix], [fix], [fix, subject], [fix, other]]);
+    const proposed = ids.map((id) => ({ id, title: id, prompt: 'work', dependsOn: id === fix ? [] : [fix] }));
+    return { kind: 'completed', result: { ...done, proposed } };
+  }
+  const unmet = countUnmet(world, commit);
+  const criteria = GOAL.criteria.map(
+    (one, at) => ({ ...one, status: at < unmet ? 'unmet' : 'met', evidence: '' }) as const,
+  );
+  const result = { ...done, check: { commit, tree: commit, criteria, uncovered: [], resolvedConcerns: [] } };
+  if (unmet === 0 || chance.happens(0.1)) return { kind: 'completed', result };
+  return { kind: 'failed', next: 'park', code: 'GOAL_UNMET', reason: `${unmet} unmet`, result };
+}
