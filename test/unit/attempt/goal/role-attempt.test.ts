@@ -57,13 +57,13 @@ test("the tester gets the result after setup, with the user's instructions and t
 });
 
 test('met needs a command on the files as setup has left them', async () => {
-  const swarm = swarmWith({ setup: 'echo setup >>a.txt' });
+  const swarm = swarmWith({ setup: 'cp a.txt built' });
   const task = await check(swarm, (call, round) => {
-    expect(readFileSync(join(call.cwd, 'a.txt'), 'utf8')).toBe('a\nsetup\n');
-    if (round !== 2) shell(call, round === 1 ? 'echo b >a.txt' : 'touch scratch');
+    for (const file of ['a.txt', 'built']) expect(readFileSync(join(call.cwd, file), 'utf8')).toBe('a\n');
+    if (round !== 2) shell(call, round === 1 ? 'echo b | tee a.txt built' : 'touch scratch');
     return { ...verdict('met'), usage: { ...NO_USAGE, turns: 1 } };
   });
-  expect(task).toMatchObject({ state: 'completed', usage: { turns: 3 } });
+  expect(task, task?.reason ?? '').toMatchObject({ state: 'completed', usage: { turns: 3 } });
   expect(swarm.told.get('check')?.join()).toMatch(/tracked files were changed.*a\.txt.*no command was executed/s);
 });
 
