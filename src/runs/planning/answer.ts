@@ -14,10 +14,9 @@ import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
 import { present } from '../../protocol/present.ts';
 import { quoted } from '../../task-file/problems.ts';
 import type { GoalSummary } from './goal-plan.ts';
+import { MAX_QUESTIONS } from './messages.ts';
 import type { CheckedAnswer } from './planner.ts';
 
-/** More would be an interview. */
-export const MAX_QUESTIONS = 3;
 const MAX_QUESTION_CHARS = 1_000;
 
 /** One of them marks an object in a message as the answer. */

@@ -4,7 +4,6 @@ import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS } from '../../attempt/goal/planner-
 import { present } from '../../protocol/present.ts';
 import { asBlock } from '../../protocol/quote.ts';
 import { asData, asPath } from '../../protocol/text.ts';
-import { MAX_QUESTIONS } from './answer.ts';
 import type { GoalSummary } from './goal-plan.ts';
 import type { PlannedTask } from './planned-task.ts';
 
@@ -34,6 +33,9 @@ export interface PlanningBrief {
   readonly mayAsk: boolean;
   readonly revision?: { readonly summary: GoalSummary; readonly tasks: readonly PlannedTask[]; readonly text: string };
 }
+
+/** More would be an interview. */
+export const MAX_QUESTIONS = 3;
 
 const MAX_LISTED_PATHS = 50;
 
