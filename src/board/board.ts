@@ -3,12 +3,15 @@ import { systemClock } from '../node/clock.ts';
 import type { Clock } from '../node/port.ts';
 import { isRetriable } from '../node/retry.ts';
 import { hasCode, isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
 import type { ClusterStatus } from '../swarm/client/status.ts';
 import type { Notice, Overview, Swarm } from '../swarm/port.ts';
+import { openConcerns } from '../tasks/goal/concerns.ts';
 import type { QueueJson } from '../tasks/queue/queue-view.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import { countsText, type TaskJson } from '../tasks/task/task.ts';
 import type { Diffstat } from '../tasks/task/worktree.ts';
+import { goalHeadline, goalSections } from '../views/goal-report.ts';
 import { isQueueIdle, queueProblems, queueSummary } from '../views/queue-text.ts';
 import { Cards, costOf } from './cards.ts';
 import { coalesce } from './coalesce.ts';
@@ -124,7 +127,10 @@ export class Board {
     // A run that is resumed takes over the edits of its task file.
     if (this.#run !== undefined && this.#run.fence !== run.fence) this.cards.expireTitles();
     this.#run = run;
-    this.#setFoot({ runs, ended: outcomeOf(run), ...footFieldsOf(run) });
+    const tasks = this.cards.tasks();
+    const sections = goalSections({ goal: run.goal, concerns: openConcerns(tasks, run.goal), tasks });
+    const goal = { ...present({ headline: goalHeadline(run.goal), text: run.goal?.text ?? undefined }), sections };
+    this.#setFoot({ runs, goal, ended: outcomeOf(run), ...footFieldsOf(run) });
     if (this.#options.source.live === undefined) this.#showDisconnected();
     void this.#readTitles();
     this.#scheduleFlush();

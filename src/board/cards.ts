@@ -1,3 +1,4 @@
+import { present } from '../protocol/present.ts';
 import type { Notice, ReservationJson } from '../swarm/port.ts';
 import type { TaskEvent } from '../tasks/machine/change.ts';
 import { MERGE } from '../tasks/machine/glob.ts';
@@ -78,6 +79,7 @@ export function cardOf(task: CachedTask, context: CardContext): Card {
   return {
     id: task.id,
     title: (isUntitled(task) && summary) || task.title,
+    ...present({ role: task.role, verdict: verdictOf(task) }),
     column,
     state: task.state,
     phase: task.phase ?? null,
@@ -102,14 +104,18 @@ export function cardOf(task: CachedTask, context: CardContext): Card {
   };
 }
 
+function verdictOf({ result }: CachedTask): Card['verdict'] {
+  return result?.check && (result.check.criteria.every(({ status }) => status === 'met') ? 'met' : 'unmet');
+}
+
 /** The id of a shell command, such as `lint`, says more than the start of its script. */
 function isUntitled({ id, isPrompt, title }: CachedTask): boolean {
   return isPrompt === true && title === id;
 }
 
 /** True while the task's worktree may have changes that the log has not recorded. */
-function isEditing({ phase }: CachedTask): boolean {
-  return phase === 'working' || phase === 'review';
+function isEditing({ phase, role }: CachedTask): boolean {
+  return role === undefined && (phase === 'working' || phase === 'review');
 }
 
 /** The cost fields of a card. `costUsd` is null if no cost is known. */
@@ -158,9 +164,13 @@ export class Cards {
     this.#repository = repository;
   }
 
+  tasks(): readonly CachedTask[] {
+    return [...this.#tasks.values()];
+  }
+
   /** Returns all cards in submission order. */
   all(): readonly Card[] {
-    return [...this.#tasks.values()].map((task) => this.#cardOf(task));
+    return this.tasks().map((task) => this.#cardOf(task));
   }
 
   get(id: string): Card | undefined {
@@ -227,7 +237,9 @@ export class Cards {
 
   /** The ids of the tasks whose diffstat `recordDiffstat` can update. */
   editing(): readonly string[] {
-    return [...this.#tasks.values()].filter(isEditing).map(({ id }) => id);
+    return this.tasks()
+      .filter(isEditing)
+      .map(({ id }) => id);
   }
 
   recordDiffstat(id: string, diffstat: Diffstat): void {

@@ -1,4 +1,5 @@
 import { terminalCommand } from '../executors/agent-cli/saved-session.ts';
+import { concernsOf } from '../tasks/goal/concerns.ts';
 import { shownOutcome } from '../tasks/task/attempt-outcome.ts';
 import { whyUngrantable } from '../tasks/task/denial.ts';
 import { isFinished, type TaskDetail } from '../tasks/task/task.ts';
@@ -30,6 +31,7 @@ export async function openedTask(
     }),
     history: historyOf(task),
     result: output === '' ? null : output,
+    report: reportOf(task),
     evidence: evidenceLines(task),
     commit: task.commit,
     denied: (task.deniedCommands ?? []).map((command) => {
@@ -38,9 +40,18 @@ export async function openedTask(
     continueCommand: (isIdle && session != null && terminalCommand(session)) || null,
     folder: work?.folder ?? null,
     takesComments: isPrompt === true && state !== 'completed',
-    takesFollowUp: isPrompt === true && isFinished(state),
+    takesFollowUp: isPrompt === true && task.role === undefined && isFinished(state),
     isMerged: state === 'completed' && task.merged,
   };
+}
+
+function reportOf(task: TaskDetail): OpenedTask['report'] {
+  const { criteria = [] } = task.result?.check ?? {};
+  const sections: OpenedTask['report'] = [
+    { key: 'criteria', heading: 'criteria', items: criteria.map(({ id, ...verdict }) => ({ label: id, ...verdict })) },
+    { key: 'concerns', heading: 'concerns', items: concernsOf(task).map(({ by, text }) => ({ label: by, text })) },
+  ];
+  return sections.filter(({ items }) => items.length > 0);
 }
 
 const OUTCOME_LABELS = {

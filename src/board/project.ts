@@ -12,7 +12,6 @@ import { isUp, loneRunOf, swarmFolders } from '../swarm/data-dir/discovery.ts';
 import { hostOf } from '../swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import type { Notice } from '../swarm/port.ts';
-import type { TaskEvent } from '../tasks/machine/change.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import { isTransient } from './board.ts';
 import { coalesce } from './coalesce.ts';
@@ -279,8 +278,7 @@ export class BoardRuns implements ShownRuns {
       onTrouble,
       onChange: (change) => {
         if (change.type !== 'resync' && view === this.metered) onNotice(change);
-        if (change.type === 'resync' || (change.type === 'applied' && change.events.some(changesList)))
-          this.#stamp = undefined;
+        if (change.type === 'resync' || (change.type === 'applied' && changesList(change))) this.#stamp = undefined;
       },
     });
     return view;
@@ -299,9 +297,12 @@ function isServing(folder: SwarmFolder): boolean {
   return loneRunOf(folder) === undefined && !existsSync(folder.implicit);
 }
 
-function changesList(event: TaskEvent): boolean {
-  if (event.type !== 'task') return event.type === 'run';
-  return [event.from, event.to].some((state) => state === 'parked' || state === 'failed');
+function changesList({ events, tasks }: Extract<Notice, { readonly type: 'applied' }>): boolean {
+  const affectsGoal = tasks.some(({ role }) => role !== undefined);
+  return events.some((event) => {
+    if (event.type !== 'task') return event.type === 'run';
+    return affectsGoal || [event.from, event.to].some((state) => state === 'parked' || state === 'failed');
+  });
 }
 
 /**

@@ -45,7 +45,8 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
     // The cards show the outages of tasks, whose start and end do not refresh this list.
     ...present({ reason: state === 'running' && hasOpenTasks(counts) ? undefined : run.reason }),
     goal: excerptOf(goal),
-    title: excerptOf(title ?? goal),
+    ...present({ goalStatus: run.goal?.status }),
+    title: excerptOf(title ?? run.goal?.title ?? goal),
     needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,
     total: Object.values(counts).reduce((sum, count) => sum + count, 0),
     completed: counts.completed,

@@ -18,6 +18,7 @@
  * | POST /api/tasks/ID/tell    | `Message` → `ToldCard` |
  * | POST /api/tasks/ID/revise  | `Revision` → `Card` |
  */
+import type { GoalSection } from '../views/goal-report.ts';
 import type { Card, Choice, Priority } from './wire.ts';
 
 export interface OpenedTask extends Card {
@@ -48,6 +49,8 @@ export interface OpenedTask extends Card {
   readonly history: readonly { readonly at: number; readonly index: number; readonly text: string }[];
   /** The final output of the latest finished attempt. */
   readonly result: string | null;
+  /** Its concerns, including resolved ones; for a check, also what it has found. */
+  readonly report: readonly GoalSection[];
   /** A shell command that resumes the agent's session on this machine; null if there is none. */
   readonly continueCommand: string | null;
   /** The agent's result, and how its work was checked. */

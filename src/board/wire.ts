@@ -32,6 +32,9 @@
  * font-src 'self'; connect-src 'self'`.
  */
 
+import type { GoalJson, TaskRole } from '../tasks/goal/goal.ts';
+import type { GoalSection } from '../views/goal-report.ts';
+
 /** `manifest.json` in the build directory of the page. The server serves only these files. */
 export interface PageManifest {
   readonly files: readonly {
@@ -50,6 +53,10 @@ export interface Card {
   readonly id: string;
   /** For a prompt without a title: its first sentence. */
   readonly title: string;
+  /** Present if the run has added it to check its goal or to revise its plan. Such a task changes no files. */
+  readonly role?: TaskRole['name'];
+  /** What a tester has found. Its task can be completed without `met`, after a revision of the plan or an approval. */
+  readonly verdict?: 'met' | 'unmet';
   readonly column: Column;
   /** The task state: queued, assigned, running, completed, failed, cancelled, blocked or parked. */
   readonly state: string;
@@ -111,7 +118,8 @@ export interface RunEntry extends Cost {
   readonly actions: readonly RunAction[];
   /** The start of the goal of its plan; null if it states none. */
   readonly goal: string | null;
-  /** For display: what a run of a follow-up or a revert does, and otherwise `goal`. */
+  readonly goalStatus?: GoalJson['status'];
+  /** For display: what a run of a follow-up or a revert does, and otherwise the title of its plan, or `goal`. */
   readonly title: string | null;
   /** When it was created, and when it last stopped (epoch ms). Both are null for the default run. */
   readonly createdAt: number | null;
@@ -160,6 +168,8 @@ export interface Foot {
   readonly runId: string | null;
   /** The default run if it is in use, then all other runs, newest first. */
   readonly runs: readonly RunEntry[];
+  /** The report on the goal of the run, for display. `headline` needs criteria. Absent for the default run. */
+  readonly goal?: { readonly headline?: string; readonly text?: string; readonly sections: readonly GoalSection[] };
   /** Null if there is no coordinator or no node is reachable. */
   readonly coordinator: string | null;
   /** `lag` is the number of log entries by which a member trails the newest entry. */

@@ -7,7 +7,7 @@ import { hasFailedVerification } from '../../views/failed-verification.ts';
 import type { Card, Choice } from '../wire.ts';
 import { amount, cost, duration, statusText, visible } from './format.ts';
 import { CHOICE_KEYS, choose, focusPanel } from './keys.ts';
-import { currentColumn, now, open, opened, pending, select, selected } from './state.ts';
+import { currentColumn, now, open, openDialog, opened, pending, select, selected } from './state.ts';
 import { REVERTED, statusOf } from './status.ts';
 import { StatusLabel } from './status-label.tsx';
 
@@ -130,12 +130,15 @@ const CHOICES: Readonly<Record<Choice, string>> = {
   cancel: 'Cancel',
 };
 
+export const CHECK_CHOICES = { ...CHOICES, approve: 'Accept the result', cancel: 'Drop' };
+
 export const APPROVAL_EFFECT = 'Approve only verifies again; a failure goes back to the agent.';
 
 /** The action buttons of a task. `without` omits actions that are offered elsewhere. */
 export function Decisions({ card, without = [] }: { card: Card; without?: readonly Choice[] }): JSX.Element | null {
   // An approval cannot merge work that fails `verify`.
   const isFailing = hasFailedVerification(card);
+  const isCheck = card.role === 'tester';
   const choices = card.choices.filter((choice) => !without.includes(choice));
   if (isFailing) choices.sort((one, other) => Number(other === 'answer') - Number(one === 'answer'));
   if (choices.length === 0) return null;
@@ -147,16 +150,21 @@ export function Decisions({ card, without = [] }: { card: Card; without?: readon
           type="button"
           key={choice}
           data-choice={choice}
-          data-suggested={choice === (isFailing ? 'answer' : 'approve')}
+          data-suggested={choice === (isFailing || isCheck ? 'answer' : 'approve')}
           title={isFailing && choice === 'approve' ? APPROVAL_EFFECT : undefined}
           aria-disabled={pending.value.has(card.id)}
           aria-keyshortcuts={CHOICE_KEYS[choice]}
           data-key={CHOICE_KEYS[choice]}
           onClick={() => choose(card, choice)}
         >
-          {CHOICES[choice]}
+          {(isCheck ? CHECK_CHOICES : CHOICES)[choice]}
         </button>
       ))}
+      {isCheck && card.column === 'needs-you' && (
+        <button type="button" aria-keyshortcuts="t" data-key="t" onClick={() => openDialog('add')}>
+          Add a task
+        </button>
+      )}
     </div>
   );
 }

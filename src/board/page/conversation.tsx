@@ -5,7 +5,7 @@ import { useEffect } from 'preact/hooks';
 import type { ConversationItem, ConversationPage, OpenedTask } from '../task-wire.ts';
 import type { Card } from '../wire.ts';
 import { appendItems, type ItemOf, prependItems, type Step, stepsOf } from './conversation-items.ts';
-import { Fold, Verbatim } from './fold.tsx';
+import { Fold, Prose, Verbatim } from './fold.tsx';
 import { clock, visible } from './format.ts';
 import { messageOf, request } from './requests.ts';
 import { isPageVisible, LoadOlder, useScrolling } from './scrolling.tsx';
@@ -165,20 +165,6 @@ function Aside({ children, text }: { text: string; children?: ComponentChildren 
     <p class="aside">
       <span dir="auto">{visible(text)}</span> {children}
     </p>
-  );
-}
-
-/** Of Markdown, only code is marked. Everything else stays text. */
-function Prose({ text }: { text: string }): JSX.Element {
-  const parts = visible(text).split(/(^```.*\n[\s\S]*?\n```$\n?|`[^`\n]+`)/m);
-  return (
-    <div class="text" dir="auto">
-      {parts.map((part, index) => {
-        if (index % 2 === 0) return part;
-        if (!part.startsWith('```')) return <code key={index}>{part.slice(1, -1)}</code>;
-        return <Verbatim key={index} text={part.slice(part.indexOf('\n') + 1, part.lastIndexOf('\n```'))} />;
-      })}
-    </div>
   );
 }
 

@@ -1,14 +1,15 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import type { Card } from '../wire.ts';
+import type { Card, Choice } from '../wire.ts';
 import { AddTask } from './add-task.tsx';
 import { dependentsOf } from './arrange.ts';
+import { CHECK_CHOICES } from './card.tsx';
 import { visible } from './format.ts';
 import { FollowUpDialog, RevertDialog } from './history-dialogs.tsx';
 import { HELP, hasLetterKeys, setLetterKeys } from './keys.ts';
 import { closeDialog, Modal } from './modal.tsx';
 import { PlanDialog } from './plan-dialog.tsx';
-import { RunDialog } from './run-dialog.tsx';
+import { GoalWarning, RunDialog } from './run-dialog.tsx';
 import { RunList } from './runs.tsx';
 import { cards, decide, dialog } from './state.ts';
 
@@ -25,6 +26,8 @@ export function Dialogs(): JSX.Element | null {
       return <Keys />;
     case 'cancel':
       return <CancelTask card={current.card} />;
+    case 'check':
+      return <DecideCheck card={current.card} choice={current.choice} />;
     case 'follow-up':
       return <FollowUpDialog card={current.card} />;
     case 'revert':
@@ -64,23 +67,44 @@ function CancelTask({ card }: { card: Card }): JSX.Element {
           </ul>
         </>
       )}
-      <div class="buttons">
-        {/* The first button has the focus, so that a stray keystroke cannot cancel the task. */}
-        <button type="button" onClick={closeDialog}>
-          Keep task
-        </button>
-        <button
-          type="button"
-          class="danger"
-          onClick={() => {
-            closeDialog();
-            void decide(card, 'cancel');
-          }}
-        >
-          Cancel task
-        </button>
-      </div>
+      <Confirmation card={card} choice="cancel" no="Keep task" yes="Cancel task" />
     </Modal>
+  );
+}
+
+const CHECK_EFFECTS = {
+  approve: 'The run finishes as if its goal were met. It lands or opens a pull request if it was started to do so.',
+  cancel: 'The run finishes without landing. Its result stays on its branch.',
+};
+
+function DecideCheck({ card, choice }: { card: Card; choice: keyof typeof CHECK_EFFECTS }): JSX.Element {
+  return (
+    <Modal name={choice === 'approve' ? 'Accept the result as it is?' : 'Drop the check?'}>
+      <GoalWarning />
+      <p>{CHECK_EFFECTS[choice]}</p>
+      <Confirmation card={card} choice={choice} no="Close" yes={CHECK_CHOICES[choice]} />
+    </Modal>
+  );
+}
+
+function Confirmation({ card, choice, no, yes }: { card: Card; choice: Choice; no: string; yes: string }): JSX.Element {
+  return (
+    <div class="buttons">
+      {/* The first button has the focus, so that a stray keystroke decides nothing. */}
+      <button type="button" onClick={closeDialog}>
+        {no}
+      </button>
+      <button
+        type="button"
+        class="danger"
+        onClick={() => {
+          closeDialog();
+          void decide(card, choice);
+        }}
+      >
+        {yes}
+      </button>
+    </div>
   );
 }
 

@@ -44,3 +44,17 @@ export function Fold({
 export function Verbatim({ text }: { text: string }): JSX.Element {
   return <pre dir="ltr">{visible(text)}</pre>;
 }
+
+/** Of Markdown, only code is marked. Everything else stays text. */
+export function Prose({ text }: { text: string }): JSX.Element {
+  const parts = visible(text).split(/(^```.*\n[\s\S]*?\n```$\n?|`[^`\n]+`)/m);
+  return (
+    <div class="text" dir="auto">
+      {parts.map((part, index) => {
+        if (index % 2 === 0) return part;
+        if (!part.startsWith('```')) return <code key={index}>{part.slice(1, -1)}</code>;
+        return <Verbatim key={index} text={part.slice(part.indexOf('\n') + 1, part.lastIndexOf('\n```'))} />;
+      })}
+    </div>
+  );
+}

@@ -41,6 +41,10 @@ export function statusText(card: Card, now: number): string {
   return parts.filter((part) => part !== false && part !== '').join(' · ');
 }
 
+export function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
 const MAX_LISTED = 5;
 
 /** `a, b, c, d, e and 3 more`. */

@@ -13,12 +13,12 @@ import {
   filter,
   foot,
   open,
+  openDialog,
   opened,
   raise,
   select,
   selected,
   setPaused,
-  takesTasks,
   VIEWS,
   type View,
 } from './state.ts';
@@ -75,27 +75,19 @@ const ACTIONS: Readonly<Record<string, () => void>> = {
   ),
   '+': () => withTask((card) => raise(card, 1)),
   '-': () => withTask((card) => raise(card, -1)),
-  t: () => {
-    if (takesTasks.value) dialog.value = { kind: 'add' };
-  },
-  o: () => {
-    dialog.value = { kind: 'plan' };
-  },
-  s: () => {
-    dialog.value = { kind: 'runs' };
-  },
+  t: () => openDialog('add'),
+  o: () => openDialog('plan'),
+  s: () => openDialog('runs'),
   v: () => {
     display.value = display.value === 'graph' ? 'columns' : 'graph';
     if (opened.value === undefined) focusSelected();
   },
   p: () => void setPaused(foot.value?.paused === null),
   '/': () => document.getElementById('filter')?.focus(),
-  '?': () => {
-    dialog.value = { kind: 'keys' };
-  },
+  '?': () => openDialog('keys'),
 };
 
-/** Keys that scroll when the focus is in the panel. */
+/** Keys that scroll when the focus is in the panel or the report on the goal. */
 const ARROWS = new Set(['arrowdown', 'arrowup', 'arrowleft', 'arrowright', 'home', 'end']);
 /** Keys that repeat when held down. */
 const MOVES = new Set([...ARROWS, 'j', 'k', 'h', 'l']);
@@ -136,7 +128,7 @@ export function onKey(event: KeyboardEvent): void {
 function isIntentional(key: string, { repeat, timeStamp }: KeyboardEvent, target: Element): boolean {
   if (repeat && !MOVES.has(key)) return false;
   if (key.length === 1) return hasLetterKeys() && timeStamp - typedAt >= AFTER_TYPING_MS;
-  return !ARROWS.has(key) || target.closest('.panel') === null;
+  return !ARROWS.has(key) || target.closest('.panel, .goal') === null;
 }
 
 /** The lower-case key name. On a non-Latin layout, it is the name of the physical key. */
@@ -176,7 +168,9 @@ export function choose(card: Card, choice: Choice): void {
   // A running agent also accepts messages.
   const hasField = choice === 'answer' && document.getElementById('reply') !== null;
   if (!card.choices.includes(choice) && !hasField) return;
-  if (choice === 'cancel') dialog.value = { kind: 'cancel', card };
+  if (card.role === 'tester' && (choice === 'approve' || choice === 'cancel'))
+    dialog.value = { kind: 'check', card, choice };
+  else if (choice === 'cancel') dialog.value = { kind: 'cancel', card };
   else if (choice === 'answer') answer(card);
   else if (choice === 'grant') showGrant(card);
   else void decide(card, choice);

@@ -14,12 +14,12 @@ import {
   connection,
   counts,
   currentRun,
-  dialog,
   filter,
   follow,
   foot,
   notice,
   now,
+  openDialog,
   readAddress,
   takesTasks,
 } from './state.ts';
@@ -110,10 +110,6 @@ function Header(): JSX.Element {
       </button>
     </header>
   );
-}
-
-function openDialog(kind: 'add' | 'keys' | 'plan' | 'runs'): void {
-  if (kind !== 'add' || takesTasks.value) dialog.value = { kind };
 }
 
 const DISPLAYS = [

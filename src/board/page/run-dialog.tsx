@@ -1,11 +1,13 @@
 /** Confirms an action on a whole run. */
+
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { isGoalOpen } from '../../tasks/goal/goal.ts';
 import type { ResumeRequest, RunEntry } from '../wire.ts';
-import { visible } from './format.ts';
+import { capitalized, visible } from './format.ts';
 import { closeDialog, DialogError, Modal, useSubmission } from './modal.tsx';
 import { request } from './requests.ts';
-import { changeRun, foot, nameOf, notice, type RunChoice, runPath, showSuccess } from './state.ts';
+import { changeRun, currentRun, foot, nameOf, notice, type RunChoice, runPath, showSuccess } from './state.ts';
 
 export const RUN_DIALOGS: Readonly<Record<RunChoice, Readonly<Record<'busy' | 'effect' | 'name', string>>>> = {
   resume: {
@@ -56,6 +58,7 @@ export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry })
           void submit(send);
         }}
       >
+        {(action === 'land' || action === 'pr') && <GoalWarning />}
         <p class="quoted" dir="auto">
           {visible(run.title ?? nameOf(run.id))}
         </p>
@@ -81,6 +84,12 @@ export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry })
       </form>
     </Modal>
   );
+}
+
+/** Says that the goal of the displayed run was not shown to work. */
+export function GoalWarning(): JSX.Element | null {
+  if (!isGoalOpen({ status: currentRun.value?.goalStatus ?? 'off' })) return null;
+  return <DialogError text={`${capitalized(foot.value?.goal?.headline ?? '')}.`} />;
 }
 
 function limitOf(text: string): number | null {

@@ -1,13 +1,15 @@
 /** The header of the displayed run: its goal, state, progress, cost and result, and the actions on it. */
+
 import { computed } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { type RunTiming, timingLines } from '../../views/timing.ts';
 import type { Budget, RunEntry } from '../wire.ts';
 import { Fold, Verbatim } from './fold.tsx';
-import { amount, clock, cost, dollars, duration, visible } from './format.ts';
+import { amount, capitalized, clock, cost, dollars, duration, visible } from './format.ts';
+import { GoalList } from './goal.tsx';
 import { useFetch } from './requests.ts';
 import { RUN_DIALOGS } from './run-dialog.tsx';
-import { cards, currentRun, dialog, foot, nameOf, now, type RunChoice, setPaused } from './state.ts';
+import { cards, currentRun, dialog, foot, nameOf, now, opened, type RunChoice, setPaused } from './state.ts';
 import { runStatusOf, type StatusKind, statusOf } from './status.ts';
 import { StatusLabel } from './status-label.tsx';
 
@@ -30,6 +32,7 @@ export function RunHead(): JSX.Element | null {
         </p>
       </div>
       <Actions run={run} isPaused={isPaused} />
+      <Goal run={run} />
       <dl>
         <Progress />
         <Spending budget={budget} />
@@ -46,6 +49,25 @@ export function RunHead(): JSX.Element | null {
         </Fold>
       )}
     </section>
+  );
+}
+
+function Goal({ run }: { run: RunEntry }): JSX.Element | null {
+  const { headline, sections = [], text } = foot.value?.goal ?? {};
+  if (sections.length === 0) return null;
+  const name = capitalized(headline ?? sections.map(({ heading }) => heading).join(', '));
+  // An open task needs the height.
+  const isOpen = opened.value === undefined;
+  return (
+    <Fold key={isOpen} name={name} isOpen={isOpen} isError={run.goalStatus === 'unmet'}>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be scrollable with the keyboard */}
+      <section class="goal" aria-label="Report" tabIndex={0}>
+        {sections.map((section) => (
+          <GoalList {...section} key={section.key} />
+        ))}
+        {text && text !== run.title && <GoalList heading="goal" items={[{ text }]} />}
+      </section>
+    </Fold>
   );
 }
 
@@ -121,7 +143,7 @@ const SEGMENTS: readonly StatusKind[] = ['done', 'merging', 'running', 'review',
 const tally = computed(() => {
   const found = new Map<StatusKind, number>();
   for (const card of cards.value.values()) {
-    const { kind } = statusOf(card, 0);
+    const kind = card.state === 'completed' ? 'done' : statusOf(card, 0).kind;
     found.set(kind, (found.get(kind) ?? 0) + 1);
   }
   return found;

@@ -36,6 +36,7 @@ export type RunChoice = RunAction | 'pr';
 export type Dialog =
   | { readonly kind: 'add' | 'keys' | 'plan' | 'runs' }
   | { readonly kind: 'cancel' | 'follow-up' | 'revert'; readonly card: Card }
+  | { readonly kind: 'check'; readonly card: Card; readonly choice: 'approve' | 'cancel' }
   | { readonly kind: 'run'; readonly action: RunChoice; readonly run: RunEntry };
 
 interface Notice {
@@ -309,9 +310,14 @@ export function open(id: string, view: View = opened.value?.view ?? defaultView(
 }
 
 function defaultView(card: Card | undefined): View {
+  if (card?.verdict !== undefined && card.column !== 'at-work') return 'about';
   if (card?.column === 'merging') return 'output';
   if (card?.column === 'needs-you' && card.branch !== null && card.choices.includes('approve')) return 'changes';
   return card?.column === 'at-work' || (card?.column === 'needs-you' && card.attempt > 0) ? 'conversation' : 'about';
+}
+
+export function openDialog(kind: 'add' | 'keys' | 'plan' | 'runs'): void {
+  if (kind !== 'add' || takesTasks.value) dialog.value = { kind };
 }
 
 export function close(): void {

@@ -17,6 +17,12 @@ const PHASES = {
   verifying: 'Verifying',
 } as const;
 
+const VERDICTS = {
+  met: { kind: 'done', label: 'Goal met' },
+  unmet: { kind: 'failed', label: 'Goal not met' },
+  unchecked: { kind: 'stopped', label: 'Not checked' },
+} as const;
+
 export const REVERTED: Status = { kind: 'stopped', label: 'Reverted' };
 
 export function statusOf(card: Card, now: number): Status {
@@ -31,6 +37,7 @@ export function statusOf(card: Card, now: number): Status {
     case 'merging':
       return { kind: 'merging', label: phase === null || phase === 'working' ? 'Merging' : PHASES[phase] };
     case 'done':
+      if (card.role === 'tester') return VERDICTS[card.verdict ?? 'unchecked'];
       return { kind: 'done', label: branch === null ? 'Completed' : 'Merged' };
     case 'ready':
       return queuedStatusOf(card, now);
@@ -52,6 +59,7 @@ const RUN_STATUS: Readonly<Record<string, Status>> = {
   cancelled: { kind: 'stopped', label: 'Cancelled' },
 };
 
-export function runStatusOf({ state }: RunEntry): Status {
+export function runStatusOf({ goalStatus, state }: RunEntry): Status {
+  if (state === 'finished' && (goalStatus === 'unmet' || goalStatus === 'unchecked')) return VERDICTS[goalStatus];
   return RUN_STATUS[state] ?? { kind: 'stopped', label: 'Stopped' };
 }

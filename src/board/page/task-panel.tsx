@@ -9,7 +9,9 @@ import { APPROVAL_EFFECT, Decisions, Facts } from './card.tsx';
 import { ChangesView } from './changes.tsx';
 import { ConversationView } from './conversation.tsx';
 import { EvidenceView } from './evidence.tsx';
+import { Prose } from './fold.tsx';
 import { clock, cost, statusText, visible } from './format.ts';
+import { GoalList } from './goal.tsx';
 import { GrantForm } from './grant.tsx';
 import { HistoryActions } from './history-dialogs.tsx';
 import { focusSelected } from './keys.ts';
@@ -45,10 +47,12 @@ export function TaskPanel(): JSX.Element | null {
   return at === undefined || !isLoaded.value ? null : <Panel key={runName.value} id={at.id} view={at.view} />;
 }
 
-function Panel({ id, view }: { id: string; view: View }): JSX.Element {
+function Panel({ id, view: chosen }: { id: string; view: View }): JSX.Element {
   const known = cards.value.get(id);
   const detail = useFetch<OpenedTask>(taskPath(id), known?.changes, 1000);
   const card = known ?? detail.value;
+  const hasView = (one: View): boolean => card?.role === undefined || one !== 'changes';
+  const view = hasView(chosen) ? chosen : 'about';
   const box = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     if (box.current !== null) box.current.scrollTop = 0;
@@ -79,6 +83,7 @@ function Panel({ id, view }: { id: string; view: View }): JSX.Element {
             type="button"
             role="tab"
             key={one}
+            hidden={!hasView(one)}
             id={`view-${one}`}
             title={`Shortcut: ${index + 1}`}
             aria-controls="panel"
@@ -138,7 +143,10 @@ function About({ detail, card }: { card: Card | undefined; detail: FetchState<Op
     <div class="about">
       <div class="texts">
         {error !== undefined && <p class="error">Failed to refresh: {error}</p>}
-        <Section name="Result" text={task.result} />
+        <Section name="Result" text={task.result} isCode={task.run !== null} />
+        {task.report.map((section) => (
+          <GoalList {...section} key={section.key} />
+        ))}
         <Section name="Goal" text={task.goal} />
         <Section name="Prompt" text={task.prompt} />
         <Section name="Command" text={task.run} isCode />
@@ -189,14 +197,18 @@ function iso(at: number): string {
   return new Date(at).toISOString();
 }
 
-function Section({ isCode, name, text }: { name: string; text: string | null; isCode?: true }): JSX.Element | null {
+function Section({ isCode, name, text }: { name: string; text: string | null; isCode?: boolean }): JSX.Element | null {
   if (text === null || text === '') return null;
   return (
     <section>
       <h3>{name}</h3>
-      <p class={isCode ? 'text code' : 'text'} dir={isCode ? 'ltr' : 'auto'}>
-        {visible(text)}
-      </p>
+      {isCode ? (
+        <p class="text code" dir="ltr">
+          {visible(text)}
+        </p>
+      ) : (
+        <Prose text={text} />
+      )}
     </section>
   );
 }

@@ -230,6 +230,7 @@ function pageOf(items: readonly ConversationItem[], query: URLSearchParams): obj
 const NOTHING = {
   denied: [],
   evidence: [],
+  report: [],
   prompt: null,
   run: null,
   goal: null,
