@@ -68,7 +68,8 @@ export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
   const access = { scheme, hosts, token: randomBytes(24).toString('base64url') } as const;
   const actor = { by, context, signal: closing.signal };
   const planners = new Set<Promise<void>>();
-  const server = createWebServer({ access, actor, code, files, metrics, onTrouble, planners, repository, runs, tls });
+  const services = { actor, planners, repository, runs, waiting: new Map() };
+  const server = createWebServer({ ...services, access, code, files, metrics, onTrouble, tls });
   try {
     await runs.start(options.run);
     server.listen(port, host);

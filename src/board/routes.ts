@@ -28,7 +28,7 @@ import { followUp, previewFollowUp, previewRevert, revert } from './history-acti
 import { decoded, httpError, notAllowed, readBody, streamTo } from './http.ts';
 import { openedTask } from './opened-task.ts';
 import { readOutput, transcriptPage } from './output.ts';
-import { checkPlan, goalRequestOf, streamPlan } from './plan-actions.ts';
+import { checkPlan, goalRequestOf, streamPlan, type WaitingPlanners, waitingPlanner } from './plan-actions.ts';
 import type { ShownRuns } from './project.ts';
 import { cancelRun, landRun, resumeRun, startRun } from './run-actions.ts';
 import type { ShownRun } from './run-view.ts';
@@ -40,6 +40,7 @@ export interface Services {
   readonly actor: Actor;
   /** The planners in progress. The board waits for them when it closes, so that they remove their checkouts. */
   readonly planners: Set<Promise<void>>;
+  readonly waiting: WaitingPlanners;
   /** The repository that contains the task worktrees, if there are any. */
   readonly repository: string | undefined;
 }
@@ -84,12 +85,25 @@ const PROJECT_ROUTES: Routes = {
     POST: runHandler((actor, _name, body) => startRun(actor, body)),
   },
   'plans/': {
-    async POST({ request, response }, { actor, planners }) {
+    async POST({ request, response }, { actor, planners, waiting }) {
       const goal = goalRequestOf(await readBody(request));
-      const planner = streamPlan(actor, goal, streamTo(response));
+      const planner = streamPlan({ actor, waiting }, goal, streamTo(response));
       planners.add(planner);
       await planner.finally(() => planners.delete(planner));
       return undefined;
+    },
+  },
+  'plans/ID/answers': {
+    async POST({ id, request, response }, { waiting }) {
+      const body = await readBody(request);
+      return void waitingPlanner(waiting, id).answer(body, () => streamTo(response));
+    },
+  },
+  'plans/ID/cancel': {
+    async POST({ id, request }, { waiting }) {
+      await readBody(request);
+      waiting.get(id)?.cancel();
+      return {};
     },
   },
   'plan-checks/': { POST: async ({ request }, { actor }) => checkPlan(actor, await readBody(request)) },

@@ -7,6 +7,7 @@ import { closeDialog, DialogError, Modal } from './modal.tsx';
 import { PlanEditor } from './plan-editor.tsx';
 import {
   changeDraft,
+  type Draft,
   discardPlan,
   draftPlan,
   lacksClient,
@@ -20,10 +21,11 @@ import { PlanSummary } from './plan-summary.tsx';
 import { dialog } from './state.ts';
 
 export function PlanDialog(): JSX.Element {
-  const { plan } = planDraft.value;
+  const { asked, plan } = planDraft.value;
+  const start = asked === null ? <Goal /> : <Questions asked={asked} />;
   return (
     <Modal name="Plan a goal">
-      <div class="plan">{plan === null ? <Goal /> : <Review plan={plan} />}</div>
+      <div class="plan">{plan === null ? start : <Review plan={plan} />}</div>
     </Modal>
   );
 }
@@ -83,6 +85,40 @@ function Goal(): JSX.Element {
   );
 }
 
+function Questions({ asked }: { asked: NonNullable<Draft['asked']> }): JSX.Element {
+  const { answers, questions } = asked;
+  useLayoutEffect(() => document.getElementById('answer-0')?.focus(), []);
+  return (
+    <PlannerForm>
+      <p id="answer-hint">The planner has questions. If you leave an answer empty, the plan lists what it assumes.</p>
+      {questions.map((question, at) => (
+        <div class="question" key={at}>
+          <label for={`answer-${at}`} dir="auto">
+            {visible(question)}
+          </label>
+          <textarea
+            id={`answer-${at}`}
+            dir="auto"
+            aria-describedby="answer-hint"
+            value={answers[at]}
+            onInput={({ currentTarget: { value } }) =>
+              changeDraft({ asked: { ...asked, answers: answers.with(at, value) } })
+            }
+          />
+        </div>
+      ))}
+      <Actions error={planError.value}>
+        <button type="submit" class="primary" data-key="Ctrl ⏎">
+          {answers.join('').trim() === '' ? 'Skip questions' : 'Send answers'}
+        </button>
+        <button type="button" onClick={discardPlan}>
+          Cancel planning
+        </button>
+      </Actions>
+    </PlannerForm>
+  );
+}
+
 function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
   const { budget, hardBudget, revision } = planDraft.value;
   const isBusy = planActivity.value !== undefined;
@@ -96,7 +132,7 @@ function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
   return (
     <>
       <h3 class="quoted" dir="auto" tabIndex={-1} autofocus ref={top}>
-        {visible(plan.goal) || 'Plan'}
+        {visible(plan.title ?? plan.goal) || 'Plan'}
       </h3>
       <PlanSummary plan={plan} />
       <PlanEditor plan={plan} problems={problems} />

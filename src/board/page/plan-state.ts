@@ -1,11 +1,11 @@
-/** The goal that is being planned. Planning continues while its dialog is closed, and a plan survives a reload. */
+/** The goal that is being planned. Planning continues while its dialog is closed, and questions and plans survive a reload. */
 import { effect, signal } from '@preact/signals';
-import type { DraftedPlan, PlanMessage, PlanRequest } from '../plan-wire.ts';
+import type { DraftedPlan, PlanMessage, PlanQuestions, PlanRequest } from '../plan-wire.ts';
 import type { PlanProblem } from '../wire.ts';
 import { messageOf, RequestError, request, stream } from './requests.ts';
 import { dialog, notice, showRun } from './state.ts';
 
-interface Draft {
+export interface Draft {
   readonly goal: string;
   /** Empty for the defaults of the server. */
   readonly executor: string;
@@ -14,6 +14,8 @@ interface Draft {
   /** In US dollars, as typed; empty for that of the plan or the project file, if any. */
   readonly budget: string;
   readonly hardBudget: boolean;
+  /** What the planner waits for, with the answers as typed. */
+  readonly asked: (PlanQuestions & { readonly answers: readonly string[] }) | null;
   /** The latest valid plan. */
   readonly plan: DraftedPlan | null;
   /** Its task file, with the user's edits. */
@@ -22,11 +24,12 @@ interface Draft {
   readonly revision: string;
 }
 
-const NO_PLAN = { plan: null, text: '', revision: '' };
+const NO_PLAN = { asked: null, plan: null, text: '', revision: '' };
 const EMPTY: Draft = { goal: '', executor: '', planner: '', model: '', budget: '', hardBudget: false, ...NO_PLAN };
 const STORED = 'plan';
 
 export const planDraft = signal<Draft>({ ...EMPTY, ...JSON.parse(sessionStorage.getItem(STORED) ?? '{}') });
+if (planDraft.value.asked !== null) dialog.value = { kind: 'plan' };
 effect(() => {
   const json = JSON.stringify(planDraft.value);
   try {
@@ -54,19 +57,25 @@ export function discardPlan(): void {
   if (planActivity.value !== undefined) return;
   planError.value = undefined;
   planProblems.value = [];
+  const { asked } = planDraft.value;
+  // If this fails, the planner stops at its time limit.
+  if (asked !== null) void request(`/api/plans/${asked.id}/cancel`, { body: {} }).catch(messageOf);
   changeDraft(NO_PLAN);
 }
 
-/** Asks the planner for a plan, or for the revision of the current one. A failure changes nothing. */
+/** Asks the planner for a plan, answers it, or asks for a revision. A failure leaves the current plan unchanged. */
 export function draftPlan(): Promise<void> {
   const aborter = new AbortController();
   const cancel = (): void => aborter.abort(new RequestError('STOPPED', 'Planning was cancelled.'));
+  const { asked } = planDraft.value;
+  const path = asked === null ? '/api/plans' : `/api/plans/${asked.id}/answers`;
+  const body = asked === null ? requestOf(planDraft.value) : { answers: asked.answers };
   return perform({ text: 'Starting the planner…', cancel }, async () => {
-    const messages = stream<PlanMessage>('/api/plans', aborter.signal, requestOf(planDraft.value));
-    for await (const batch of messages) {
+    for await (const batch of stream<PlanMessage>(path, aborter.signal, body)) {
+      changeDraft({ asked: null });
       for (const message of batch) {
         if (message.type === 'failed') throw planningError(message);
-        if (message.type === 'plan') return receive(message.plan);
+        if (message.type !== 'progress') return receive(message);
         planActivity.value = { text: message.text, cancel };
       }
     }
@@ -91,12 +100,14 @@ function planningError({
 function requestOf({ goal, plan, revision, text, ...draft }: Draft): PlanRequest {
   if (plan !== null) return { plan: { origin: plan.origin, text }, revision };
   const options = (['executor', 'planner', 'model'] as const).map((key) => [key, draft[key].trim()]);
-  return { goal, ...Object.fromEntries(options.filter(([, value]) => value !== '')) };
+  return { goal, ask: true, ...Object.fromEntries(options.filter(([, value]) => value !== '')) };
 }
 
-function receive(plan: DraftedPlan): void {
-  changeDraft({ plan, text: plan.text, revision: '' });
-  if (dialog.value?.kind !== 'plan') notice.value = { text: 'The plan is ready in "Plan a goal".', kind: 'success' };
+function receive(message: Extract<PlanMessage, { type: 'plan' | 'questions' }>): void {
+  if (message.type === 'plan') changeDraft({ plan: message.plan, text: message.plan.text, revision: '' });
+  else changeDraft({ asked: { ...message, answers: message.questions.map(() => '') } });
+  const news = message.type === 'plan' ? 'The plan is ready' : 'The planner has questions';
+  if (dialog.value?.kind !== 'plan') notice.value = { text: `${news} in "Plan a goal".`, kind: 'success' };
 }
 
 export function checkPlan(plan: DraftedPlan): Promise<void> {

@@ -1,16 +1,20 @@
-/** What a plan would run: its client, its commands, and its tasks in order. */
+/** What a plan would achieve and run: its criteria, its client, its commands, and its tasks in order. */
+
 import type { JSX } from 'preact';
 import type { PlannedTask } from '../../runs/planning/planned-task.ts';
 import type { DraftedPlan } from '../plan-wire.ts';
 import { cost, visible } from './format.ts';
+import { GoalList } from './goal.tsx';
 
 const NAMES = { client: 'Client', setup: 'Setup', verify: 'Verify' } as const;
 
 export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
-  const { choices, into, pr, stages, warnings } = plan;
+  const { assumptions = [], choices, criteria = [], into, pr, stages, warnings } = plan;
   const landing = into === null ? 'stays on its branch until you land it' : `lands on ${visible(into)}`;
   return (
     <>
+      <GoalList heading="criteria" items={criteria.map(({ id, text }) => ({ label: id, text }))} />
+      <GoalList heading="assumptions" items={assumptions.map((text) => ({ text }))} />
       <dl class="evidence">
         {choices.map(({ reason, value, what }) => (
           <div key={what}>
@@ -39,10 +43,10 @@ export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
       ))}
       {stages.map((tasks, index) => (
         <section class="stage" key={index}>
-          <h4>
+          <h3>
             Stage {index + 1}
             {tasks.length > 1 && `: ${tasks.length} tasks in parallel`}
-          </h4>
+          </h3>
           {tasks.map((task) => (
             <Task key={task.id} task={task} />
           ))}

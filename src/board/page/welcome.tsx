@@ -11,7 +11,7 @@ const STEPS = [
 ] as const;
 
 export function Welcome(): JSX.Element {
-  const { goal, plan } = planDraft.value;
+  const { asked, goal, plan } = planDraft.value;
   const showPlan = (): void => {
     dialog.value = { kind: 'plan' };
   };
@@ -20,7 +20,7 @@ export function Welcome(): JSX.Element {
       <h2 id="welcome-name">
         <label for="welcome-goal">What do you want to get done?</label>
       </h2>
-      {plan === null && planActivity.value === undefined ? (
+      {(asked ?? plan) === null && planActivity.value === undefined ? (
         <PlannerForm onSubmit={showPlan}>
           <textarea
             id="welcome-goal"

@@ -109,6 +109,7 @@ export class LogSwarm {
     };
     const server = createWebServer({
       planners: new Set(),
+      waiting: new Map(),
       access: { scheme: 'http', hosts, token: TOKEN },
       code: this.code,
       runs: { find: async () => run, open: (stream) => stream.onClosed(board.open(stream)), refresh: board.reload },
