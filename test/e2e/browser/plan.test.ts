@@ -1,8 +1,10 @@
 import { rmSync } from 'node:fs';
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
 import { startBoard } from '../../support/board/client.ts';
+import { card, FOOT, runEntry, startScriptedServer } from '../../support/board/scripted-server.ts';
 import { eventually } from '../../support/process/harness.ts';
 import { openGoalSetting } from '../../support/runs/goal-setting.ts';
 import { useBrowser } from './browser.ts';
@@ -15,7 +17,7 @@ async function expectAccessible(page: Page): Promise<void> {
   const { violations } = (await page.evaluate('axe.run()')) as axe.AxeResults;
   expect(violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))).toEqual([]);
   const overflowing = await page
-    .locator('dialog, .head, .summary')
+    .locator('dialog, .goal, .head, .summary')
     .evaluateAll((all) => all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.className));
   expect(overflowing).toEqual([]);
 }
@@ -112,4 +114,104 @@ test('a message is pending until the agent receives it', async () => {
   await message.getByText('delivered at').waitFor();
   await page.locator('[data-column="done"] [data-task="parser"]').waitFor({ state: 'attached' });
   expect(repository.git('show', `${repository.merges().result}:parser.txt`)).toContain('STOP, ');
+});
+
+const TESTER = `const criteria = [{ id: 'parses', status: 'unmet', evidence: 'It printed <b>NaN</b>.' }];
+console.log('VERDICT ' + process.env.RAFT_REVIEW_ID + ': ' + JSON.stringify({ criteria, uncovered: ['Leap years'] }));`;
+
+test('questions survive a reload, edited criteria reach the run, and an unmet result lands once it is accepted', async () => {
+  const { executor, planner, project, repository } = openGoalSetting();
+  const board = await startBoard(project, [], { cwd: repository.top });
+  const page = await open(board.link);
+  // The page starts the default number of instances, and one is enough.
+  await page.route('**/api/runs', (route) =>
+    route.continue({ postData: { ...route.request().postDataJSON(), agents: 1 } }),
+  );
+  const dialog = page.getByRole('dialog');
+  const press = (name: string) => dialog.getByRole('button', { name, exact: true }).click();
+  await page.getByRole('button', { name: 'Plan a goal' }).click();
+  await dialog.getByLabel('Goal', { exact: true }).fill('be curious');
+  await dialog.getByText('Options').click();
+  await dialog.getByLabel('Client (default').fill(executor);
+  await dialog.getByLabel('Planner').fill(planner);
+  await press('Plan');
+  await dialog.getByRole('button', { name: 'Skip questions' }).waitFor();
+  await press('Cancel planning');
+  await press('Plan');
+  await dialog.getByLabel('Which <b>format</b>?').waitFor();
+  await page.keyboard.type('ISO 8601');
+  await page.reload();
+  await dialog.getByRole('button', { name: 'Send answers' }).waitFor();
+  await expectAccessible(page);
+  await page.keyboard.press('Control+Enter');
+  await dialog.getByRole('heading', { name: 'Dates' }).waitFor();
+  expect(project.read('planner-message')).toContain('ISO 8601');
+
+  await dialog.getByText('Edit the task file').click();
+  const file = dialog.getByLabel('Task file');
+  const plan = parse((await file.inputValue()).replace('It parses.', 'It parses weeks.'));
+  const tester = { executor: `exec: node ${project.write('tester.mjs', TESTER)}` };
+  await file.fill(JSON.stringify({ ...plan, tester, planner: false, review: false, into: 'main' }));
+  await press('Check edits');
+  await dialog.getByRole('listitem').getByText('It parses weeks.').waitFor();
+  await dialog.getByRole('listitem').getByText('Times are in UTC.').waitFor();
+  await expectAccessible(page);
+  await press('Start run');
+  const head = page.getByRole('region', { name: 'Run', exact: true });
+  await head.getByText('Goal not met: 0 of 1').waitFor();
+  expect(await head.textContent()).toMatch(/^Dates.*Unmet parses: It parses weeks.*<b>NaN<\/b>.*Leap years.*in UTC/);
+  const check = page.locator('[data-task="check"]');
+  expect(await check.getByRole('group').getByRole('button').allTextContents()).toEqual([
+    'Accept the result',
+    'Answer',
+    'Retry',
+    'Drop',
+    'Add a task',
+  ]);
+  await expectAccessible(page);
+  await page.locator('#card-check').click();
+  await page.getByRole('tabpanel').getByRole('listitem').getByText('It printed <b>NaN</b>.').waitFor();
+  await expectAccessible(page);
+  await page.keyboard.press('a');
+  await press('Accept the result');
+  await head.getByText('Landed on main').waitFor();
+  await head.getByText('Goal accepted by').waitFor();
+  await check.getByText('Goal not met', { exact: true }).waitFor();
+  await expectAccessible(page);
+  expect(await page.getByRole('tab', { name: 'Changes' }).or(page.locator('#follow-up, #revert')).count()).toBe(0);
+});
+
+test('a long report fits a phone, landing warns of an open goal, and a summary marks its code', async () => {
+  const report = [
+    { key: 'concerns', heading: 'concerns', items: [{ label: 'coder', text: '`--utc` is ignored.' }] },
+  ] as const;
+  const server = await startScriptedServer([card('parser', { column: 'done', state: 'completed', choices: [] })], {
+    parser: { result: 'Added `parse`:\n```js\nparse("<b>")\n```', report },
+  });
+  onTestFinished(server.stop);
+  const items = (['met', 'unmet', 'blocked', 'met', 'met', 'met', 'met', 'met'] as const).map((status, at) => ({
+    status,
+    label: `format-${at}`,
+    text: '`dates --parse` prints each date of its input in the zone of the user. '.repeat(3),
+    evidence: `It printed:\n${'2026'.repeat(40)}`,
+  }));
+  const goal = {
+    headline: 'goal not met: 6 of 8 criteria met',
+    sections: [{ key: 'criteria', heading: 'criteria', items }, ...report],
+  } as const;
+  const runs = [runEntry('dates', { state: 'finished', goalStatus: 'unmet', actions: ['land'] })];
+  server.tell({ type: 'foot', foot: { ...FOOT, runId: 'dates', ended: 'ended', runs, goal } });
+  const page = await open(server.url, NARROW);
+  await page.getByText('Goal not met', { exact: true }).waitFor();
+  await expectAccessible(page);
+  await page.getByRole('region', { name: 'Report' }).press('End');
+  await expect.poll(() => page.locator('.goal').evaluate((box) => box.scrollTop)).toBeGreaterThan(0);
+  await page.getByRole('button', { name: 'Land run' }).click();
+  await page.getByRole('dialog').getByRole('alert').getByText('6 of 8').waitFor();
+  await expectAccessible(page);
+  await page.keyboard.press('Escape');
+  await page.locator('dialog').waitFor({ state: 'detached' });
+  await page.locator('#card-parser').click();
+  await page.getByRole('tabpanel').getByRole('heading', { name: 'Concerns' }).waitFor();
+  expect(await page.locator('.texts :is(code, pre)').allTextContents()).toEqual(['parse', 'parse("<b>")', '--utc']);
 });

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { serveBoard } from '../../../src/board/main.ts';
-import type { DraftedPlan, PlanMessage } from '../../../src/board/plan-wire.ts';
+import type { DraftedPlan, PlanMessage, PlanQuestions } from '../../../src/board/plan-wire.ts';
 import { boardClient } from '../../support/board/client.ts';
 import { jsonLines } from '../../support/board/json-lines.ts';
 import { eventually } from '../../support/process/harness.ts';
@@ -13,8 +13,8 @@ async function openBoard() {
   const board = await serveBoard({ context, by: 'ann', host: '127.0.0.1', port: 0, onTrouble: expect.unreachable });
   onTestFinished(() => board.close());
   const client = boardClient(board.link);
-  const last = async (body: object): Promise<PlanMessage> => {
-    const lines = (await (await client.send('/api/plans', body)).text()).trim().split('\n');
+  const last = async (body: object, path = '/api/plans'): Promise<PlanMessage> => {
+    const lines = (await (await client.send(path, body)).text()).trim().split('\n');
     return JSON.parse(lines.at(-1) ?? '');
   };
   return { ...setting, ...client, board, last, clients: { executor: setting.executor, planner: setting.planner } };
@@ -68,4 +68,29 @@ test('closing the board stops its planner, and waits until its checkout is remov
   await board.close();
   expect(isPlanning()).toBe(false);
   expect(repository.git('worktree', 'list').split('\n')).toHaveLength(1);
+});
+
+test('only a client that opts in gets questions, and it answers them once', async () => {
+  const { clients, last, project, send } = await openBoard();
+  const request = { ...clients, goal: 'be curious' };
+  expect(await last(request)).toMatchObject({ type: 'plan' });
+  const { id } = (await last({ ...request, ask: true })) as PlanQuestions;
+  const path = `/api/plans/${id}/answers`;
+  expect((await send(path, { answers: ['too few'] })).status).toBe(400);
+  expect(await last({ answers: ['ISO 8601', ''] }, path)).toMatchObject({ plan: { title: 'Dates' } });
+  expect(project.read('planner-message')).toContain('ISO 8601');
+  expect((await send(path, { answers: ['', ''] })).status).toBe(404);
+});
+
+test('a planner that waits for answers stops when it is cancelled, or when the board closes', async () => {
+  const { ask, board, clients, last, repository } = await openBoard();
+  const request = { ...clients, goal: 'be curious', ask: true };
+  const checkouts = () => repository.git('worktree', 'list').split('\n').length - 1;
+  const { id } = (await last(request)) as PlanQuestions;
+  await last(request);
+  expect(checkouts()).toBe(2);
+  await ask(`/api/plans/${id}/cancel`, {});
+  await eventually('the removal of a checkout', () => checkouts() === 1);
+  await board.close();
+  expect(checkouts()).toBe(0);
 });
