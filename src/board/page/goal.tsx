@@ -9,11 +9,13 @@ const KINDS = { met: 'done', unmet: 'failed', blocked: 'review', unchecked: 'rea
 
 export function GoalList({ heading, items }: Omit<GoalSection, 'key'>): JSX.Element | null {
   if (items.length === 0) return null;
+  // Only the start of a long list is in view.
+  const sorted = items.toSorted((one, other) => Number(one.status === 'met') - Number(other.status === 'met'));
   return (
     <section class="goal-list">
       <h3>{capitalized(heading)}</h3>
       <ul>
-        {items.map(({ evidence, label, status, text }, index) => (
+        {sorted.map(({ evidence, label, status, text }, index) => (
           <li key={index}>
             {status && <StatusLabel status={{ kind: KINDS[status], label: capitalized(status) }} />}{' '}
             {label && <bdi class="hint">{visible(label)}:</bdi>} <Prose text={text} />

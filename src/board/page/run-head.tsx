@@ -55,11 +55,14 @@ export function RunHead(): JSX.Element | null {
 function Goal({ run }: { run: RunEntry }): JSX.Element | null {
   const { headline, sections = [], text } = foot.value?.goal ?? {};
   if (sections.length === 0) return null;
-  const name = capitalized(headline ?? sections.map(({ heading }) => heading).join(', '));
+  const counts = sections.flatMap(({ heading, items, key }) =>
+    key === 'criteria' ? [] : `${heading}: ${items.length}`,
+  );
+  const name = capitalized(headline ?? 'report');
   // An open task needs the height.
   const isOpen = opened.value === undefined;
   return (
-    <Fold key={isOpen} name={name} isOpen={isOpen} isError={run.goalStatus === 'unmet'}>
+    <Fold key={isOpen} name={name} detail={counts.join(' · ')} isOpen={isOpen} isError={run.goalStatus === 'unmet'}>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be scrollable with the keyboard */}
       <section class="goal" aria-label="Report" tabIndex={0}>
         {sections.map((section) => (

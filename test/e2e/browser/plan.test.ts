@@ -204,6 +204,7 @@ test('a long report fits a phone, landing warns of an open goal, and a summary m
   const page = await open(server.url, NARROW);
   await page.getByText('Goal not met', { exact: true }).waitFor();
   await expectAccessible(page);
+  expect(await page.locator('.goal .status').first().textContent()).toBe('Unmet');
   await page.getByRole('region', { name: 'Report' }).press('End');
   await expect.poll(() => page.locator('.goal').evaluate((box) => box.scrollTop)).toBeGreaterThan(0);
   await page.getByRole('button', { name: 'Land run' }).click();

@@ -16,7 +16,7 @@ if (message.includes('think forever')) {
   setInterval(() => undefined, 1000);
 } else if (message.includes('be curious')) {
   const asks = message.includes('ask the user') && !message.includes('answers: ');
-  const summary = { title: 'Dates', criteria: [{ id: 'parses', text: 'It parses.', tasks: ['parser'] }], assumptions: ['Times are in UTC.'] };
+  const summary = { title: 'Dates', criteria: [{ id: 'parses', text: 'It parses.' }], assumptions: ['Times are in UTC.'] };
   console.log(JSON.stringify(asks ? { questions: ['Which <b>format</b>?', 'Which zone?'], tasks: [] } : { ...summary, tasks }));
 } else console.log(message.includes('talk nonsense') ? 'no idea' : JSON.stringify({ tasks }));
 `;
