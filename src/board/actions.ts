@@ -74,7 +74,7 @@ export function checkWritable({ board }: ShownRun): void {
 async function latestWorktree(run: ShownRun): Promise<WorktreeSpec | undefined> {
   // The response follows the notices of all earlier changes, so the cards then include a task that was just added.
   if (run.board.foot.ended === null) await run.live?.query({ kind: 'reservations' });
-  const latest = run.board.cards.all().at(-1);
+  const latest = run.board.cards.all().findLast(({ role }) => role !== 'planner');
   return latest && ((await run.detail(latest.id)).worktree ?? undefined);
 }
 

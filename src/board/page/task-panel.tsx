@@ -148,7 +148,7 @@ function About({ detail, card }: { card: Card | undefined; detail: FetchState<Op
           <GoalList {...section} key={section.key} />
         ))}
         <Section name="Goal" text={task.goal} />
-        <Section name="Prompt" text={task.prompt} />
+        {card.role === undefined && <Section name="Prompt" text={task.prompt} />}
         <Section name="Command" text={task.run} isCode />
         <Messages messages={task.messages} />
         {notes.length > 0 && (

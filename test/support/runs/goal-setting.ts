@@ -15,7 +15,7 @@ if (message.includes('think forever')) {
   console.log('reading <i>the repository</i>');
   setInterval(() => undefined, 1000);
 } else if (message.includes('be curious')) {
-  const asks = message.includes('ask the user') && !message.includes('answers: ');
+  const asks = message.includes('may first ask') && !message.includes('answers: ');
   const summary = { title: 'Dates', criteria: [{ id: 'parses', text: 'It parses.' }], assumptions: ['Times are in UTC.'] };
   console.log(JSON.stringify(asks ? { questions: ['Which <b>format</b>?', 'Which zone?'], tasks: [] } : { ...summary, tasks }));
 } else console.log(message.includes('talk nonsense') ? 'no idea' : JSON.stringify({ tasks }));
