@@ -21,13 +21,14 @@ export type ProjectName =
   | 'chaos'
   | 'attacks';
 
-/** The only tests of `npm test` that start a swarm of processes: CLI, MCP, API, board and Claude Code hook. */
+/** The only tests of `npm test` that start a swarm of processes: CLI, MCP, API, board, Claude Code hook and goal. */
 export const SURFACE_STORIES = [
   'test/e2e/runs/cli.test.ts',
   'test/e2e/runs/mcp.test.ts',
   'test/e2e/runs/api-contract.test.ts',
   'test/e2e/runs/board.test.ts',
   'test/e2e/cli/hook.test.ts',
+  'test/e2e/runs/goal-check.test.ts',
 ];
 
 /** Need /proc, a process that hides its environment there, or the `script` of util-linux. */
