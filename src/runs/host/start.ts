@@ -65,8 +65,9 @@ export async function checkRunLevel(
   if (run.staleFence !== undefined && given.some(unattendedKeyOf)) {
     // Leases from before a crash keep the log at its level until the workers register, which needs a new fence.
     const { level } = await client.query({ kind: 'overview' }, PATIENT);
+    const { goal: _needsUpgrade, ...withoutGoal } = run;
     if (level === RUN_LEVEL)
-      await client.execute({ ...startCommand(run, options), paused: 'upgrading the log' }, PATIENT);
+      await client.execute({ ...startCommand(withoutGoal, options), paused: 'upgrading the log' }, PATIENT);
   }
   return checkUnattendedKeys(client, given, PATIENT.timeoutMs);
 }
