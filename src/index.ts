@@ -106,7 +106,7 @@ export type {
 } from './swarm/port.ts';
 export type { ResultValues, TaskCommand, TaskSpec } from './tasks/commands/command.ts';
 export type { Concern } from './tasks/goal/concerns.ts';
-export type { CriterionVerdict, GoalCheck, GoalJson, ProposedTask } from './tasks/goal/goal.ts';
+export type { AgentChoice, CriterionVerdict, GoalCheck, GoalJson, ProposedTask } from './tasks/goal/goal.ts';
 export type { TaskEvent } from './tasks/machine/change.ts';
 export type { QueueJson, QueueView } from './tasks/queue/queue-view.ts';
 export type { RunState } from './tasks/run/run.ts';

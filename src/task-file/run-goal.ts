@@ -10,7 +10,7 @@ export function lostCriteria({ criteria }: RunGoal, edited: RunGoal | undefined)
 }
 
 /** The last of `layers` that is set decides, and `true` keeps the agent of an earlier one. Undefined: turned off. */
-export function chooseAgent(...layers: readonly (AgentChoice | boolean | undefined)[]): AgentChoice | undefined {
+export function effectiveAgent(...layers: readonly (AgentChoice | boolean | undefined)[]): AgentChoice | undefined {
   if (layers.findLast((layer) => layer !== undefined) === false) return undefined;
   return layers.findLast((layer) => typeof layer === 'object') ?? {};
 }
@@ -23,8 +23,8 @@ export function runGoalOf(
   const { assumptions = [], criteria = [], goal: text, title } = file;
   if (criteria.length + assumptions.length === 0 && title === undefined) return undefined;
   const agents = {
-    tester: chooseAgent(project?.tester, file.tester, tester),
-    planner: chooseAgent(project?.planner, file.planner),
+    tester: effectiveAgent(project?.tester, file.tester, tester),
+    planner: effectiveAgent(project?.planner, file.planner),
   };
   return { ...present({ text, title }), criteria, assumptions, ...(criteria.length > 0 && present(agents)) };
 }

@@ -6,7 +6,7 @@ import { present } from '../../protocol/present.ts';
 import { checkSpecOf, loosensSetupInputs } from '../../task-file/checks.ts';
 import { quoted } from '../../task-file/problems.ts';
 import { PROJECT_FILE_NAME, PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '../../task-file/project-keys.ts';
-import { chooseAgent, lostCriteria } from '../../task-file/run-goal.ts';
+import { effectiveAgent, lostCriteria } from '../../task-file/run-goal.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { ROLES, type RunGoal } from '../../tasks/goal/goal.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
@@ -102,7 +102,7 @@ export function checkGoalWithin({ project, tester }: RunSettings['besides'], goa
   // Without a planner, the user decides.
   for (const role of ROLES.filter((name) => name === 'tester' || goal.planner)) {
     const layers = saved?.criteria.length ? [saved[role] ?? false] : settings[role];
-    if (isDeepStrictEqual(goal[role], chooseAgent(...layers))) continue;
+    if (isDeepStrictEqual(goal[role], effectiveAgent(...layers))) continue;
     if (layers.some((layer) => layer !== undefined)) throw refusal(`overrides the user's \`${role}\``);
     if (goal[role]?.executor?.startsWith('exec:')) throw refusal(`names a program as \`${role}\``);
   }

@@ -1,7 +1,7 @@
 /** How an option and the edits to a task file change the goal of a resumed run. */
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import { chooseAgent, lostCriteria } from '../../task-file/run-goal.ts';
+import { effectiveAgent, lostCriteria } from '../../task-file/run-goal.ts';
 import type { RunGoal } from '../../tasks/goal/goal.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 
@@ -13,7 +13,7 @@ export function withTester(run: PlannedRun, { tester }: Pick<PlanOptions, 'teste
   const updated = { ...run, settings: { ...run.settings, besides: { ...besides, tester: stored } } };
   if (!run.goal?.criteria.length) return updated;
   const { tester: saved, ...goal } = run.goal;
-  return withGoal(updated, { ...goal, ...present({ tester: chooseAgent(besides.project?.tester, saved, tester) }) });
+  return withGoal(updated, { ...goal, ...present({ tester: effectiveAgent(besides.project?.tester, saved, tester) }) });
 }
 
 /** @throws SwarmError BAD_INPUT if `goal` has a tester, and the run has no worktrees. */

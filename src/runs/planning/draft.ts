@@ -19,7 +19,7 @@ import { realPathOf } from '../../swarm/data-dir/discovery.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import { withoutFirstUse } from '../../task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
-import { chooseAgent } from '../../task-file/run-goal.ts';
+import { effectiveAgent } from '../../task-file/run-goal.ts';
 import { parseTaskFile } from '../../task-file/task-file.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
 import { checkRepository, findRepository } from '../../worktree/open/check.ts';
@@ -207,7 +207,7 @@ export async function choosePlanner(
   { client, current, directory = '', edited, repository }: PlannerSource,
 ): Promise<ConsultedAgent> {
   // `planner: false` turns off only the planning during a run.
-  const choice = chooseAgent(projectKeys.planner, edited?.topLevel.planner, true) ?? {};
+  const choice = effectiveAgent(projectKeys.planner, edited?.topLevel.planner, true) ?? {};
   const name = planner ?? current?.planner ?? choice.executor ?? executorOf(client);
   if (name === undefined) throw noClient(client);
   const executor = await openExecutor(name, environment);

@@ -30,8 +30,8 @@ test('an unmet goal lands when the user accepts it, but not when a model turns t
 
   story.writePlan({ planner: false, tester: false });
   const session = await connectMcp(story.project, { cwd: story.repository.top });
-  const answer = await session.call('run_control', { run: run.id, action: 'resume' });
-  expect(JSON.stringify(answer)).toContain("overrides the user's `tester`");
+  const answer = await session.text('run_update', { run: run.id, action: 'resume' });
+  expect(answer).toContain("overrides the user's `tester`");
   expect(story.filesOnMain()).toEqual(['base.txt']);
 
   story.writePlan({ planner: false });
@@ -49,4 +49,13 @@ test('a resumed run applies edited criteria, and remembers --no-tester', async (
   await story.killDuring('library', [...RESUME, '--no-tester']);
   expect(await story.command(...RESUME)).toMatchObject({ exitCode: 0 });
   expect((await story.show()).run.goal).toMatchObject({ status: 'off', criteria: [{ text: 'It is fast.' }] });
+});
+
+test('--no-tester lands a run that was killed during its check', async () => {
+  const story = new GoalProject();
+  await story.killDuring('check', ['run', story.file]);
+  const { exitCode, stderr, stdout } = await story.command(...RESUME, '--no-tester');
+  expect(exitCode, stdout + stderr).toBe(0);
+  expect(story.calls()).toEqual(['library 1', 'check 1']);
+  expect(story.filesOnMain()).toEqual(['base.txt', 'library.txt']);
 });

@@ -37,8 +37,12 @@ test('a task that no worker can take says why, and the offered commands get it s
     stderr: '',
   });
 
-  const file = project.write('more.yaml', 'tasks: [{id: train, run: "true", requires: [gpu], dependsOn: [shell]}]');
+  const file = project.write(
+    'more.yaml',
+    'criteria: [It learns]\ntasks: [{id: train, run: "true", requires: [gpu], dependsOn: [shell]}]',
+  );
   const train = await project.run(['task', 'add', '--file', file]);
+  expect(train.stderr).toContain('the `criteria` of this file will not be checked');
   expect(train.stderr).toContain('train will stay queued: no worker has the capability "gpu".');
   await ok(project, ['task', 'watch', 'shell']);
   expect(await ok(project, offered(train.stderr, 'yourself'))).toContain('train claimed');
