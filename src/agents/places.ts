@@ -111,7 +111,10 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '5311c6c9d5bb0673f4ccf05774442c06d0badd9399871772cec3656d723a97e5',
     'a70fed6de8d6b1cf7d03c9b91ec5459200becfb525197eb0a61a8c50750060dd',
   ],
-  'reviewer.md': ['eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7'],
+  'reviewer.md': [
+    'eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7',
+    'eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7',
+  ],
   'security-manager.md': [
     'e6dcc09ca962bf643c4f316634da0332f40bbfbea9605ce105acb2b94b57a1df',
     '54369e8a9dcbd4258161c1c71a21af71f1d1c075b6010114fb675ece233e2a6d',

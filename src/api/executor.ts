@@ -1,4 +1,5 @@
 import type { ExecutorName } from '../agents/executor-name.ts';
+import { withMarkers } from '../attempt/claim/markers.ts';
 import { type Execution, type Executor, SUSPENDED } from '../executors/port.ts';
 import { checkExecutor, createExecutor } from '../executors/registry.ts';
 import { SwarmError } from '../protocol/errors.ts';
@@ -66,7 +67,7 @@ function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
   const extras = present({
     goal,
     dependencies,
-    followUp,
+    followUp: followUp && withMarkers(followUp),
     worktree: own && { path: own.root ?? cwd, verify: own.verify, ...(own.root !== undefined && { cwd }) },
   });
   return { taskId, title, prompt, run, worker: instanceId, fence, attempt, notes, note, ...extras };

@@ -199,6 +199,7 @@ function reviewerOf(attempt: Omit<Attempt, 'reviewer'>, task: WorktreeTask): Rev
       return { ...agent, executor: { name: executor.name, ...withinHardBudget(patient, host.hardBudget) } };
     },
     task: () => lease.task(),
+    level: () => lease.level(),
     commentsUpTo: () => lease.commentsUpTo,
     environmentIn: (checkout) => ({ ...environment, ...taskEnvironment(task, host.environment, checkout) }),
     onOutput: (text) => lease.showProgress(text),

@@ -3,13 +3,15 @@
 import type { ExecutionResult } from '../executors/port.ts';
 import { commitOf, gitIn } from '../git/place.ts';
 import { MAX_LINE_CHARS } from '../protocol/limits.ts';
+import { asBlock } from '../protocol/quote.ts';
 import { clip } from '../protocol/text.ts';
 import { beginAgain, type Conflict, openConflicts } from '../worktree/conflicts/catch-up.ts';
-import { HOW_TO_KEEP, quotedPath } from '../worktree/conflicts/conflict-text.ts';
+import { HOW_TO_KEEP } from '../worktree/conflicts/conflict-text.ts';
 import { mergeEncryptedFiles } from '../worktree/conflicts/filtered-conflicts.ts';
 import { isLockFile } from '../worktree/conflicts/lock-tools.ts';
 import { revertCommit } from '../worktree/result/revert.ts';
 import { ownStart } from '../worktree/task-start.ts';
+import { conflictLines } from './delivery/worktree-feedback.ts';
 import type { Attempt } from './open-attempt.ts';
 
 /** The result of the round, or what the agent must be told; undefined for its prompt alone. */
@@ -82,9 +84,9 @@ function revertConflictText(conflicts: readonly Conflict[], message: string): st
   return [
     'The revert ("theirs") is applied in this worktree, but it conflicts with later work ("ours") in the files below.',
     "Resolve each conflict so that the reverted task's changes are gone and the later ones are kept, and remove the markers. Do not run git revert, merge, rebase or stash.",
-    ...conflicts.map(({ description, file }) => `${quotedPath(file)}\n${description}`),
     ...(conflicts.some(({ file }) => isLockFile(file)) ? [LOCK_ADVICE] : []),
     HOW_TO_KEEP,
-    `End your final message with:\nCOMMIT: ${message}`,
+    `Report this commit message:\n${asBlock('message', message)}`,
+    ...conflictLines(conflicts),
   ].join('\n');
 }

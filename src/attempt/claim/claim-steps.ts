@@ -3,6 +3,7 @@
 import { commitOf } from '../../git/place.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
+import { withEscapes } from '../../protocol/quote.ts';
 import type { AttemptResult } from '../../tasks/commands/command.ts';
 import { changeRecord, readRecord } from '../../worktree/record.ts';
 import { watchClaim } from '../../worktree/shared-state/guard.ts';
@@ -13,6 +14,7 @@ import { joinedMessage } from '../delivery/worktree-feedback.ts';
 import type { Attempt } from '../open-attempt.ts';
 import type { CheckFailure, Completed, Failed } from '../outcome.ts';
 import { claimantVerdict, type Retry, type Verdict } from '../policy.ts';
+import { withMarkers } from './markers.ts';
 
 /** What a claimant reports at the end of its work. */
 export type ClaimResult = Pick<AttemptResult, 'exitCode' | 'output' | 'usage'>;
@@ -37,7 +39,7 @@ async function firstFollowUp({ task, worktree }: Attempt, feedback: string | und
   const isMissing = task.approvedCommit !== undefined && !(await commitOf(worktree.place, task.approvedCommit));
   return joinedMessage(
     followUpOf(task).followUp,
-    feedback,
+    feedback && withMarkers(feedback),
     isMissing ? 'A user has approved a commit that exists only on another machine. Do the task again.' : undefined,
     tip !== undefined && tip === task.pendingReview?.commit
       ? 'The work in this worktree is finished and waits for its review. Complete the task without changing it.'
@@ -79,10 +81,9 @@ async function deliver({ lease, report }: Attempt, delivery: Delivery, result: C
 
 async function feedbackOf(delivery: Delivery, verdict: Exclude<Verdict, Completed>): Promise<string> {
   if (verdict.kind === 'commented') return `Address these comments, then complete it again.\n${verdict.message ?? ''}`;
-  if (verdict.kind === 'failed') return `Complete it again later, because ${verdict.reason}`;
-  if (verdict.code !== 'NO_CHANGES')
-    return (verdict.rejection && (await delivery.feedback(verdict))) || verdict.message;
-  return `${verdict.message}\nYour final message is the output that you complete the task with.`;
+  if (verdict.kind === 'failed') return `Complete it again later, because ${withEscapes(verdict.reason)}`;
+  const updated = verdict.code !== 'NO_CHANGES' && verdict.rejection && (await delivery.feedback(verdict));
+  return withMarkers(updated || verdict.message);
 }
 
 /** Stores what later processes of this claim need. */

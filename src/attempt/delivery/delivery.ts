@@ -8,6 +8,7 @@ import { ifCode } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { withEscapes } from '../../protocol/quote.ts';
 import { clip } from '../../protocol/text.ts';
 import { isGitRefusal } from '../../shell/git-errors.ts';
 import type { Rejection } from '../../tasks/commands/queue-command.ts';
@@ -58,6 +59,7 @@ import {
   joinedMessage,
   lostTestsText,
   noChanges,
+  outputText,
   rejectionReason,
   rejectionText,
   setupText,
@@ -267,8 +269,9 @@ export class Delivery {
   /** The commit, or why it was refused. Undefined if nothing has changed. */
   async #commit({ commitMessage, output }: RoundResult): Promise<string | Verdict | undefined> {
     const { confinement, environment, report: onOutput, signal, task, worktree } = this.#attempt;
-    const refuse = (reason: string, said: string): Retry => {
-      const message = `Your changes could not be committed:\n${outputTail(said)}`;
+    const refuse = (reason: string, advice: string, said = ''): Retry => {
+      const quoted = said === '' ? '' : `\n${outputText({ output: said })}`;
+      const message = `Your changes could not be committed:\n${withEscapes(outputTail(advice))}${quoted}`;
       return { kind: 'retry', about: 'check', code: 'COMMIT_REFUSED', reason: firstLine(reason), message };
     };
     let lock: Awaited<ReturnType<typeof regenerateLockFiles>>;
@@ -284,14 +287,16 @@ export class Delivery {
     const subject = { ...task, id: bareId(task.id) };
     const order = { task: subject, output, commitMessage, environment, signal, beforeStaging, onCorrected };
     const committed = await guardCommit(worktree, () => commitTask(worktree, { ...order, confinement }));
-    if (lock !== undefined) return refuse(lock.reason, `${lock.output}\n${lock.reason}`);
+    if (lock !== undefined) return refuse(lock.reason, lock.reason, lock.output);
     if ('refused' in committed) {
       requireSpace(worktree, committed.refused);
       const reason = committed.isFinal
         ? firstLine(committed.refused)
         : this.#hookFailures.reasonForReview(committed.refused, this.#attempt.spec);
       if (reason !== undefined) return parked({ code: 'COMMIT_REFUSED', reason });
-      return { ...refuse(committed.refused, committed.refused), ...present({ onTold: committed.onTold }) };
+      const { advice, onTold, refused } = committed;
+      const retry = advice === undefined ? refuse(refused, refused) : refuse(refused, advice, refused);
+      return { ...retry, ...present({ onTold }) };
     }
     return committed.commit;
   }

@@ -12,6 +12,7 @@ import type { WorktreeResult } from '../../tasks/task/worktree.ts';
 import type { Attempt } from '../open-attempt.ts';
 import { parked } from '../outcome.ts';
 import type { Verdict } from '../policy.ts';
+import type { ReviewOrder } from '../reviewer/port.ts';
 import { checkEarlierTests } from './earlier-tests.ts';
 import { acceptedKinds, holdReason, testsAllowance } from './holds.ts';
 import { forgetLostTests, lostTestsOf } from './lost-tests.ts';
@@ -41,7 +42,7 @@ export interface Pass {
   readonly request: Pick<RequestedWork, 'addedTests' | 'obsoleteTests' | 'reviewed' | 'tests'>;
 }
 
-interface Findings {
+interface Findings extends Pick<ReviewOrder, 'checked'> {
   readonly holds: readonly Hold[];
   readonly earlierTests?: NonNullable<Checks['earlierTests']>;
   /** Instead of `earlierTests`, if they are left to the merge queue. */
@@ -63,7 +64,8 @@ export async function passGate(attempt: Attempt, order: GateOrder): Promise<Pass
   const { approved, commit, held, output, result, start, usage } = order;
   const isRequested = (await attempt.isRequested?.(commit)) === true;
   const accepted = acceptedKinds(task.evidence?.approvals ?? [], approved);
-  const { addedTests, details, earlierTests, failure, holds } = isRequested ? NO_FINDINGS : await find(attempt, order);
+  const findings = isRequested ? NO_FINDINGS : await find(attempt, order);
+  const { addedTests, checked, details, earlierTests, failure, holds } = findings;
   // With `checks`, approving this commit accepts only the holds in it.
   const work = { ...order.work, checks: {} };
   if (failure !== undefined && held === undefined) {
@@ -90,7 +92,7 @@ export async function passGate(attempt: Attempt, order: GateOrder): Promise<Pass
   if (reviewer === undefined || accepted.has('review') || (areAccepted && (await maySkipReview(attempt)))) {
     return areAccepted ? pass(spec.review && approved) : hold();
   }
-  const outcome = await reviewer.review({ start, commit, holds, details: details || undefined, output, result, usage });
+  const outcome = await reviewer.review({ start, commit, checked, holds, details, output, result, usage });
   if (outcome.kind === 'approved') return pass(outcome.review.diff);
   if (outcome.kind === 'changes') return { ...outcome, kind: 'retry', about: 'held', code: 'NEEDS_APPROVAL', work };
   if (addedTests === undefined) return hold(holdOf('review', outcome.reason));
@@ -114,9 +116,11 @@ async function find(attempt: Attempt, { approved, commit, held, mayDefer, start 
   );
   const involvesDecision = (approved ?? held ?? lost) !== undefined || weakened.length > 0;
   const checked = await checkEarlierTests(attempt, { start, commit, mayDefer: mayDefer && !involvesDecision });
-  if (checked !== undefined && 'addedTests' in checked) return { ...NO_FINDINGS, ...checked };
+  if (checked !== undefined && 'addedTests' in checked)
+    return { ...NO_FINDINGS, ...checked, checked: { earlierTests: 'deferred' } };
   const earlier = checked !== undefined && 'evidence' in checked ? checked : undefined;
   return {
+    checked: { earlierTests: earlier?.evidence.outcome },
     holds: [
       ...(lost === undefined ? [] : [holdOf('test-loss', lost.reason)]),
       ...(earlier?.finding === undefined ? [] : [holdOf('earlier-tests', earlier.finding)]),

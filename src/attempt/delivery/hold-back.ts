@@ -3,7 +3,9 @@ import { hostname } from 'node:os';
 import type { Described, Finding } from '../../checks/held/inspector.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
 import { commitOf } from '../../git/place.ts';
+import { MAX_FEEDBACK_CHARS } from '../../merge-queue/output.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { asBlock } from '../../protocol/quote.ts';
 import { clip, firstItems } from '../../protocol/text.ts';
 import { HELD_BACK } from '../../tasks/task/decision.ts';
 import { protectedListOf } from '../../tasks/task/task-list.ts';
@@ -85,11 +87,11 @@ function agentText(findings: readonly Finding[]): string {
   const isInMessage = findings.some(({ path }) => path === undefined);
   return [
     'Your changes were not merged, because they contain content that must not enter the repository:',
-    ...findingLines(findings),
+    asBlock('findings', findingLines(findings).join('\n'), { maxChars: MAX_FEEDBACK_CHARS }),
     ...new Set(findings.flatMap(({ rule }) => REMEDIES[rule] ?? [])),
-    ...(isInMessage ? ['End your final message with the line "COMMIT: " followed by a new commit message.'] : []),
+    ...(isInMessage ? ['Report a new commit message.'] : []),
     'You need not rewrite commits: what you remove is also removed from their history. Do not repeat a secret in your answer.',
-    'If the task requires this content, leave it and explain why in your final message. A user then decides.',
+    'If the task requires this content, leave it and explain why in your result. A user then decides.',
   ].join('\n');
 }
 

@@ -2,7 +2,6 @@
 import { isStop, readFinalMessage, unclosedStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
-import { outputTail } from '../../merge-queue/output.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { clip, shortened } from '../../protocol/text.ts';
@@ -12,6 +11,7 @@ import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { changeRecord, readRecord } from '../../worktree/record.ts';
 import type { TaskWorktree } from '../../worktree/worktree.ts';
 import { wordsOf } from './stops.ts';
+import { outputText } from './worktree-feedback.ts';
 
 type Reported = Pick<ExecutionResult, 'output' | 'result'>;
 type Feedback = Record<'message' | 'reason', string>;
@@ -65,7 +65,7 @@ export async function recordResult(worktree: TaskWorktree, result: AgentResult |
 export const UNDECLARED_CHANGES: Feedback = {
   reason: 'the agent reported that no change is needed, but left changes in its worktree',
   message:
-    'You reported that the task requires no changes, but your worktree has changes. If they complete the task, end your final message with the line "DONE". If the task requires none, undo them. If you cannot complete it, end with the line "BLOCKED: " followed by the reason.',
+    'You reported that the task requires no changes, but your worktree has changes. If they complete the task, report the task as done. If the task requires none, undo them. If you cannot complete it, report that you are blocked, and why.',
 };
 
 /** The request that verifies a task without changes: on the head, together with the task's base if the head lacks that. */
@@ -81,10 +81,9 @@ export function unverifiedNoChange({ output, reason }: Rejection, result: AgentR
   return {
     reason: `${shortened(wordsOf(present({ result })), MAX_WORDS_CHARS).replace(/\.$/, '')}; but ${reason}`,
     message: [
-      `You reported that the task requires no changes, but in a clean checkout, ${reason}.`,
-      'If this failure is part of your task, fix it, or end your final message with the line "BLOCKED: " followed by the reason. Otherwise report "NO CHANGES: " again: the task is completed once other tasks have fixed it. Do not delete, skip or weaken tests.',
-      'Last lines of output:',
-      outputTail(output),
+      'You reported that the task requires no changes, but verification failed in a clean checkout.',
+      'If this failure is part of your task, fix it, or report that you are blocked, and why. Otherwise report that it requires no changes again: the task is completed once other tasks have fixed it. Do not delete, skip or weaken tests.',
+      outputText({ output, reason }),
     ].join('\n'),
   };
 }

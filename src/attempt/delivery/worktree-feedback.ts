@@ -1,27 +1,51 @@
 import { outputTail } from '../../merge-queue/output.ts';
-import { listText } from '../../protocol/text.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { asBlock } from '../../protocol/quote.ts';
+import { asData, listText } from '../../protocol/text.ts';
 import type { Rejection } from '../../tasks/commands/queue-command.ts';
 import type { Conflict } from '../../worktree/conflicts/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../worktree/conflicts/conflict-text.ts';
+import { lockFilesLast } from '../../worktree/conflicts/lock-tools.ts';
 
 // Messages for agents and users about work in a worktree that cannot be merged yet.
 
 /** Paths in a message to an agent or in a note, and in the one line of a reason. */
 const MAX_PATHS = { message: 40, line: 3 } as const;
+/** A message has at most two outputs and a list, or the conflicts and a list, so it stays below 32 KiB. */
+const MAX_CHARS = { output: 12_600, conflicts: 20_000, list: 2_000 } as const;
+
+/** Describes as many conflicts as fit, with lock files last, and names the others. */
+export function conflictLines(conflicts: readonly Conflict[]): readonly string[] {
+  const sorted = conflicts.toSorted((a, b) => lockFilesLast(a.file, b.file));
+  const lines: string[] = [];
+  for (const { description, file, theirs } of sorted.slice(0, MAX_PATHS.message)) {
+    const commits = theirs === '' ? '' : `, changed by:\n${asBlock('commits', theirs, { maxChars: MAX_CHARS.list })}`;
+    const text = `\n${quotedPath(file)}${commits}\n${description}`;
+    if (lines.join('').length + text.length > MAX_CHARS.conflicts) break;
+    lines.push(text);
+  }
+  const others = sorted.slice(lines.length).map(({ file }) => file);
+  return others.length === 0 ? lines : [...lines, `\nFurther conflicts:\n${pathsBlock(others)}`];
+}
+
+function pathsBlock(paths: readonly string[]): string {
+  return asBlock('paths', paths.map(quotedPath).join('\n'), { maxChars: MAX_CHARS.list });
+}
+
+/** Quotes the end of a program's output. A reason follows it in the block, because it may name tests or files. */
+export function outputText({ output, reason = '' }: { readonly output: string; readonly reason?: string }): string {
+  const text = `${outputTail(output)}\n\n${reason}`.trim();
+  return `Last lines of output:\n${asBlock('output', text, { maxChars: MAX_CHARS.output })}`;
+}
 
 export function conflictText(conflicts: readonly Conflict[]): string {
-  const files = conflicts
-    .slice(0, MAX_PATHS.message)
-    .map(({ description, file, theirs }) => `${quotedPath(file)}, changed by:\n${theirs}\n${description}`);
-  const others = conflicts.slice(MAX_PATHS.message).map(({ file }) => quotedPath(file));
   const marked = conflicts.filter(({ hasMarkers }) => hasMarkers).length;
   const markers = marked === conflicts.length ? ' The files below now contain conflict markers.' : '';
   return [
     `Other work ("theirs") has been merged and conflicts with yours ("ours").${markers}`,
     'Resolve each conflict so that both their changes and yours are kept. Do not run git merge, rebase, reset or stash. Then finish whatever is left of your task.',
     HOW_TO_KEEP,
-    ...files,
-    ...(others.length === 0 ? [] : [`Further conflicts: ${others.join(', ')}`]),
+    ...conflictLines(conflicts),
   ].join('\n');
 }
 
@@ -47,17 +71,17 @@ export function rejectionReason({ code, hasOtherWork, ignored, reason }: Describ
 
 /** For the agent. */
 export function rejectionText(rejection: Described): string {
-  const { code, ignored, output, reason } = rejection;
+  const { code, ignored, reason } = rejection;
   if (code === 'MERGE_CONFLICT') {
-    return `Your commit could not be merged (${reason}). The changes of other tasks are now in your worktree. Check that both work together.`;
+    return `Your commit could not be merged (${asData(reason, { maxChars: MAX_LINE_CHARS })}). The changes of other tasks are now in your worktree. Check that both work together.`;
   }
-  return [whatFailed(rejection), ...ignoredLines(ignored), 'Last lines of output:', outputTail(output)].join('\n');
+  return [whatFailed(rejection), ...ignoredLines(ignored), outputText(rejection)].join('\n');
 }
 
-function whatFailed({ code, hasOtherWork, isBaseRed, reason }: Described): string {
+function whatFailed({ code, hasOtherWork, isBaseRed }: Described): string {
   const rule = 'Do not delete, skip or weaken tests.';
-  const merged = hasOtherWork ? 'Other tasks have been merged, and their changes are now in your worktree. ' : '';
-  const failed = `${merged}In a clean checkout with your commit, ${reason}.`;
+  const merged = hasOtherWork ? ' Other tasks have been merged, and their changes are now in your worktree.' : '';
+  const failed = `In a clean checkout with your commit, ${code === 'SETUP_FAILED' ? 'setup' : 'verification'} failed.${merged}`;
   if (code === 'BASE_FAILING') {
     return `${failed} It fails in the same way without your changes. If this failure is part of your task, fix it. Otherwise change nothing and report the task as done: your work is merged once other tasks have fixed it. ${rule}`;
   }
@@ -68,26 +92,24 @@ function whatFailed({ code, hasOtherWork, isBaseRed, reason }: Described): strin
 }
 
 /** For an agent whose commit passes `verify` with fewer tests, or with none. */
-export function lostTestsText({ output, reason }: Pick<Rejection, 'output' | 'reason'>): string {
+export function lostTestsText(rejection: Pick<Rejection, 'output' | 'reason'>): string {
   return [
-    `In a clean checkout with your commit, the verify command exits with 0, but does not prove your work: ${reason}`,
-    outputTail(output),
+    'In a clean checkout with your commit, the verify command exits with 0, but does not prove your work.',
+    outputText(rejection),
     'If your changes skip, exclude or remove tests that the task does not make obsolete, restore them.',
-    'Otherwise change nothing, and add the line "TESTS: " followed by your explanation to your final message. It is then reviewed.',
-  ]
-    .filter((line) => line !== '')
-    .join('\n');
+    'Otherwise change nothing, and report why the tests changed. It is then reviewed.',
+  ].join('\n');
 }
 
 /** For an agent whose worktree could not be prepared. */
-export function setupText({ output, reason }: Pick<Rejection, 'output' | 'reason'>): string {
-  return `${reason}. Last lines of output:\n${outputTail(output)}`;
+export function setupText(failure: Pick<Rejection, 'output' | 'reason'>): string {
+  return `Setup failed in your worktree. ${outputText(failure)}`;
 }
 
 /** For an agent that has nothing to commit. `ignored`: the paths that it has created. */
 export function noChanges(ignored: readonly string[]): { readonly reason: string; readonly message: string } {
   const message =
-    'You made no changes in this worktree. Complete the task or, if it requires no changes, end your final message with the line "NO CHANGES: " followed by the reason.';
+    'You made no changes in this worktree. Complete the task, or report that it requires no changes, and why.';
   return {
     reason: `the agent made no changes and gave no reason${ignoredClause(ignored)}`,
     message: [message, ...ignoredLines(ignored)].join('\n'),
@@ -101,10 +123,10 @@ function ignoredClause(ignored: readonly string[]): string {
 function ignoredLines(ignored: readonly string[]): readonly string[] {
   if (ignored.length === 0) return [];
   return [
-    `Git ignores these paths in your worktree, so they were not committed: ${listText(ignored, MAX_PATHS.message)}`,
+    `Git ignores these paths in your worktree, so they were not committed:\n${pathsBlock(ignored)}`,
     'If one of them is a required source file, move it to a path that is not ignored, or add an exception to .gitignore.',
     'If your changes require a package that you installed, declare it in the manifest and the lock file.',
-    'Never commit secrets, installed packages or build output. If any of these are still missing, report that in your final message.',
+    'Never commit secrets, installed packages or build output. If any of these are still missing, say so in your result.',
   ];
 }
 

@@ -17,7 +17,7 @@ import { withReviewCheckout } from '../../worktree/open/review-checkout.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import { type Confinement, guardSubmodules } from '../../worktree/steps/confinement.ts';
 import { type ConsultedAgent, consultationOf } from './consultation.ts';
-import { REVIEW_RULES, reviewMessage } from './messages.ts';
+import { REVIEW_RULES, reviewMessage, verdictFormat } from './messages.ts';
 import type { ReviewOrder } from './port.ts';
 import { VERDICT_SCHEMA } from './verdict.ts';
 
@@ -71,7 +71,7 @@ export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<Ex
     // Not `.diff`, which many projects ignore: some clients refuse to read ignored files.
     const file = join(cwd, `review-${id}-diff.txt`);
     const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS });
-    const message = reviewMessage({ ...call, diff, restored, paths: { checkout: checkout.path, diff: file } });
+    const message = reviewMessage({ ...call, diff, restored, spec, paths: { checkout: checkout.path, diff: file } });
     const execution = executionOf(setting, call, { checkout, cwd, message });
     const sandbox = confinement && { sandbox: confinement.policyIn(checkout.path) };
     const review = () =>
@@ -97,8 +97,9 @@ function executionOf(
   // Without the fence, a program cannot complete or fail the task by mistake.
   const { FENCE: _fence, ...environment } = environmentIn(checkout);
   const variables = { ...environment, RAFT_REVIEW_ID: id };
+  const format = { schema: VERDICT_SCHEMA, textFormat: verdictFormat(id) };
   return {
-    ...consultationOf(agent, { checkout, cwd, variables, rules: REVIEW_RULES, message, schema: VERDICT_SCHEMA }),
+    ...consultationOf(agent, { checkout, cwd, variables, rules: REVIEW_RULES, message, ...format }),
     taskId: bareId(task.id),
     title: task.title,
     instanceId: task.agent ?? '',

@@ -1,5 +1,5 @@
 /** What the delivery of a task needs from its reviewer agent. */
-import type { AgentResult, Hold, Review } from '../../tasks/task/evidence.ts';
+import type { AgentResult, EarlierTests, Hold, Review } from '../../tasks/task/evidence.ts';
 import type { Usage } from '../../tasks/task/usage.ts';
 
 /** One change to review: the difference between `start` and `commit`. */
@@ -8,6 +8,8 @@ export interface ReviewOrder {
   readonly commit: string;
   /** The findings of the checks, which an approval accepts. */
   readonly holds: readonly Hold[];
+  /** Absent if the checks were skipped. `deferred`: to the merge queue. */
+  readonly checked?: { readonly earlierTests: EarlierTests['outcome'] | 'deferred' | undefined } | undefined;
   /** Output that explains the holds, such as that of failing earlier tests. */
   readonly details?: string | undefined;
   /** The final message of the task's agent, or the output of its command. */

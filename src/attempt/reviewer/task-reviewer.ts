@@ -12,6 +12,7 @@ import type { AccountHold, CommandFields, TaskFence } from '../../tasks/commands
 import { review as reviewSchema } from '../../tasks/commands/evidence-schema.ts';
 import type { Review } from '../../tasks/task/evidence.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
 import { exhaustion, type Usage } from '../../tasks/task/usage.ts';
 import { diffId, isRestackOf } from '../../worktree/diff/review-diff.ts';
 import type { AttemptCapacity } from '../capacity.ts';
@@ -49,6 +50,8 @@ export interface TaskReviewerOptions extends Omit<CallSetting, 'fence'> {
   agent(): Promise<ConsultedAgent>;
   /** The task as the log has it now. */
   task(): Promise<TaskDetail>;
+  /** The level of the log. */
+  level(): Promise<number>;
   /** The log index up to which the task's agent has received comments. */
   commentsUpTo(): number;
   /** Writes to the progress output and the transcript. */
@@ -169,8 +172,9 @@ export class TaskReviewer implements Reviewer {
       return answer.outcome === 'completed' ? { ...verdict, answer: answer.output } : verdict;
     }
     const model = present({ model: usage?.model ?? agent.model });
-    const review = reviewSchema.parse({ diff, start, commit, ...verdict, ...by, ...model, holds });
-    await this.#record({ call: id, review, ...present({ usage }) });
+    const { concerns, ...review } = reviewSchema.parse({ diff, start, commit, ...verdict, ...by, ...model, holds });
+    const kept = concerns && (await this.#options.level()) >= UNATTENDED_LEVEL && { concerns };
+    await this.#record({ call: id, review: { ...review, ...kept }, ...present({ usage }) });
     return undefined;
   }
 

@@ -5,13 +5,13 @@ import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { REVIEW_VERDICTS, type Review } from '../../tasks/task/evidence.ts';
 
-export type Verdict = Pick<Review, 'comments' | 'summary' | 'verdict'>;
+export type Verdict = Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdict'>;
 
 /** For structured output. Every property is required and none is added, as OpenAI's strict mode demands. */
 export const VERDICT_SCHEMA = {
   type: 'object',
   additionalProperties: false,
-  required: ['verdict', 'summary', 'comments'],
+  required: ['verdict', 'summary', 'comments', 'concerns'],
   properties: {
     verdict: { type: 'string', enum: REVIEW_VERDICTS },
     summary: { type: 'string', description: 'The reasons for the verdict, in a few sentences.' },
@@ -29,6 +29,7 @@ export const VERDICT_SCHEMA = {
         },
       },
     },
+    concerns: { type: 'array', description: 'Problems that do not block this change.', items: { type: 'string' } },
   },
 } as const;
 
@@ -39,6 +40,7 @@ const schema = z
     verdict: z.enum(REVIEW_VERDICTS),
     summary: words,
     comments: z.array(z.strictObject({ file: words, line: z.int().positive().nullish(), text: words })).default([]),
+    concerns: z.array(z.string().trim()).nullish(),
   })
   .refine(({ comments, verdict }) => verdict !== 'approve' || comments.length === 0, 'an approval has comments')
   .refine(
@@ -94,8 +96,11 @@ function validate(value: unknown): Verdict | { readonly error: string } {
     return { error: `its verdict is invalid: ${path.length === 0 ? '' : `${path.join('.')}: `}${message}` };
   }
   const comments = data.comments.slice(0, MAX_EVIDENCE_ITEMS);
+  const concerns = data.concerns?.filter((text) => text !== '') ?? [];
   return {
-    ...data,
+    verdict: data.verdict,
+    summary: data.summary,
+    ...(concerns.length > 0 && { concerns }),
     comments: comments.map(({ file, line, text }) => ({ file, ...present({ line: line ?? undefined }), text })),
   };
 }

@@ -1,6 +1,7 @@
 /** What happens around a claim, for every surface: a task in a worktree gets it, and is verified and merged. */
 
 import { type ClaimResult, startClaim, submitClaim } from '../../attempt/claim/claim-steps.ts';
+import { withMarkers } from '../../attempt/claim/markers.ts';
 import { isHeld } from '../../attempt/claim/remote-lease.ts';
 import { followUpOf } from '../../attempt/comments.ts';
 import { joinedMessage, setupText } from '../../attempt/delivery/worktree-feedback.ts';
@@ -146,7 +147,7 @@ export function workOnClaim(
   return withClaimAttempt(context, claimed, async (attempt) => {
     let { followUp: comments } = followUpOf(task);
     const run = (message: string | undefined): Promise<ExecutionResult> => {
-      const followUp = joinedMessage(comments, message);
+      const followUp = joinedMessage(comments, message && withMarkers(message));
       comments = undefined;
       return round(openedClaimOf(attempt, followUp), attempt.signal);
     };

@@ -119,7 +119,8 @@ async function commitStaged(
   if (rejection !== undefined) {
     const stored = (await readRecord(worktree.record))?.message;
     await changeRecord(worktree.record, { message: { ...stored, isRejected: rejection.isAboutMessage } });
-    return { refused: rejection.isAboutMessage ? messageRejection(rejection.output, message) : rejection.output };
+    if (rejection.isAboutMessage) return messageRejection(rejection.output, message);
+    return { refused: rejection.output, advice: 'Git or one of its hooks rejected them. Fix the cause.' };
   }
   const replaced = isAmended ? own.at(-1) : undefined;
   const commit = await finishCommits(worktree, { known, replaced, settings, task, trailer, signal });
@@ -183,7 +184,7 @@ async function stageAll(
     (await refuseNestedWork(worktree)) ?? (await reconcile(worktree, { confinement: undefined, ...options }));
   if (refusal !== undefined) return typeof refusal === 'string' ? { refused: refusal } : refusal;
   const error = (await options.beforeStaging?.()) ?? (await stageWork(worktree, options.signal));
-  if (error !== undefined) return { refused: error };
+  if (error !== undefined) return { refused: error, advice: 'Git could not stage them. Fix the cause.' };
   const [other] = ['MERGE_HEAD', 'CHERRY_PICK_HEAD', 'REVERT_HEAD'].filter((name) =>
     existsSync(gitFile(worktree, name)),
   );
@@ -242,13 +243,12 @@ function chooseMessage({ earlier, own, state, task }: MessageSources): string {
   return earlier?.message ?? (chosen === undefined ? fallbackMessage(task) : closingOnlyOwn(chosen, task));
 }
 
-function messageRejection(output: string, message: string): string {
-  const shown = withoutMiddle(output, MAX_HOOK_OUTPUT_CHARS);
-  return [
-    `A git hook rejected the commit message: ${shown}`,
-    `The message was: ${asData(cleanMessage(message), { maxChars: MAX_QUOTED_MESSAGE_CHARS })}`,
-    'Your changes are intact. End your final message with the line "COMMIT: " followed by a new subject that the hook accepts, and optionally a body.',
-  ].join('\n');
+function messageRejection(output: string, message: string): Refusal {
+  const rejected = asData(cleanMessage(message), { maxChars: MAX_QUOTED_MESSAGE_CHARS });
+  return {
+    refused: `A git hook rejected the commit message: ${withoutMiddle(output, MAX_HOOK_OUTPUT_CHARS)}`,
+    advice: `A git hook rejected the message ${rejected}. Your changes are intact. Report a new commit message that the hook accepts.`,
+  };
 }
 
 interface CommitRun extends CommitOptions {

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { commitOf, gitAt, gitIn, isAncestor } from '../../git/place.ts';
 import { commitSettings } from '../../git/signing.ts';
 import { emptyTree, readRawDiff, unmergedPaths } from '../../git/versions.ts';
+import { asData } from '../../protocol/text.ts';
 import { rm, writeFile } from '../../shell/files.ts';
 import { isGitRefusal } from '../../shell/git-errors.ts';
 import {
@@ -92,7 +93,7 @@ export async function reconcile(
     return (await checkResolutions(worktree, options.output)) ?? doubt;
   } catch (error) {
     if (!isGitRefusal(error)) throw error;
-    return `Your changes cannot be put on top of the task's start.\n${error.message}`;
+    return `Your changes cannot be put on top of the task's start.\n${asData(error.message)}`;
   }
 }
 
@@ -152,7 +153,7 @@ class Rebuild {
     await this.#noteBranch();
     await attach(worktree, parent);
     const error = await stageWork(worktree, this.#options.signal);
-    if (error !== undefined) return error;
+    if (error !== undefined) return `Git could not stage them: ${asData(error)}`;
     for (const pick of lineage.picked) await this.#unpick(pick);
     const merged = (await this.#restore(lineage)) ? await this.#merge(lineage) : [];
     await this.#setMergeHeads(merged, parent);
@@ -256,6 +257,8 @@ class Rebuild {
     const { head, reflog } = this.#position;
     const branch = await currentBranch(this.#worktree);
     if (branch === undefined || branch === this.#worktree.branch || !reflog.created.includes(head)) return;
-    this.#corrections.add(`The agent committed on branch ${branch}. The task continues on ${this.#worktree.branch}.`);
+    this.#corrections.add(
+      `The agent committed on branch ${quotedPath(branch)}. The task continues on ${this.#worktree.branch}.`,
+    );
   }
 }

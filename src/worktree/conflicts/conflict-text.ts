@@ -1,17 +1,18 @@
 /** Describes conflicts to an agent. */
 import { GITLINK, isFile, modeOf, objectOf, SYMLINK, type Version } from '../../git/versions.ts';
+import { asData, asPath } from '../../protocol/text.ts';
 import type { ConflictEntry, StoredConflict } from './conflict-record.ts';
 
 export const HOW_TO_KEEP = [
-  'Staging or committing a path does not resolve it. To keep one side of a conflict, put one of these lines in your final message, before any COMMIT: line. It is applied for you:',
-  'KEEP OURS: PATH (drops their side of the conflict; required even if the file already has our version)',
-  'KEEP THEIRS: PATH (drops our side of the conflict)',
-  'KEEP CURRENT: PATH (accepts what is in the worktree)',
+  'Staging or committing a path does not resolve it. You can also report which version of a path you keep, and it is applied for you:',
+  '- ours drops their side of the conflict. Report it even if the file already has our version.',
+  '- theirs drops our side of the conflict.',
+  '- current accepts what is in the worktree.',
 ].join('\n');
 
 /** A path as it is written in messages and `KEEP` lines: as a JSON string if it would be ambiguous otherwise. */
 export function quotedPath(path: string): string {
-  return /^[\s"`*]|[\s`*]$|\p{Cc}|[\u2028\u2029]/u.test(path) ? JSON.stringify(path) : path;
+  return /^[\s`*@]|[\s`*]$/.test(path) ? asData(path) : asPath(path);
 }
 
 /** What conflicts, what git left in the worktree, and how to get each version. Without the conflict's own path. */

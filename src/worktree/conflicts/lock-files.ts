@@ -13,6 +13,7 @@ import { runIn, withWritable } from '../steps/confinement.ts';
 import { diagnoseInstall } from '../steps/outages.ts';
 import type { Step } from '../steps/step.ts';
 import { taskEnvironment } from '../steps/task-environment.ts';
+import { quotedPath } from './conflict-text.ts';
 import { isLockFile, type LockTool, type LockVersions, lockToolOf, lostUpgrades } from './lock-tools.ts';
 
 export { isLockFile };
@@ -119,7 +120,7 @@ export async function regenerateLockFiles(worktree: Worktree, step: ToolStep): P
     if ('reason' in outcome) return outcome;
     await writePending(worktree, all.slice(at + 1));
     if (outcome.missing !== undefined) {
-      const reason = `After a merge conflict, ${pending.path} lacks ${outcome.missing}. If the task needs them, restore them with the package manager. Do not edit ${pending.path}.`;
+      const reason = `After a merge conflict, ${quotedPath(pending.path)} lacks ${outcome.missing}. If the task needs them, restore them with the package manager. Do not edit ${quotedPath(pending.path)}.`;
       return { reason, output: '' };
     }
   }
@@ -149,10 +150,13 @@ async function regenerate(
   const tool = lockToolOf(path, task);
   // The agent may have removed the lock file or its package since.
   if (tool === undefined || !isFile(file) || !isFile(join(dirname(file), tool.manifest))) return {};
-  const advice = `Do not edit ${path}: it is regenerated before your work is committed.`;
+  const advice = `Do not edit ${quotedPath(path)}: it is regenerated before your work is committed.`;
   const marked = await withMarkers(worktree, inputs);
   if (marked.length > 0) {
-    return { reason: `Conflict markers remain in ${marked.join(', ')}. Resolve each conflict. ${advice}`, output: '' };
+    return {
+      reason: `Conflict markers remain in ${marked.map(quotedPath).join(', ')}. Resolve each conflict. ${advice}`,
+      output: '',
+    };
   }
   const lock = { worktree, path, tool };
   // The agent may have run the tool, which is kept. Markers are from a run of this function that was killed.
@@ -181,7 +185,7 @@ async function regenerate(
   }
   const manifest = posix.join(posix.dirname(path), tool.manifest);
   return {
-    reason: `Cannot regenerate ${path}: ${failure?.reason}. Fix ${manifest} or the manifest that the output names. ${advice}`,
+    reason: `Cannot regenerate ${quotedPath(path)}: ${failure?.reason}. Fix ${quotedPath(manifest)} or the manifest that the output names. ${advice}`,
     output: failure?.output ?? '',
   };
 }

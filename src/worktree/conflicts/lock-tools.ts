@@ -144,6 +144,11 @@ export function isLockFile(path: string): boolean {
   return TOOLS.has(posix.basename(path));
 }
 
+/** Orders paths for a model, which learns the least from lock files. */
+export function lockFilesLast(a: string, b: string): number {
+  return Number(isLockFile(a)) - Number(isLockFile(b));
+}
+
 /** The tool that wrote the lock file at `path` with the content `text`; undefined if it is no lock file. */
 export function lockToolOf(path: string, text: string): LockTool | undefined {
   const tool = TOOLS.get(posix.basename(path));

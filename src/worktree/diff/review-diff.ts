@@ -4,7 +4,9 @@ import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 import { ifCode } from '../../protocol/errors.ts';
+import { withEscapes } from '../../protocol/quote.ts';
 import { makeTemporaryFolder, rm } from '../../shell/files.ts';
+import { isLockFile } from '../conflicts/lock-tools.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
@@ -52,7 +54,7 @@ export async function isRestackOf(place: Repository, earlier: Range, later: Rang
 }
 
 export interface DiffExcerpt {
-  /** The diffs of whole files, in git's order. */
+  /** The diffs of whole files, after `withEscapes`, with lock files last. */
   readonly files: readonly string[];
   /** The first lines, such as `diff --git a/x b/x`, of the diffs that did not fit; at most `MAX_NAMED_FILES`. */
   readonly omitted: readonly string[];
@@ -63,7 +65,7 @@ const MAX_NAMED_FILES = 100;
 
 /**
  * Writes the whole diff to `file`, and returns as much of it as fits into `maxChars`. One file may take half of that, so
- * that a lock file does not displace the code.
+ * that a generated file does not displace the code.
  */
 export async function readDiff(
   place: Repository,
@@ -82,14 +84,24 @@ export async function readDiff(
       room -= section.length;
     } else if (++excerpt.omittedCount <= MAX_NAMED_FILES) excerpt.omitted.push(section.slice(0, section.indexOf('\n')));
   };
-  for await (const line of linesWithEndings(file, 'utf8')) {
+  for await (const line of linesWithLockFilesLast(file)) {
     if (line.startsWith(FILE_HEADER)) {
       endSection();
-      section = line;
-    } else if (fits()) section += line;
+      section = withEscapes(line);
+    } else if (fits()) section += withEscapes(line.slice(0, maxChars));
   }
   endSection();
   return excerpt;
+}
+
+async function* linesWithLockFilesLast(file: string): AsyncGenerator<string> {
+  for (const wantsLockFiles of [false, true]) {
+    let isWanted = false;
+    for await (const line of linesWithEndings(file, 'utf8')) {
+      if (line.startsWith(FILE_HEADER)) isWanted = isLockFile(line.replace(/"?\n$/, '')) === wantsLockFiles;
+      if (isWanted) yield line;
+    }
+  }
 }
 
 /** Runs in the user's checkout, so that a `.gitattributes` of the task cannot hide a file as binary. */

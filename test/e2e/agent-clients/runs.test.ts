@@ -74,7 +74,7 @@ function playSession(request: ApiRequest, conversation: Conversation): Reply {
 }
 
 function playReviewer(request: ApiRequest): Reply {
-  const verdict = { verdict: 'approve', summary: 'Wrapping can wait.', comments: [] };
+  const verdict = { verdict: 'approve', summary: 'Wrapping can wait.', comments: [], concerns: [] };
   return lastResult(request) === undefined ? wants(use('StructuredOutput', verdict)) : says('Reviewed.');
 }
 

@@ -69,7 +69,14 @@ function playModel(worktrees: string) {
     const schema = JSON.stringify(body.tools?.find(({ name }) => name === 'StructuredOutput') ?? '');
     if (schema.includes('"tasks"')) return wants(use('StructuredOutput', { tasks: TASKS }));
     if (!schema.includes('"verdict"')) return says('fine');
-    return wants(use('StructuredOutput', { verdict: 'approve', summary: 'It does what the task asks.', comments: [] }));
+    return wants(
+      use('StructuredOutput', {
+        verdict: 'approve',
+        summary: 'It does what the task asks.',
+        comments: [],
+        concerns: [],
+      }),
+    );
   };
 }
 

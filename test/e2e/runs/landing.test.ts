@@ -129,7 +129,7 @@ describe('an agent', () => {
     const story = new LandingProject({ during: MOVES, land: 'echo fix > fix.txt', verify });
     expect(await story.run(...INTO)).toMatchObject({ exitCode: 0, into: 'main' });
     expect(story.files()).toEqual(['a.txt', 'b.txt', 'base.txt', 'fix.txt', 'user.txt']);
-    expect(story.project.read('land-prompts')).toContain('> b calls a removed function');
+    expect(story.project.read('land-prompts')).toMatch(/BEGIN output.*b calls a removed function.*END output/s);
   });
 
   test('is not started if the target fails by itself', async () => {

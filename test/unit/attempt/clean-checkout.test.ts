@@ -49,7 +49,7 @@ describe('work that needs a file which git ignores', () => {
     await swarm.work({ fix: writes(NEEDS_IGNORED, { '.gitignore': '/lib/\n' }) });
     expect(swarm.told.get('fix')).toEqual([
       undefined,
-      expect.stringContaining('were not committed: src/lib/util.sh\n'),
+      expect.stringMatching(/were not committed:\n.*BEGIN.*\nsrc\/lib\/util.sh\n/),
     ]);
     await swarm.stop('agent-1');
     expect(await end(swarm)).toEqual([]);

@@ -74,7 +74,9 @@ test("a rejection starts with the error, and not with a hook manager's progress"
   installHusky(repository);
   const worktree = await openWorktree(repository.place, 't');
   write(worktree.path, { 'a.txt': 'a' });
-  expect(await commitWork(worktree)).toEqual({ refused: 'a.txt: error: bad\n[STARTED] tasks\na.txt: error: bad' });
+  expect(await commitWork(worktree)).toMatchObject({
+    refused: 'a.txt: error: bad\n[STARTED] tasks\na.txt: error: bad',
+  });
   worktree.release();
 });
 
@@ -85,7 +87,7 @@ test('the pre-commit hook sees what the agent has committed with --no-verify', a
   write(worktree.path, { 'a.txt': 'FORBIDDEN\n' });
   repository.in(worktree.path, 'add', 'a.txt');
   repository.in(worktree.path, 'commit', '--no-verify', '--message', 'feat: own');
-  expect(await commitWork(worktree)).toEqual({ refused: '+FORBIDDEN' });
+  expect(await commitWork(worktree)).toMatchObject({ refused: '+FORBIDDEN' });
   write(worktree.path, { 'a.txt': 'allowed\n' });
   expect(await commitWork(worktree)).toEqual({ commit: expect.any(String) });
   expect(repository.in(worktree.path, 'log', '--format=%s', 'main..')).toBe('feat: own');
@@ -125,7 +127,7 @@ test("what lefthook installs during a task's commit does not reach the user's ho
   write(repository.top, { '.git/info/lefthook.checksum': 'old' });
   const worktree = await openWorktree(repository.place, 't');
   write(worktree.path, { 'a.txt': 'changed' });
-  expect(await commitWork(worktree)).toEqual({ refused: 'ran' });
+  expect(await commitWork(worktree)).toMatchObject({ refused: 'ran' });
   worktree.release();
   expect(existsSync(join(repository.top, '.git/hooks/pre-push'))).toBe(false);
   expect(read(repository.top, '.git/info/lefthook.checksum')).toBe('old');

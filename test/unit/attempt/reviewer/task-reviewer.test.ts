@@ -41,7 +41,9 @@ test('requested changes go to the agent, and its repair is reviewed again before
   expect(rounds[1]?.followUp).toContain('- a.txt:1: fix it');
   expect(swarm.repository.git('ls-tree', '--name-only', RESULT)).toBe('a.txt');
   expect(swarm.repository.git('show', `${RESULT}:a.txt`)).toBe('round 2');
-  expect(reviews[1]?.consultation?.message).toMatch(/task: .*do t.*I did it.*earlier-reviews: .*diff: .*\+round 2/s);
+  expect(reviews[1]?.consultation?.message).toMatch(
+    /task: .*do t.*earlier-reviews: .*I did it.*BEGIN diff .*\n\+round 2\n/s,
+  );
   expect(reviews[1]?.agent.tools.allowed).toEqual(['Read', 'Grep', 'Glob']);
   expect(await reviews[1]?.checkpoint.load()).toBeUndefined();
 });
@@ -66,7 +68,7 @@ test('an echo, a crash and a timeout are no approval, and a retry repeats only t
   const { reviews, rounds, run, swarm } = reviewedBy(
     [
       (execution) => ({ ...(APPROVE(execution) as object), outcome: 'failed', reason: 'killed' }),
-      ({ consultation }) => consultation?.message ?? '',
+      ({ consultation }) => `${consultation?.message}\n${consultation?.textFormat}`,
       () => ({ outcome: 'timed-out', reason: 'timed out' }),
       ({ environment }) => `VERDICT ${environment.RAFT_REVIEW_ID}: ${approval}`,
     ],
@@ -102,4 +104,17 @@ test('an exhausted budget parks the task without a review', async () => {
   const reason = expect.stringContaining('budget is exhausted');
   expect(await run({ maxCostMicros: 100 })).toMatchObject({ state: 'parked', reason });
   expect([reviews.length, existsSync(join(swarm.repository.place.root, 'r1', 't'))]).toEqual([0, true]);
+});
+
+test.each([
+  { level: 7, concerns: ['b ignores a'] },
+  { level: 6, concerns: undefined },
+])('at log level $level, the concerns of an approval are $concerns', async ({ concerns, level }) => {
+  const script: Script = ({ consultation, cwd }) => {
+    if (consultation) return { structured: { verdict: 'approve', summary: 'fine', concerns: ['b ignores a', ' '] } };
+    write(cwd, { 'a.txt': 'a\n' });
+    return 'DONE';
+  };
+  const { t } = await new WorktreeSwarm({ level, review: {} }).work({ t: script });
+  expect([t?.state, t?.evidence?.reviews[0]?.concerns]).toEqual(['completed', concerns]);
 });

@@ -141,7 +141,7 @@ describe('a claimed task in a worktree', () => {
     await client.complete(left);
 
     await expect(client.complete(right)).rejects.toMatchObject(
-      rejection('MERGE_CONFLICT', /a.txt, changed by:\n.*left/),
+      rejection('MERGE_CONFLICT', /a.txt, changed by:\n.*\n.*left[\s\S]*KEEP OURS: PATH/),
     );
     await expect(client.complete(right)).rejects.toMatchObject(rejection('COMMIT_REFUSED', 'markers remain in a.txt'));
     write(right.path, { 'a.txt': 'left\nright\n' });

@@ -116,9 +116,12 @@ test.each(['edits', 'commits'])('the last line answers a commit-msg rejection wh
   if (how === 'edits') edit('b');
   else commitAsAgent(`Add a greeting\n\n${TRAILER}`);
   expect(await commit('feat: not a subject yet')).toEqual({
-    refused: expect.stringMatching(/needs a type\n.*"Add a greeting"\n.*COMMIT: /),
+    refused: expect.stringMatching(/needs a type/),
+    advice: expect.stringMatching(/"Add a greeting".*Report a new commit message/),
   });
-  expect(await commit('COMMIT: wrong\n\nfeat: only the body')).toEqual({ refused: expect.stringContaining('"wrong') });
+  expect(await commit('COMMIT: wrong\n\nfeat: only the body')).toMatchObject({
+    advice: expect.stringContaining('"wrong'),
+  });
   expect(await commit('Sorry.\nfeat: greet\n')).toEqual({ commit: expect.any(String) });
   edit('c');
   await commit('feat: no longer a subject');
@@ -131,7 +134,10 @@ test('a pre-commit rejection keeps the proposal and does not ask for a subject',
   await commit();
   script('hooks/pre-commit', 'if grep -q TODO a.txt; then echo found a TODO; exit 1; fi');
   edit('TODO');
-  expect(await commit('COMMIT: feat: greet')).toEqual({ refused: 'found a TODO' });
+  expect(await commit('COMMIT: feat: greet')).toEqual({
+    refused: 'found a TODO',
+    advice: expect.stringContaining('hooks'),
+  });
   edit('c');
   await commit('I removed it.');
   expect(subjects()).toEqual(['Add a greeting', 'feat: greet']);

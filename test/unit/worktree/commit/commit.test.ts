@@ -75,7 +75,7 @@ test('the agent can fix it when a git hook does not end', async () => {
   const committing = commitTask(worktree, { ...OPTIONS, timeoutMs: 500 });
   await eventually('the hook to print', () => existsSync(printed));
   resumeClock();
-  expect(await committing).toEqual({ refused: expect.stringMatching(/timed out after 0\.5 s(.|\n)*waiting/) });
+  expect(await committing).toMatchObject({ refused: expect.stringMatching(/timed out after 0\.5 s(.|\n)*waiting/) });
   hook(repository, 'true');
   expect(await commitTask(worktree, OPTIONS)).toEqual({ commit: expect.any(String) });
   expect(repository.in(worktree.path, 'status', '--porcelain')).toBe('');

@@ -52,3 +52,15 @@ test('a long file is named instead of shown, and attributes of the change hide n
   });
   expect(read(file)).toContain('+long\n'.repeat(200));
 });
+
+test('lock files come last and are omitted first, and terminal sequences stay visible', async () => {
+  const repository = new TestRepository();
+  const start = repository.commit({ 'a.txt': 'a\n' });
+  const text = `\x1b[8m${'x'.repeat(600)}\n`;
+  const commit = repository.commit({ 'Cargo.lock': text, 'a/yarn.lock': text, 'z.js': text });
+  const file = join(repository.folder, 'diff');
+  expect(await readDiff(repository.place, { start, commit }, { file, maxChars: 2_000 })).toMatchObject({
+    files: [expect.stringMatching(/z\.js.*\+\\u001b\[8m/s), expect.stringContaining('Cargo.lock')],
+    omitted: [expect.stringContaining('yarn.lock')],
+  });
+});
