@@ -12,6 +12,7 @@ const RAISE_MS = 3_000;
 const POLL_MS = 100;
 
 export interface UnattendedKeys {
+  readonly attachments?: string;
   /** Empty for a goal with only a title or assumptions. */
   readonly criteria?: readonly unknown[];
   readonly hardBudget?: boolean;
@@ -22,6 +23,7 @@ export interface UnattendedKeys {
 
 /** The first one that is set, as in a task file. */
 export function unattendedKeyOf({
+  attachments,
   criteria,
   hardBudget,
   review,
@@ -30,6 +32,7 @@ export function unattendedKeyOf({
 }: UnattendedKeys = {}): string | undefined {
   if (hardBudget !== undefined) return 'hardBudget';
   if (criteria !== undefined) return criteria.length > 0 ? 'criteria' : 'title` or `assumptions';
+  if (attachments !== undefined) return 'attachments';
   if (stallMs !== undefined) return 'stall';
   if (setupInputs !== undefined) return 'setupInputs';
   return review?.when && `review: {when: ${review.when}}`;

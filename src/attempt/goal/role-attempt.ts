@@ -10,6 +10,7 @@ import { asData, shortened } from '../../protocol/text.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { TaskRole } from '../../tasks/goal/goal.ts';
+import { withRunAttachments } from '../../tasks/run/attachments.ts';
 import { isUndelivered } from '../../tasks/task/note.ts';
 import type { TaskRecord } from '../../tasks/task/task.ts';
 import { testerEnvironment } from '../../worktree/isolation/environment.ts';
@@ -77,7 +78,11 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
     sandbox = await openSandbox({ ...options, ...agent }, record.spec, path);
     const conversation = { ...attempt, agent, checkout, commit, sandbox: sandbox?.policy };
     const tasks = () => [...machine.tasks.values()].filter(({ runId }) => runId === record.runId);
-    return await ask(conversation, await questionOf(conversation, { checkout: path, goal, record, tasks }));
+    const question = await questionOf(conversation, { checkout: path, goal, record, tasks });
+    return await ask(conversation, {
+      ...question,
+      message: withRunAttachments(question.message, record, machine.runs),
+    });
   } finally {
     await checkout.close().finally(() => sandbox?.release());
   }

@@ -13,6 +13,7 @@ import { present } from '../../protocol/present.ts';
 import { fullDiskError } from '../../shell/full-disk.ts';
 import type { HookRecord } from '../../tasks/commands/command.ts';
 import { planContextOf } from '../../tasks/machine/plan-context.ts';
+import { withRunAttachments } from '../../tasks/run/attachments.ts';
 import { budgetOver, budgetOwner } from '../../tasks/run/run.ts';
 import { STEERING_LEVEL } from '../../tasks/task/messages.ts';
 import { hasMessageAfter } from '../../tasks/task/note.ts';
@@ -294,7 +295,7 @@ class WorkerAttempt {
       taskId: bareId(record.id),
       title: spec.title,
       run: spec.run,
-      prompt: spec.prompt,
+      prompt: withRunAttachments(spec.prompt, record, machine.runs),
       ...planContextOf(record, machine.tasks),
       agent: definition,
       instanceId,

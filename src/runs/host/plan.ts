@@ -58,6 +58,8 @@ export interface PlannedRun {
   readonly into?: string;
   readonly settings: RunSettings;
   readonly goal?: RunGoal;
+  /** As in `RunPlan`. */
+  readonly attachments?: string;
   /** With bare ids. */
   readonly tasks: readonly TaskSpec[];
   /** Tasks that were edited in the task file since the run was interrupted. */

@@ -58,7 +58,7 @@ export async function checkRunLevel(
   options: StartOptions & { readonly startsSwarm: boolean },
 ): Promise<void> {
   const given = [
-    { ...limitsAtStart(run, options.budget), ...run.goal },
+    { ...limitsAtStart(run, options.budget), ...run.goal, ...present({ attachments: run.attachments }) },
     ...run.tasks.flatMap((task) => [task, task.worktree]),
   ];
   if (!options.startsSwarm) return checkUnattendedKeys(client, given);
@@ -73,11 +73,11 @@ export async function checkRunLevel(
 }
 
 function startCommand(run: PlannedRun, { context, taken }: StartOptions): CommandOf<'start-run'> {
-  const { base, file, goal, into, key, name, settings } = run;
+  const { attachments, base, file, goal, into, key, name, settings } = run;
   const plan = {
     settings: encodeSettings(context.project, key, settings),
     leaseMs: settings.roster.leaseMs,
-    ...present({ base, file, goal, into, sharesBudget: settings.sharesBudget }),
+    ...present({ attachments, base, file, goal, into, sharesBudget: settings.sharesBudget }),
   };
   const adopt = readReleasedRun(runFolderOf(context.project, key)) !== undefined;
   return { kind: 'start-run', key, name, taken, plan, adopt };

@@ -17,6 +17,7 @@ import type { TaskCommand } from '../../tasks/commands/command.ts';
 import { type ApplyResult, TaskMachine } from '../../tasks/machine/machine.ts';
 import { planContextOf } from '../../tasks/machine/plan-context.ts';
 import { announcedUpgrade, operationsInFlight } from '../../tasks/machine/upgrade.ts';
+import { withRunAttachments } from '../../tasks/run/attachments.ts';
 import { outageAmong } from '../../tasks/run/run.ts';
 import { type TaskRecord, toDetail, toJson } from '../../tasks/task/task.ts';
 import { ambiguousTask } from '../../tasks/task/task-lookup.ts';
@@ -124,7 +125,9 @@ export function findTask(machine: TaskMachine, name: string): TaskRecord | undef
 export function findDetail(machine: TaskMachine, name: string): Answers['task'] {
   const record = findTask(machine, name);
   if (record === undefined) return null;
-  return { ...toDetail(record), ...planContextOf(record, machine.tasks), session: sessionIn(record.saved) };
+  const detail = toDetail(record);
+  const prompt = withRunAttachments(detail.prompt, record, machine.runs);
+  return { ...detail, prompt, ...planContextOf(record, machine.tasks), session: sessionIn(record.saved) };
 }
 
 export function overviewOf(machine: TaskMachine, now: number): Overview {

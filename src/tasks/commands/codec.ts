@@ -131,7 +131,7 @@ const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive), h
 const runFence = { runId: text, fence: positive };
 const runPlan = record<command.RunPlan>(
   { settings: text },
-  { file: text, base: text, into: text, leaseMs: positive, sharesBudget: truth, goal: runGoal },
+  { file: text, base: text, into: text, leaseMs: positive, sharesBudget: truth, goal: runGoal, attachments: text },
 );
 const runResult = record<command.RunResult>({}, { into: text, pullRequest: text, error: text, setup: text });
 

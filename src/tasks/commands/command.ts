@@ -130,6 +130,8 @@ export interface RunPlan {
   readonly sharesBudget?: boolean;
   /** Since level 7. */
   readonly goal?: RunGoal;
+  /** Quoted files that follow every prompt of the run. A later start without them keeps them. From log level 7. */
+  readonly attachments?: string;
   /** How its workers are started, as JSON that only `runs/host/settings.ts` reads. */
   readonly settings: string;
 }

@@ -118,7 +118,7 @@ function usesUnattendedFields(command: TaskCommand): boolean {
     case 'configure':
       return 'hardBudget' in command;
     case 'start-run':
-      return 'hardBudget' in command || 'goal' in command.plan;
+      return 'hardBudget' in command || 'goal' in command.plan || 'attachments' in command.plan;
     case 'record-review':
       return command.review?.concerns !== undefined;
     case 'report-phase':

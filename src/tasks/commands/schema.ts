@@ -187,6 +187,7 @@ const runPlan = z.strictObject({
   leaseMs: leaseMs.exactOptional(),
   sharesBudget: z.boolean().exactOptional(),
   goal: runGoal.exactOptional(),
+  attachments: work.exactOptional(),
   settings: z.string().max(limits.MAX_RUN_SETTINGS_CHARS),
 });
 const runResult = z.strictObject({

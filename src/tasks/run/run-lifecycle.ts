@@ -35,7 +35,8 @@ export function startRun(change: Change, command: CommandOf<'start-run'>): TaskR
   if ('ok' in created) return created;
   const { paused: _resumed, ...run } = created;
   const budget = limitsAfter(run.budget, command);
-  const { paused, plan } = command;
+  const { paused } = command;
+  const plan = { ...present({ attachments: run.plan.attachments }), ...command.plan };
   enter(change, { ...run, plan, fence: change.index, budget, ...present({ paused }) }, 'running');
   if (known === undefined && command.adopt === true) adoptTasks(change, run.id);
   releaseQueueOfRun(change, run.id);
