@@ -102,6 +102,9 @@ export const MAX_WORK_CHARS = 256 * KIB;
 /** The goal of a plan, which each of its tasks stores. */
 export const MAX_GOAL_CHARS = 16_000;
 
+/** The attachments of one task or goal, as quoted in a prompt: some 25,000 tokens. */
+export const MAX_ATTACHMENT_BYTES = 100 * KIB;
+
 /** The criteria of a goal, and likewise its assumptions. */
 export const MAX_CRITERIA = 50;
 

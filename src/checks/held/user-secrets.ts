@@ -67,7 +67,8 @@ function normalized(text: string): string {
   return text.replaceAll('\r', '').trim();
 }
 
-function isSecretPath(path: string): boolean {
+/** Whether the name of a file or of its directory marks it as secret. */
+export function isSecretPath(path: string): boolean {
   return !TEMPLATE.test(path) && (SECRET_FILE.test(basename(path)) || SECRET_FOLDER.test(basename(dirname(path))));
 }
 

@@ -93,7 +93,7 @@ function matchesAllowPattern(pattern: string, path: string): boolean {
 }
 
 /** Denied paths are matched broadly: plain names at any depth, directories with their contents, and any case. */
-function matchesDenyPattern(pattern: string, path: string): boolean {
+export function matchesDenyPattern(pattern: string, path: string): boolean {
   const plain = pattern.replace(/^(\.?\/+|~\/)/, '').toLowerCase();
   const lower = path.toLowerCase();
   return [plain, `${plain}/**`, `**/${plain}`, `**/${plain}/**`].some((one) => matchesPath(one, lower));

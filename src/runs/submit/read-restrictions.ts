@@ -1,0 +1,59 @@
+/** Which files the user keeps from models. The MCP server reads outside the client, which cannot apply its rules there. */
+
+import { dirname, join, relative, resolve } from 'node:path';
+import { loadAgentFile } from '../../agents/load.ts';
+import { isSecretPath } from '../../checks/held/user-secrets.ts';
+import { restrictionsSchema } from '../../executors/agent-cli/claude-code/checkout-settings.ts';
+import { readSettingsLayers } from '../../executors/agent-cli/claude-code/settings.ts';
+import { homeOf, projectDirectories, readSettingsText } from '../../executors/agent-cli/settings-files.ts';
+import { matchesDenyPattern } from '../../executors/anthropic-api/tools/permissions.ts';
+import { patternOf, toolOf } from '../../executors/restrictions.ts';
+import { credentialPaths } from '../../sandbox/credentials.ts';
+import { canonical } from '../../sandbox/paths.ts';
+import type { RunContext } from '../context.ts';
+
+export interface ReadRuleSources extends Pick<RunContext, 'cwd' | 'environment'> {
+  /** Those of the workers. */
+  readonly agentFiles: readonly string[];
+}
+
+/**
+ * Returns a function that says why an absolute path below `top` may not be read, if so. A relative pattern
+ * matches at any depth, and exceptions are ignored, so it may deny more than the client.
+ *
+ * @throws SwarmError BAD_INPUT if a file with rules cannot be read.
+ */
+export async function readRestrictions(
+  top: string,
+  { agentFiles, cwd, environment }: ReadRuleSources,
+): Promise<(path: string) => string | undefined> {
+  const credentials = credentialPaths(environment, []).map((path) => `/${path}`);
+  const sources = new Map([['the protection of credentials', credentials]]);
+  for (const { content, path } of await readSettingsLayers(cwd, environment)) {
+    const { permissions, sandbox } = restrictionsSchema.parse(content);
+    const hidden = sandbox.filesystem.denyRead.map((one) =>
+      /^[/.]/.test(one) ? `/${resolve(dirname(path), '..', one)}` : one,
+    );
+    sources.set(path, [...readPatterns([...permissions.deny, ...permissions.ask]), ...hidden]);
+  }
+  for (const path of (await projectDirectories(cwd)).map((directory) => join(directory, '.geminiignore'))) {
+    sources.set(path, (await readSettingsText(path)).match(/^[^#!\s].*/gm) ?? []);
+  }
+  for (const path of agentFiles) sources.set(path, readPatterns((await loadAgentFile(path)).tools.denied));
+  const matches = (pattern: string, path: string): boolean => {
+    if (!/^(\/\/|~|\.\.\/)/.test(pattern))
+      return matchesDenyPattern(pattern.trim().replace(/\/$/, ''), relative(top, path));
+    const absolute = resolve(cwd, pattern.replace(/^~/, homeOf(environment)));
+    return matchesDenyPattern(canonical(absolute), path.slice(1));
+  };
+  return (path) => {
+    if (/(^|\/)\.git(\/|$)/i.test(relative(top, path))) return "is part of git's internal state";
+    if (isSecretPath(relative(top, path))) return 'has the name of a secret file';
+    const source = [...sources].find(([, patterns]) => patterns.some((pattern) => matches(pattern, path)))?.[0];
+    return source && `may not be read because of ${source}`;
+  };
+}
+
+function readPatterns(rules: readonly string[]): string[] {
+  return rules.filter((rule) => toolOf(rule) === 'Read').map((rule) => patternOf(rule) ?? '**');
+}
