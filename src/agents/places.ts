@@ -110,6 +110,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '713d03cedf06d40b062ccd4036abe3c133ac6dfa55dbe8502678474a9e4bcd17',
     '5311c6c9d5bb0673f4ccf05774442c06d0badd9399871772cec3656d723a97e5',
     'a70fed6de8d6b1cf7d03c9b91ec5459200becfb525197eb0a61a8c50750060dd',
+    'c3e4caacc21662f7c6ef943beb15b4619a8b77ee2192d6ca6ae843f745273aa2',
   ],
   'reviewer.md': [
     'eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7',

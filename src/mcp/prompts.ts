@@ -34,9 +34,14 @@ ${goal}
 1. Call run_status. If an unfinished run already covers the goal, continue with it at step 4.
 2. Read the code, and split the goal into independent tasks. Give each an id, a title, a self-contained prompt that does not
    rely on this conversation, acceptance (criteria that a reviewer can check) and files (the paths or globs that it will
-   change). Use dependsOn for tasks that must complete first. If the user wants a task file to review first, run
+   change). Use dependsOn for tasks that must complete first. Give small changes to the same code to one task, and each shared
+   file, such as the changelog, to one task. Coders edit files and run checks in their own worktree; they cannot push, and
+   other commands and the network may be denied. List untracked files that they need, such as a specification, in attachments.
+   Write criteria for the whole goal: each observable by running the result and covered by a task, including where features
+   meet. A tester checks them before the result lands. If the user wants a task file to review first, run
    "raft-manager plan GOAL" instead, which writes plan.yaml, and pass that as file in the next step.
-3. Call run_start once with the goal and all tasks. If the repository has a raft-manager.yaml, read it first, and omit every
+3. Call run_start once with the goal, a short title, the criteria, your assumptions and all tasks.
+   If the repository has a raft-manager.yaml, read it first, and omit every
    key that it sets; only the user may change or trust it. Unless a file has them, set verify to the project's test command,
    and setup to the command that prepares a fresh checkout. Unless the user wants no reviewer, set reviewWhen to "findings":
    a reviewer agent then judges changed tests and checks before the user is asked. The run starts its own agents, and
@@ -45,9 +50,10 @@ ${goal}
    while it works, call task_review with action tell, or with interrupt if its running tool must stop. The user can do the
    same with "raft-manager task tell".
 5. For a parked or failed task, read its details with task_list, then answer or retry it with task_review. Ask the user
-   before you approve or drop a task.
+   before you approve or drop a task. Approving a check accepts an unmet goal.
 6. When the run has finished, call run_land if the user wants the result merged.
-7. Report the result of every task by id, including which tasks failed and why.`;
+7. Report each criterion with its evidence, then assumptions and open concerns. An unmet or unchecked goal is not a success.
+   Then report the result of every task by id, including which tasks failed and why.`;
 }
 
 const RECOVERY = `The swarm is not making progress. Find the cause and fix it:

@@ -2,6 +2,7 @@
 
 import { present } from '../protocol/present.ts';
 import { asData, clip, shortened } from '../protocol/text.ts';
+import { isGoalOpen } from '../tasks/goal/goal.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import { choicesOf, waitsForPerson } from '../tasks/task/decision.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
@@ -11,6 +12,7 @@ import { interruptionLines, runCountsText, shownQueue } from '../views/interrupt
 import { isQueueNotable, stateAndPhase } from '../views/queue-text.ts';
 import { remainingBranch, setupLines } from '../views/run-result.ts';
 import { type RunTiming, timingLines } from '../views/timing.ts';
+import { goalView } from './goal-view.ts';
 import { queueRow, queueText } from './queue-view.ts';
 import type { Answer } from './tool.ts';
 
@@ -18,6 +20,7 @@ import type { Answer } from './tool.ts';
 const MAX_RUNS = 20;
 const MAX_TASKS = 40;
 const MAX_OUTPUT_CHARS = 600;
+const MAX_SUMMARY_CHARS = 400;
 const MAX_EVIDENCE_LINES = 4;
 const MAX_EVIDENCE_CHARS = 200;
 
@@ -44,10 +47,12 @@ export function runAnswer({ cursor, run, tasks, timing }: RunSnapshot, warnings:
   const needsReview = (task: TaskJson): boolean => run.state !== 'cancelled' && waitsForPerson(task, 'run');
   const shown = tasks.toSorted((a, b) => Number(needsReview(b)) - Number(needsReview(a))).slice(0, MAX_TASKS);
   const rows = shown.map((task) => taskRow(run, task, needsReview(task) ? choicesOf(task) : []));
-  const next = nextStep(run, { cursor, pending: rows.find(({ choices }) => choices !== undefined)?.taskId });
+  const next = nextStep(run, { cursor, pending: shown.find(needsReview) });
+  const goal = goalView(run, tasks);
   const queue = [shownQueue(run)].find(isQueueNotable);
   const more = tasks.length > rows.length ? `and ${tasks.length - rows.length} more tasks; see task_list` : undefined;
   const lines = [
+    ...(goal?.lines ?? []),
     headOf(run),
     ...(queue === undefined ? [] : [queueText(queue)]),
     ...rows.map(
@@ -59,6 +64,7 @@ export function runAnswer({ cursor, run, tasks, timing }: RunSnapshot, warnings:
     `Next: ${next}`,
   ];
   const data = {
+    ...present({ goal: goal?.data }),
     ...rowOf(run),
     ...present({ queue: queue && queueRow(queue), more, timing }),
     tasks: rows,
@@ -87,7 +93,7 @@ function rowOf(run: RunJson) {
   return {
     run: id,
     state,
-    ...present({ reason }),
+    ...present({ reason, goalStatus: run.goal?.status }),
     file,
     counts: runCountsText({ counts, state }),
     cost,
@@ -102,7 +108,8 @@ function headOf(run: RunJson): string {
   const landed = into ?? pullRequest;
   const parts = [counts || 'no tasks', cost ?? [], landed === null ? [] : `landed: ${asData(landed)}`];
   const reason = run.reason === undefined ? '' : ` (${asData(run.reason)})`;
-  return `run ${run.id} is ${run.state}${reason}: ${parts.flat().join('; ')}`;
+  const open = isGoalOpen(run.goal) ? `, with its goal ${run.goal?.status}` : '';
+  return `run ${run.id} is ${run.state}${reason}${open}: ${parts.flat().join('; ')}`;
 }
 
 /** A task that needs review has the end of its output, where its agent explains or asks. */
@@ -112,13 +119,15 @@ function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
   const tail = output.slice(-MAX_OUTPUT_CHARS).replace(/^\p{Surrogate}/u, '');
   const denials = present({ deniedCommands: task.deniedCommands, ungrantable: task.ungrantable });
   const review = choices.length === 0 ? {} : { choices, output: tail, ...denials };
+  const summary = task.result?.summary || (task.isPrompt && state === 'completed' ? output.trim() : '');
   const details = { title: clip(title, 200), reason: clip(reason, MAX_OUTPUT_CHARS), merged, verified };
   return {
     taskId: `${run.id}/${id}`,
     state,
     ...present({ phase: task.phase ?? undefined, interrupted: task.interrupted, archived: task.archived }),
     ...details,
-    ...present({ evidence: evidenceRow(task) }),
+    ...present({ role: task.role, commit: task.commit ?? undefined, diffstat: task.diffstat ?? undefined }),
+    ...present({ summary: summary ? shortened(summary, MAX_SUMMARY_CHARS) : undefined, evidence: evidenceRow(task) }),
     choices: undefined,
     ...review,
   };
@@ -134,12 +143,13 @@ function evidenceRow(task: TaskJson): readonly string[] | undefined {
   return lines.length === 0 ? undefined : [...lines.slice(0, MAX_EVIDENCE_LINES), ...more];
 }
 
-function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: string | undefined }): string {
+function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: TaskJson | undefined }): string {
   const { budget, paused, state } = run;
   const wait = `Call run_status with run "${run.id}" and after ${cursor} to wait for the next event.`;
-  const review = `Call task_review with taskId "${pending}" and one of its choices, or ask the user.`;
+  const review = reviewStep(run, pending);
+  const report = isGoalOpen(run.goal) ? OPEN_GOAL : 'Report the results';
   if (run.result?.setup !== undefined)
-    return `Report the results, and tell the user: ${asData(setupLines(run.result).join('\n'))}`;
+    return `${report}, and tell the user: ${asData(setupLines(run.result).join('\n'))}`;
   if (state === 'cancelled') return 'Report that the run was cancelled.';
   if (state === 'finished') return afterFinish(run);
   if (paused !== null) return `Tell the user that the run is paused (${asData(paused)}); only the user can resume it.`;
@@ -149,10 +159,22 @@ function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: 
   return `Call run_update with run "${run.id}" and action "resume" to continue it.`;
 }
 
+const OPEN_GOAL = 'The goal was not shown to work. Report which criteria are not met or not checked';
+
+function reviewStep({ id }: RunJson, task: TaskJson | undefined): string {
+  const call = `task_review with taskId "${id}/${task?.id}"`;
+  if (task?.role !== 'tester') return `Call ${call} and one of its choices, or ask the user.`;
+  return `${OPEN_GOAL}. To continue, call ${call} and answer (guidance for the tester and the planner) or retry, or add a fix with task_submit and run "${id}", and resume it with run_update. Only the user decides to approve (accept the result as it is) or drop (finish without landing).`;
+}
+
 function afterFinish(run: RunJson): string {
   const { id, result } = run;
   const branch = remainingBranch(run);
-  if (branch === null || result?.pullRequest != null) return 'Report the results.';
+  const isDelivered = branch === null || result?.pullRequest != null;
+  if (isGoalOpen(run.goal)) {
+    return `${OPEN_GOAL}.${isDelivered ? '' : ` Only the user may land ${branch}, with "raft-manager land ${id}".`}`;
+  }
+  if (isDelivered) return 'Report the results.';
   const land = `If the user wants it merged, call run_land with run "${id}".`;
   const failure = result?.error == null ? '' : ` It did not land: ${asData(result.error)}.`;
   return `The result is on the branch ${branch}.${failure} ${land}`;

@@ -10,6 +10,7 @@ import type { RunContext } from '../runs/context.ts';
 import { Project } from '../runs/project.ts';
 import type { Run } from '../runs/run.ts';
 import type { Submission } from '../runs/submit/add.ts';
+import type { TaskWithAttachments } from '../runs/submit/attachments.ts';
 import type { SubmitRequest } from '../runs/submit/submit.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import { holdLines } from '../swarm/client/account-holds.ts';
@@ -19,7 +20,6 @@ import { listSubagents, sessionFolder, sessionHolder } from '../swarm/data-dir/c
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
 import { compareNodes, type Verdict } from '../swarm/server/auditor.ts';
-import type { InlineTask } from '../task-file/inline-tasks.ts';
 import type { ResultValues, TaskCommand } from '../tasks/commands/command.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
@@ -119,9 +119,12 @@ export class Session {
   }
 
   /** Adds tasks; see `submitTasks`. A worker adds them only to its own run, whose budget it must not leave. */
-  async submit(request: SubmitRequest & { readonly tasks: readonly InlineTask[] }): Promise<Submission> {
-    const [{ checkAgentVariables }, { submitTasks }] = await Promise.all([
+  async submit(
+    request: Omit<SubmitRequest, 'tasks'> & { readonly tasks: readonly TaskWithAttachments[] },
+  ): Promise<Submission> {
+    const [{ attachmentContext, checkAgentVariables }, { attachToTasks }, { submitTasks }] = await Promise.all([
       import('../runs/act/delegated-plan.ts'),
+      import('../runs/submit/attachments.ts'),
       import('../runs/submit/submit.ts'),
     ]);
     checkAgentVariables(request.tasks);
@@ -129,7 +132,13 @@ export class Session {
     if (this.isWorker && request.run !== undefined && request.run !== ownRun) {
       throw new SwarmError('BAD_INPUT', 'run: a task can add tasks only to its own run; omit run');
     }
-    return submitTasks(this.#projectOf(await this.#options.link.linked()), { ...request, isDelegated: true });
+    // This server does not know the sandbox and the tool rules of the calling agent.
+    if (this.isWorker && request.tasks.some(({ attachments = [] }) => attachments.length > 0)) {
+      throw new SwarmError('BAD_INPUT', 'attachments: a task cannot attach files; put the text into the prompt');
+    }
+    const project = this.#projectOf(await this.#options.link.linked());
+    const tasks = await attachToTasks(request.tasks, attachmentContext(this.#context(), this.#options.caller.workers));
+    return submitTasks(project, { ...request, tasks, isDelegated: true });
   }
 
   /** The run that calls without one are about: the caller's own, or that of a separate swarm. */

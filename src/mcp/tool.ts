@@ -130,6 +130,7 @@ const NEXT_STEPS: Partial<Record<ErrorCode, string>> = {
   UNKNOWN_TASK: 'Call task_list to list the task ids.',
   UNKNOWN_RUN: 'Call run_status without arguments to list the runs.',
   OWN_WORK: 'Report that the work is ready for review. Do not approve or land it by other means.',
+  GOAL_UNMET: 'Call run_status, and tell the user which criteria are open. Do not land the result by other means.',
   HOOK_DENIED: 'Tell the user; only the user may allow the commands of an agent file.',
   DUPLICATE_TASK: 'Use different ids, or omit them. To retry a submission, reuse its original key.',
   UNKNOWN_DEPENDENCY: 'Submit the dependencies first, or in the same call.',

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_LOCAL_INSTANCES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { asData } from '../../protocol/text.ts';
 import type { Project } from '../../runs/project.ts';
 import { lastPlainLine } from '../../shell/plain-text.ts';
 import { readOptions, shapeOf } from '../../task-file/surface-schemas.ts';
@@ -9,7 +10,7 @@ import type { Decision } from '../../tasks/task/decision.ts';
 import { microsOf } from '../../tasks/task/usage.ts';
 import { listAnswer, runAnswer, withWarnings } from '../run-view.ts';
 import { type Call, defineTool, parseInput, type Tool, taskIdSchema } from '../tool.ts';
-import { taskInput } from './submit.ts';
+import { attachmentsSchema, taskInput } from './submit.ts';
 
 const runOutput = z.object({ run: z.string(), state: z.string(), next: z.string() });
 
@@ -19,6 +20,12 @@ const STARTS_WORK = { readOnlyHint: false, destructiveHint: true, openWorldHint:
 /** The whole schema of a task is advertised only once, by `task_submit`. */
 const mainKeys = taskInput.pick({ id: true, prompt: true, run: true, dependsOn: true }).loose();
 const inlineTasks = z.array(taskInput.omit({ timeoutMs: true })).min(1);
+
+/** A plain string is accepted as in a task file, but some clients reject arguments with two advertised types. */
+const criterion = z.preprocess(
+  (value) => (typeof value === 'string' ? { text: value } : value),
+  z.strictObject({ id: z.string().exactOptional(), text: z.string() }),
+);
 
 const statusInput = z.strictObject({
   run: z.string().optional(),
@@ -30,7 +37,7 @@ export const runStatusTool: Tool = defineTool({
   name: 'run_status',
   title: 'Show or await runs',
   description:
-    'List runs, or show one with its tasks. With after, first wait until a task finishes or needs review, or the run stops.',
+    'List runs, or show one with its goal, tasks and changes. With after, first wait until a task finishes or needs review, or the run stops.',
   annotations: { readOnlyHint: true, openWorldHint: false },
   input: statusInput,
   output: z.object({ next: z.string() }),
@@ -60,6 +67,15 @@ export const runControlTools: readonly Tool[] = [
       file: z.string().optional().describe('task file'),
       name: z.string().optional(),
       ...shapeOf('mcpRun'),
+      title: z.string().optional().describe('a few words'),
+      criteria: z
+        .array(criterion)
+        .optional()
+        .describe(
+          'observable by running the result, each covered by a task, also where features meet; a tester checks them before landing',
+        ),
+      assumptions: z.array(z.string()).optional().describe('your choices where the goal is ambiguous'),
+      attachments: attachmentsSchema.describe('paths of text files for every agent, also untracked ones'),
       reviewWhen: z.literal('findings').optional(),
       withBase: withBaseSchema,
       agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).optional(),
@@ -78,7 +94,7 @@ export const runControlTools: readonly Tool[] = [
     name: 'task_review',
     title: 'Review or steer a task',
     description:
-      'Answer or retry a parked or failed task. tell sends text to a working agent; interrupt also aborts its tool. Use approve (accept it as it is), grant or grant-run (allow a command), drop or revert (undo a merged task) only if the user says so.',
+      'Answer or retry a parked or failed task. tell sends text to a working agent; interrupt also aborts its tool. Use approve (accept a task or an unmet goal as it is), grant or grant-run (allow a command), drop or revert (undo a merged task) only if the user says so.',
     annotations: STARTS_WORK,
     input: z.strictObject({
       taskId: taskIdSchema,
@@ -114,7 +130,8 @@ export const runControlTools: readonly Tool[] = [
   defineTool({
     name: 'run_land',
     title: 'Land a run',
-    description: 'Verify the result of a finished run and merge it into a branch, or open a pull request (pr).',
+    description:
+      'Verify the result of a finished run and merge it into a branch, or open a pull request (pr). Returns the commit and its verification.',
     annotations: STARTS_WORK,
     input: z.strictObject({
       run: z.string(),
@@ -125,7 +142,7 @@ export const runControlTools: readonly Tool[] = [
     output: z.object({ lines: z.array(z.string()) }),
     async run({ into, pr, run, withBase }, { reportProgress, session, signal }) {
       const { delegated, warnings } = await session.runs();
-      const { lines, ...landing } = await delegated.land(run, {
+      const { landed, lines, ...landing } = await delegated.land(run, {
         into,
         pr: pr || undefined,
         withBase,
@@ -135,8 +152,8 @@ export const runControlTools: readonly Tool[] = [
         },
       });
       const { into: landedOn, pullRequest } = landing;
-      const data = { into: landedOn, lines: [...lines], ...present({ pullRequest }) };
-      return withWarnings({ data, text: lines.join('\n') }, warnings);
+      const data = { into: landedOn, ...landed, lines: [...lines], ...present({ pullRequest }) };
+      return withWarnings({ data, text: [...lines, `Result: ${asData(landed)}`].join('\n') }, warnings);
     },
   }),
 ];

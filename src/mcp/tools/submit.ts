@@ -4,7 +4,13 @@ import { shapeOf } from '../../task-file/surface-schemas.ts';
 import { withWarnings } from '../run-view.ts';
 import { defineTool, type Tool } from '../tool.ts';
 
-export const taskInput = z.strictObject({ ...shapeOf('mcpTask'), timeoutMs: z.int().positive().optional() });
+export const attachmentsSchema = z.array(z.string().min(1)).optional();
+
+export const taskInput = z.strictObject({
+  ...shapeOf('mcpTask'),
+  attachments: attachmentsSchema.describe('paths of text files to copy into the prompt, also untracked ones'),
+  timeoutMs: z.int().positive().optional(),
+});
 
 export const submitTool: Tool = defineTool({
   name: 'task_submit',

@@ -13,8 +13,8 @@ import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import { BOOTSTRAP_DEFAULTS, workforceFrom } from '../../swarm/hosting/bootstrap.ts';
 import type { Swarm } from '../../swarm/port.ts';
 import { admitTasks } from '../../task-file/admit.ts';
-import { type Fields, type KeyOf, keysOf, pickFields, taskDefaults } from '../../task-file/fields.ts';
-import { type InlineTask, inlineInput } from '../../task-file/inline-tasks.ts';
+import { type Fields, type KeyOf, keysOf, pickFields, taskDefaults, type Written } from '../../task-file/fields.ts';
+import { inlineInput } from '../../task-file/inline-tasks.ts';
 import type { ProjectKeys } from '../../task-file/project-keys.ts';
 import type { PlanSource } from '../../task-file/source.ts';
 import { openTasks } from '../../task-file/source.ts';
@@ -22,12 +22,19 @@ import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { RUN_LEVEL } from '../../tasks/run/run.ts';
 import type { ReviewSpec } from '../../tasks/task/evidence.ts';
 import { isPrompt } from '../../tasks/task/task.ts';
+import type { RunContext } from '../context.ts';
 import type { PlanOptions } from '../host/plan.ts';
+import type { AttachmentContext, TaskWithAttachments } from '../submit/attachments.ts';
 import { settledLevel } from '../unattended-keys.ts';
 
 /** Either `tasks` or `file`. The other fields are those of `raft-manager run`. */
-export interface DelegatedPlan extends Fields<KeyOf<'mcpRun'>>, Pick<PlanOptions, 'agents' | 'withBase'> {
-  readonly tasks?: readonly InlineTask[];
+export interface DelegatedPlan
+  extends Fields<KeyOf<'mcpRun'>>,
+    Written<'assumptions' | 'criteria' | 'title'>,
+    Pick<PlanOptions, 'agents' | 'withBase'> {
+  readonly tasks?: readonly TaskWithAttachments[];
+  /** Paths of the files that every agent of the run receives. */
+  readonly attachments?: readonly string[];
   /** A task file in the project, relative to the working directory. */
   readonly file?: string;
   /** The start of the id of a run with inline tasks. */
@@ -43,22 +50,26 @@ const DEFAULT_EXECUTOR: ExecutorName = 'claude-code';
 
 /** @throws SwarmError BAD_INPUT */
 export function sourceOf(
-  { file, name = 'run', tasks, ...plan }: DelegatedPlan,
+  { assumptions, criteria, file, name = 'run', tasks, title, ...plan }: DelegatedPlan,
   cwd: string,
   project?: ProjectKeys,
 ): PlanSource {
+  const goal = present({ title, criteria, assumptions });
+  if (file !== undefined && Object.keys(goal).length > 0) {
+    throw new SwarmError('BAD_INPUT', `${Object.keys(goal).join(', ')}: valid only with tasks; a file has its own`);
+  }
   if (file !== undefined && tasks === undefined) return { path: planFile(file, cwd) };
   if (tasks === undefined || file !== undefined) throw new SwarmError('BAD_INPUT', 'specify either tasks or file');
   // A command that follows a coding task must see its changes, so all tasks get worktrees.
   const isCoding =
     tasks.some(({ run }) => run === undefined) ||
     (plan.verify ?? plan.setup ?? plan.into ?? plan.history ?? plan.batch) !== undefined ||
-    Boolean(plan.review);
+    Boolean(plan.review || criteria?.length);
   const defaults = isCoding && project?.workspace !== 'worktree' ? ({ workspace: 'worktree' } as const) : {};
   const named = tasks.map((task, at) => ({ id: `task-${at + 1}`, ...task }));
   // Its errors name the task, where those of a plan would name a position in text that the model has not seen.
   admitTasks(inlineInput(named), { project: { ...project, ...defaults }, given: taskDefaults(plan) });
-  return { name, plan: { ...defaults, tasks: named } };
+  return { name, plan: { ...goal, ...defaults, tasks: named } };
 }
 
 /** Validation errors quote the file, so other files must not be readable this way. Nor may it be the server's input. */
@@ -75,6 +86,11 @@ function planFile(file: string, cwd: string): string {
 export function optionsOf(plan: DelegatedPlan, project: ProjectFolder, choice: WorkerChoice): PlanOptions {
   const work = { ...pickFields(keysOf('mcpRun'), plan), ...present({ agents: plan.agents, withBase: plan.withBase }) };
   return { ...BOOTSTRAP_DEFAULTS, ...swarmWorkers(project), ...choice, ...work };
+}
+
+/** Attachments obey the agent files of the workers that the user has chosen. */
+export function attachmentContext(context: RunContext, choice: WorkerChoice): AttachmentContext {
+  return { ...context, agentFiles: choice.agentFile ?? swarmWorkers(context.project).agentFile ?? [] };
 }
 
 /** What the user chose with `up`. Its agent files restrict tools and run hooks, which a run must not bypass. */

@@ -3,7 +3,8 @@
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { Overview, Swarm } from '../../swarm/port.ts';
-import { RUN_LEVEL, type RunJson } from '../../tasks/run/run.ts';
+import { isGoalOpen } from '../../tasks/goal/goal.ts';
+import { hasEnded, RUN_LEVEL, type RunJson } from '../../tasks/run/run.ts';
 import type { Decision } from '../../tasks/task/decision.ts';
 import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
 import type { UsageLimits } from '../../tasks/task/usage.ts';
@@ -15,12 +16,16 @@ import { type PlannedRun, planRun } from '../host/plan.ts';
 import { planResume } from '../host/resume.ts';
 import { settingsOf } from '../host/settings.ts';
 import { type LandOptions, landEndedRun } from '../land/land-ended.ts';
+import { type LandedCommit, readLandedCommit } from '../land/landed-commit.ts';
 import type { Landing } from '../land/landing.ts';
+import { continuedRuns } from '../land/result-work.ts';
 import { Project } from '../project.ts';
+import { attachToTasks, readAttachments } from '../submit/attachments.ts';
 import { projectKeysOf } from '../submit/submit-checks.ts';
 import { cancelRun } from './cancel.ts';
 import { type Decided, decideTask } from './decide.ts';
 import {
+  attachmentContext,
   checkAgentVariables,
   type DelegatedPlan,
   optionsOf,
@@ -63,7 +68,10 @@ export class DelegatedRuns {
 
   /** Starts a detached run that shares the swarm's budget. `budget` limits it further. */
   async start(plan: DelegatedPlan, budget: UsageLimits): Promise<RunJson> {
-    const planned = await this.#plan(plan);
+    const context = attachmentContext(this.#context, this.#delegate.workers);
+    const attachments = await readAttachments(plan.attachments ?? [], context);
+    const tasks = plan.tasks && (await attachToTasks(plan.tasks, context));
+    const planned = { ...(await this.#plan({ ...plan, ...present({ tasks }) })), ...present({ attachments }) };
     checkWithinProject(planned, budget);
     return detachRun(await this.#withinLimits(planned), { ...UNATTENDED, budget }, this.#context);
   }
@@ -130,13 +138,20 @@ export class DelegatedRuns {
     return cancelRun(await this.#project.run(name), this.#delegate.names[0]);
   }
 
-  /** @throws SwarmError OWN_WORK if the session worked on a merged task of the run; as `checkLandingWithin`. */
-  async land(name: string, options: LandOptions): Promise<Landing> {
+  /** @throws SwarmError OWN_WORK if the session worked on a merged task of the run; GOAL_UNMET; as `checkLandingWithin`. */
+  async land(name: string, options: LandOptions): Promise<Landing & { readonly landed: LandedCommit }> {
     const run = await this.#project.run(name);
     const merged = (await run.tasks()).filter((task) => task.merged);
     checkNotWorker('land', merged, this.#delegate.names);
     checkLandingWithin(settingsOf(this.#context.project, run.record), options);
-    return landEndedRun(run, { ...options, beforeAgent: (planned) => this.#withinLimits(planned) });
+    checkGoalSettled(run.record);
+    // The work of the runs that it continues lands with it.
+    const continued = run.record.goal === undefined ? await continuedRuns(this.#context, run.record) : [];
+    for (const { record } of await this.#project.runs()) {
+      if (continued.includes(record.id) && record.result?.into == null) checkGoalSettled(record);
+    }
+    const landing = await landEndedRun(run, { ...options, beforeAgent: (planned) => this.#withinLimits(planned) });
+    return { ...landing, landed: await readLandedCommit(this.#project, run.record.key, landing.into) };
   }
 
   async #plan(plan: DelegatedPlan): Promise<PlannedRun> {
@@ -172,6 +187,15 @@ export class DelegatedRuns {
     checkNotPaused('the swarm', overview);
     return overview;
   }
+}
+
+function checkGoalSettled({ goal, id, state }: RunJson): void {
+  if (!isGoalOpen(goal)) return;
+  const command = `"raft-manager land ${id}"${hasEnded(state) ? '' : ' after the run has ended'}`;
+  throw new SwarmError(
+    'GOAL_UNMET',
+    `the goal of run ${id} is ${goal?.status}; only the user may land it, with ${command}`,
+  );
 }
 
 function checkWithinProject({ goal, hardBudget, settings, tasks }: PlannedRun, budget: UsageLimits): void {

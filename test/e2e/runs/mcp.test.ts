@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { swarmFolder } from '../../../src/shell/state-layout.ts';
@@ -8,7 +8,7 @@ import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { eventually, MAIN, ok, openProject } from '../../support/process/harness.ts';
 import { connectMcp, type McpClient, type Taken } from '../../support/process/mcp-client.ts';
 import { runContract } from '../../support/runs/contract.ts';
-import { TestRepository } from '../../support/worktree/repository.ts';
+import { TestRepository, write } from '../../support/worktree/repository.ts';
 
 interface Shown {
   readonly run: string;
@@ -126,4 +126,50 @@ test('a session that joins the swarm of a run names its tasks in full, and keeps
   project.write('go', '');
   expect(await run.ended).toMatchObject({ exitCode: 0 });
   expect(await session.call('task_list', { state: ['queued'] })).toMatchObject({ tasks: [{ taskId: 'mine' }] });
+});
+
+test('attachments reach every agent of a goal, and only a met goal lands, with the verification of its commit', async () => {
+  const repository = new TestRepository('project', { 'README.md': 'Greeter' });
+  const project = openProject();
+  const agent = project.write(
+    'agent.sh',
+    `out=${project.folder}
+    case $TASK_ID in
+      check*) cp "$1" $out/tester; [ -e fixed.txt ] && status=met || status=unmet
+        echo "VERDICT $RAFT_REVIEW_ID: {\\"criteria\\": [{\\"id\\": \\"c1\\", \\"status\\": \\"$status\\", \\"evidence\\": \\"ran it\\"}]}" ;;
+      replan*) cp "$1" $out/planner; echo '{"summary": "Ask the user.", "tasks": []}' ;;
+      *) if [ -n "$RAFT_REVIEW_ID" ]; then
+           cp "$1" $out/reviewer; echo "VERDICT $RAFT_REVIEW_ID: {\\"verdict\\": \\"approve\\", \\"summary\\": \\"Fine.\\"}"
+         else cp "$1" $out/$TASK_ID; echo hello > $TASK_ID.txt; echo Wrote it.; fi ;;
+    esac`,
+  );
+  write(repository.top, { 'spec.md': `${'A requirement.\n'.repeat(3_000)}Be polite.`, 'hint.md': 'Be brief.' });
+  const session = await connectMcp(project, {
+    args: ['--executor', `exec: bash ${agent} {promptFile}`],
+    cwd: repository.top,
+  });
+  const tasks = [{ id: 'greet', prompt: 'Greet.', attachments: ['hint.md'], review: true }];
+  const goal = { title: 'Greeting', criteria: ['It greets.'], assumptions: ['English'], attachments: ['spec.md'] };
+  const verify = 'test -d .';
+  const parked = await untilStopped(session, await session.call('run_start', { ...goal, tasks, verify, agents: 1 }));
+  const { run } = parked;
+  expect(parked).toMatchObject({ state: 'needs-review', goal: { title: 'Greeting', status: 'unmet' } });
+  expect(parked.tasks).toContainEqual(expect.objectContaining({ summary: 'Wrote it.', commit: expect.any(String) }));
+  expect(await session.text('run_land', { run })).toMatch(/^GOAL_UNMET.*raft-manager land/);
+
+  write(repository.top, { 'spec.md': 'Edited.' });
+  await session.call('task_submit', { run, tasks: [{ id: 'fixed', prompt: 'Fix.', attachments: ['hint.md'] }] });
+  const finished = await untilStopped(session, await session.call('run_update', { run, action: 'resume' }));
+  expect(finished).toMatchObject({ state: 'finished', goal: { status: 'met' } });
+  for (const name of ['greet', 'reviewer', 'fixed']) expect(project.read(name), name).toMatch(/Be brief.*Be polite/s);
+  for (const name of ['tester', 'planner']) expect(project.read(name), name).toContain('Be polite.');
+
+  for (const name of ['spec.md', 'hint.md']) rmSync(join(repository.top, name));
+  repository.commit({ 'later.txt': 'The target has moved.' });
+  const landed = await session.call('run_land', { run });
+  expect(landed).toMatchObject({
+    commit: repository.git('rev-parse', 'HEAD'),
+    verification: { passed: true, command: verify },
+  });
+  expect(repository.git('ls-files', 'spec.md', 'hint.md')).toBe('');
 });

@@ -5,7 +5,7 @@ import { openPlayground } from '../../support/claude-code/playground.ts';
 import { connectClient } from '../../support/mcp/client.ts';
 
 /** The maximum size of the definitions. Tokenizers need fewer tokens for JSON than one per 3.5 characters. */
-const MAX_TOKENS = 4_500;
+const MAX_TOKENS = 5_200;
 
 /** The tools that start, accept or end work. */
 const CONTROL = ['run_start', 'task_review', 'run_update', 'run_land'];
