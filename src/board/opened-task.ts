@@ -46,9 +46,10 @@ export async function openedTask(
 }
 
 function reportOf(task: TaskDetail): OpenedTask['report'] {
-  const { criteria = [] } = task.result?.check ?? {};
+  const { criteria = [], uncovered = [] } = task.result?.check ?? {};
   const sections: OpenedTask['report'] = [
     { key: 'criteria', heading: 'criteria', items: criteria.map(({ id, ...verdict }) => ({ label: id, ...verdict })) },
+    { key: 'uncovered', heading: 'not covered by a criterion', items: uncovered.map((text) => ({ text })) },
     { key: 'concerns', heading: 'concerns', items: concernsOf(task).map(({ by, text }) => ({ label: by, text })) },
   ];
   return sections.filter(({ items }) => items.length > 0);

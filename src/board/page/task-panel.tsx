@@ -143,7 +143,7 @@ function About({ detail, card }: { card: Card | undefined; detail: FetchState<Op
     <div class="about">
       <div class="texts">
         {error !== undefined && <p class="error">Failed to refresh: {error}</p>}
-        <Section name="Result" text={task.result} isCode={task.run !== null} />
+        {card.verdict === undefined && <Section name="Result" text={task.result} isCode={task.run !== null} />}
         {task.report.map((section) => (
           <GoalList {...section} key={section.key} />
         ))}

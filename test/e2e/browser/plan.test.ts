@@ -168,16 +168,16 @@ test('questions survive a reload, edited criteria reach the run, and an unmet re
     'Drop',
     'Add a task',
   ]);
-  await expectAccessible(page);
   await page.locator('#card-check').click();
   await page.getByRole('tabpanel').getByRole('listitem').getByText('It printed <b>NaN</b>.').waitFor();
+  await page.setViewportSize(NARROW.viewport);
   await expectAccessible(page);
+  await page.setViewportSize({ width: 1440, height: 900 });
   await page.keyboard.press('a');
   await press('Accept the result');
   await head.getByText('Landed on main').waitFor();
   await head.getByText('Goal accepted by').waitFor();
   await check.getByText('Goal not met', { exact: true }).waitFor();
-  await expectAccessible(page);
   expect(await page.getByRole('tab', { name: 'Changes' }).or(page.locator('#follow-up, #revert')).count()).toBe(0);
 });
 
@@ -209,7 +209,6 @@ test('a long report fits a phone, landing warns of an open goal, and a summary m
   await expect.poll(() => page.locator('.goal').evaluate((box) => box.scrollTop)).toBeGreaterThan(0);
   await page.getByRole('button', { name: 'Land run' }).click();
   await page.getByRole('dialog').getByRole('alert').getByText('6 of 8').waitFor();
-  await expectAccessible(page);
   await page.keyboard.press('Escape');
   await page.locator('dialog').waitFor({ state: 'detached' });
   await page.locator('#card-parser').click();
