@@ -17,9 +17,10 @@ export function stateAndPhase({
   interrupted,
   phase,
   ...task
-}: Pick<TaskJson, 'interrupted' | 'phase' | 'result' | 'state'>): string {
+}: Pick<TaskJson, 'interrupted' | 'phase' | 'result' | 'role' | 'state'>): string {
   if (interrupted) return 'interrupted';
   if (isCompletedUnmet(task)) return 'completed (unmet)';
+  if (task.role === 'tester' && task.state === 'completed' && !task.result?.check) return 'completed (unchecked)';
   return phase == null || phase === 'working' ? task.state : `${task.state} (${phase})`;
 }
 

@@ -95,7 +95,8 @@ function firstLines(lines: readonly string[], limit: number, command: string): r
 
 /** The end of the output of the latest attempt, and of `failure`, the output of a failed `verify`. */
 export function outputLines(task: TaskDetail, failure: string | undefined): readonly string[] {
-  const own = lastLines(plainLines(task.output), MAX_OUTPUT_LINES, SHOW_ALL);
+  // The output of a check only repeats its verdicts.
+  const own = lastLines(plainLines(task.result?.check === undefined ? task.output : ''), MAX_OUTPUT_LINES, SHOW_ALL);
   return [...section('last output', own), ...failureLines(task, failure)];
 }
 

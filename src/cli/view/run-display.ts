@@ -35,6 +35,7 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
       return;
     }
     for (const event of events) if (event.type === 'queue') showWarning(event.notice);
+    for (const event of events.filter((one) => 'outcome' in one)) screen?.print([runLine(event)]);
     screen?.changed();
   };
   const showWarning = (text: string | undefined): void => {

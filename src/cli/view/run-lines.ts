@@ -54,9 +54,10 @@ type TaskProgress = Extract<ProgressEvent, { readonly title: string }>;
 
 function taskLine(event: TaskProgress): string {
   const { type, taskId, title, agent } = event;
-  const verb = type === 'finished' ? 'completed' : type;
+  const verb = type === 'finished' ? (event.unmet ? 'unmet' : 'completed') : type;
   const what = title === taskId ? plain(taskId) : `${plain(taskId)} (${plain(title)})`;
   const head = `${verb.padEnd(10)} ${what}${agent === '' ? '' : `, ${plain(agent)}`}`;
   if ('reason' in event) return event.reason === '' ? head : `${head}: ${plain(event.reason)}`;
+  if (event.outcome) return `${head}: ${plain(event.outcome)}`;
   return event.elapsedMs === undefined ? head : `${head}, ${elapsed(event.elapsedMs)}`;
 }

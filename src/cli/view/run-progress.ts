@@ -10,6 +10,7 @@ import { waitsForSubmission } from '../../tasks/task/submission-gate.ts';
 import type { TaskJson, TaskState } from '../../tasks/task/task.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import type { Usage } from '../../tasks/task/usage.ts';
+import { isCompletedUnmet } from '../../views/goal-report.ts';
 import { isMerging } from '../../views/queue-text.ts';
 import { type Batched, batched, type PhaseDetail, type PhaseEvent, PhaseEvents } from './phase-events.ts';
 import { lastLines } from './table.ts';
@@ -61,6 +62,10 @@ export type ProgressEvent =
       readonly type: 'assigned' | 'running' | 'finished' | 'cancelled';
       /** The duration of the attempt, if known. */
       readonly elapsedMs: number | undefined;
+      /** What a finished tester has found, or a planner has changed. */
+      readonly outcome?: string;
+      /** A check has finished without passing. */
+      readonly unmet?: true;
     })
   | (NamedTask & {
       /** `retry`: the attempt failed and will be retried. `returned`: the worker released the task or was lost. */
@@ -296,7 +301,8 @@ export function endEvents(task: TaskJson): readonly ProgressEvent[] {
 function taskEvents(change: TaskChange, task: TaskJson | undefined): readonly ProgressEvent[] {
   const event = taskEvent(change, task);
   const hasEnded =
-    task !== undefined && (change.to === 'completed' || (change.from === 'running' && change.to !== 'running'));
+    task !== undefined &&
+    ((change.to === 'completed' && !isCompletedUnmet(task)) || (change.from === 'running' && change.to !== 'running'));
   return [...(hasEnded ? outputOf(task) : []), ...(event === undefined ? [] : [event])];
 }
 
@@ -310,7 +316,7 @@ function taskEvent(change: TaskChange, task: TaskJson | undefined): ProgressEven
     case 'running':
       return { ...named, type: to, elapsedMs: undefined };
     case 'completed':
-      return { ...named, type: 'finished', elapsedMs };
+      return { ...named, type: 'finished', elapsedMs, ...roleOutcome(task) };
     case 'cancelled':
       return { ...named, type: 'cancelled', elapsedMs };
     case 'parked':
@@ -325,6 +331,11 @@ function taskEvent(change: TaskChange, task: TaskJson | undefined): ProgressEven
       return { ...named, type: task?.notBefore == null ? 'returned' : 'retry', reason };
     }
   }
+}
+
+function roleOutcome(task: TaskJson | undefined): { readonly outcome?: string; readonly unmet?: true } {
+  if (task?.role === undefined) return {};
+  return { outcome: task.reason || (task.result?.summary ?? ''), ...(isCompletedUnmet(task) && { unmet: true }) };
 }
 
 function outputOf(task: TaskJson): readonly ProgressEvent[] {

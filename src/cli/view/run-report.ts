@@ -95,7 +95,9 @@ function agentCosts(tasks: readonly TaskJson[], columns = Number.POSITIVE_INFINI
   return lines;
 }
 
-function secondsOf({ startedAt, endedAt }: TaskJson): string {
+/** A check may complete long after its attempt. */
+function secondsOf(task: TaskJson): string {
+  const { startedAt, endedAt } = (task.role && task.history?.at(-1)) ?? task;
   return startedAt === null || endedAt === null ? '-' : ((endedAt - startedAt) / 1000).toFixed(1);
 }
 

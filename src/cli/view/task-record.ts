@@ -69,7 +69,7 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY, f
     ...task.hooks.flatMap(({ hook, outcome, stdout, stderr }) =>
       section(`${hook} hook ${outcome}`, end(stdout + stderr)),
     ),
-    ...section('output', end(task.output)),
+    ...section('output', task.result?.check === undefined ? end(task.output) : []),
     ...failureLines(task, failure),
   ];
 }

@@ -6,6 +6,7 @@ export type ShownOutcome = NonNullable<AttemptJson['outcome']> | 'parked';
 /** The codes with which an attempt leaves a decision to the user. */
 const PARKING_CODES: ReadonlySet<string | null> = new Set([
   'BLOCKED',
+  'GOAL_UNMET',
   'NEEDS_APPROVAL',
   'PERMISSION_DENIED',
   'QUESTION',

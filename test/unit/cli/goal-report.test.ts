@@ -3,7 +3,9 @@ import { expect, test } from 'vitest';
 import { agendaLines } from '../../../src/cli/view/agenda.ts';
 import { goalLines } from '../../../src/cli/view/goal.ts';
 import { decidedLines, listedLines } from '../../../src/cli/view/review.ts';
+import { runLine } from '../../../src/cli/view/run-lines.ts';
 import { runPage } from '../../../src/cli/view/run-page.ts';
+import { endEvents } from '../../../src/cli/view/run-progress.ts';
 import { reportLines } from '../../../src/cli/view/run-report.ts';
 import { historyLines, runTable } from '../../../src/cli/view/runs.ts';
 import { recordLines } from '../../../src/cli/view/task-record.ts';
@@ -90,6 +92,11 @@ test.each<{ why: string; goal: Partial<GoalJson>; succeeds: boolean }>([
 ])('the outcome of completed tasks whose goal is $why', ({ goal, succeeds, why }) => {
   const report = reportOf({ ...GOAL, ...goal });
   expect([outcomeOf(report), hasSucceeded(report)]).toEqual([`goal ${why}; 3 completed in 12s`, succeeds]);
+});
+
+test('the log says what a check has found and what a planner has changed', () => {
+  const lines = [CHECK, REPLAN].flatMap(endEvents).map(runLine);
+  expect(lines.join('\n')).toMatch(/^unmet +check .*: greets is unmet$.*^completed +replan .*: added connect$/ms);
 });
 
 test('a run without a goal reports its concerns', () => {

@@ -63,6 +63,8 @@ function addedDuring(latest: LinkedAttempt | undefined, { submittedAt = 0 }: Tas
 /** Links lead only to lower fences, so they have no cycles. */
 function linkAttempts(tasks: readonly TaskJson[], { hosts, to: end }: ClosedTimeline): readonly LinkedAttempt[] {
   const [ofTask, ofAgent] = [new Map<string, LinkedAttempt>(), new Map<string, LinkedAttempt>()];
+  // A planner is added when the attempt of its subject ends.
+  const planners = new Map(tasks.filter(({ role }) => role === 'planner').map((one) => [one.submittedAt, one.id]));
   let latestBefore: LinkedAttempt | undefined;
   return tasks
     .flatMap((task) => (task.history ?? []).map((attempt) => ({ ...attempt, task })))
@@ -70,12 +72,13 @@ function linkAttempts(tasks: readonly TaskJson[], { hosts, to: end }: ClosedTime
     .flatMap(({ agent, endedAt, outcome, startedAt: from, task }) => {
       if (from === null) return [];
       // Work in the merge queue outlives its lease.
-      const isLast = from === task.startedAt;
+      const isLast = from === task.startedAt && task.role === undefined;
       const loggedEnd = (isLast && task.state === 'completed' ? task.endedAt : endedAt) ?? end;
       // The lease of a killed worker ends only when the run is resumed.
       const host = outcome === 'lost' ? hosts.find((one) => one.to >= from) : undefined;
       const to = Math.min(loggedEnd, host?.to ?? end);
-      const before = [task.id, ...task.dependsOn].flatMap((id) => ofTask.get(id) ?? []);
+      const planner = planners.get(ofTask.get(task.id)?.to) ?? task.id;
+      const before = [task.id, planner, ...task.dependsOn].flatMap((id) => ofTask.get(id) ?? []);
       const chainMs = to - from + Math.max(0, ...before.map((one) => one.chainMs));
       const links = {
         prerequisite: before.reduce(laterOf, undefined),

@@ -83,6 +83,19 @@ test.each<Story & { why: string; path?: string; seconds: object }>([
     path: 'a b',
     seconds: { agent: 90, otherWait: 10 },
   },
+  {
+    why: 'a planner between two attempts',
+    tasks: [task('a', 'n1 0-40, n1 60-100'), task('replan', 'n2 40-60', { role: 'planner', submittedAt: 40_000 })],
+    path: 'a replan a',
+    seconds: { agent: 100 },
+  },
+  {
+    why: 'a check that was accepted long after its attempt',
+    tasks: [task('a', 'n1 0-1'), task('check', 'n2 1-20', { role: 'tester', submittedAt: 1_000, endedAt: 100_000 })],
+    periods: { check: 'person 20-90' },
+    path: 'a check',
+    seconds: { agent: 20, person: 70, landing: 10 },
+  },
   { why: 'a retry', tasks: [task('a', 'n1 0-40, n2 50-100')], seconds: { agent: 90, otherWait: 10 } },
   { why: 'an outage', tasks: ALONE, periods: { a: 'work 0-100, outage 10-40' }, seconds: { agent: 70, outage: 30 } },
   {
