@@ -99,3 +99,19 @@ test('a failing setup reaches no tester', async () => {
   expect(await check(swarm, () => verdict('met'))).toMatchObject({ state: 'failed', code: 'SETUP_FAILED' });
   expect(swarm.calls).toEqual([]);
 });
+
+test('a planner on another machine reads the result in its directory, without setup or a shell', async () => {
+  const swarm = swarmWith({ files: { 'web/a.txt': 'a\n' }, agents: 2, machines: 'several' });
+  const { code } = await swarm.work({ code: (call) => shell(call, 'echo b >web/a.txt; echo DONE') });
+  await swarm.stop(code?.agent ?? '');
+  const worktree = { ...swarm.log.machine.tasks.get('r1/code')?.spec.worktree, directory: 'web', setup: 'false' };
+  const seen: unknown[] = [];
+  const planner: Script = (call, round) => {
+    seen.push(shell(call, 'echo $RAFT_PLAN_ATTEMPT $(cat a.txt)'));
+    expect(call.agent.tools.allowed).toEqual(['Read', 'Grep', 'Glob']);
+    return round === 1 ? 'Nothing.' : '{"tasks": []}';
+  };
+  const task = await check(swarm, planner, { role: { name: 'planner' }, worktree });
+  expect(seen, task?.reason ?? '').toEqual(['1 b\n', '2 b\n']);
+  expect(task?.state).toBe('completed');
+});
