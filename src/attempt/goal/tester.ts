@@ -76,11 +76,12 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
 }
 
 function testerMessage({ checkout, goal, record, restored }: TesterSetting, concerns: readonly Concern[]): string {
-  const { setup, verify } = record.spec.worktree ?? {};
+  const { directory, setup, verify } = record.spec.worktree ?? {};
   const listed = (items: readonly Pick<Concern, 'id' | 'text'>[]) =>
     items.map(({ id, text }) => `- ${id}: ${text}`).join('\n');
   return [
     `Check each criterion in ${asPath(checkout)}, a checkout of the finished work.`,
+    directory && `Commands run in its directory ${asPath(directory)}.`,
     goal.text && asBlock('goal', goal.text),
     asBlock('criteria', listed(goal.criteria)),
     goal.assumptions.length > 0 && asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`),
