@@ -1,5 +1,5 @@
 /** Reads the marker lines with which an agent ends its final message. */
-import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_NOTE_CHARS, MAX_STATEMENT_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { clip } from '../protocol/text.ts';
 import type { AgentResult } from '../tasks/task/evidence.ts';
@@ -16,7 +16,7 @@ export interface FinalMessage {
   readonly doubt?: 'question' | 'possible';
 }
 
-type Marker = 'DONE' | 'NO CHANGES' | 'BLOCKED' | 'QUESTION' | 'COMMIT' | 'TESTS' | 'KEEP';
+type Marker = 'DONE' | 'NO CHANGES' | 'BLOCKED' | 'QUESTION' | 'COMMIT' | 'TESTS' | 'CONCERN' | 'KEEP';
 
 interface Line {
   readonly text: string;
@@ -43,7 +43,7 @@ const STATUSES: Readonly<Partial<Record<Marker, AgentResult['status']>>> = {
 
 /** Models often wrap the marker or the whole line in Markdown. A block quote or an indented line is a quotation. */
 const MARKER_LINE =
-  /^ {0,3}(?:(?:#{1,6}|-) )?([*_`]{0,3})(DONE|NO CHANGES|BLOCKED|QUESTION|COMMIT|TESTS|KEEP(?= [A-Z]))(?: (?:OURS|THEIRS|CURRENT))?([*_`]{0,3})(?::(.*)|[.!]?[*_`]{0,3})$/;
+  /^ {0,3}(?:(?:#{1,6}|-) )?([*_`]{0,3})(DONE|NO CHANGES|BLOCKED|QUESTION|COMMIT|TESTS|CONCERN|KEEP(?= [A-Z]))(?: (?:OURS|THEIRS|CURRENT))?([*_`]{0,3})(?::(.*)|[.!]?[*_`]{0,3})$/;
 const FENCE = /^ {0,3}(`{3,}|~{3,})(.*)$/;
 const LIST_ITEM = /^(?:\s|[-*+•] |\(?(?:\d{1,3}|[A-Za-z])[.)] )/;
 const QUESTION_END = /[\p{L}\p{N}][`'")\]*_.]{0,4} ?[?？؟]{1,3}[*_")]{0,3}$/u;
@@ -55,13 +55,15 @@ const DENIAL_NOTICE = /^\[permission denied for: .*\]$/;
  * message. `COMMIT:` may be followed by any body. Markers in code blocks and block quotes never count. Takes linear time.
  */
 export function readFinalMessage(message: string): FinalMessage {
-  const lines = parseLines(message);
+  const all = parseLines(message);
+  const lines = withoutConcerns(all);
   const sections = sectionsOf(lines);
   const [first] = sections;
   const opens = sections.length === 1 && first?.at === 0 && first.marker !== 'TESTS';
   const closing = opens ? sections : sections.slice(sections.findLastIndex((one) => !isClosing(one)) + 1);
   const proposal = sections.findLast(({ marker }) => marker === 'COMMIT');
-  const commit = proposal === undefined ? commitInLastBlock(lines) : textOf(proposal);
+  const upToConcern = sectionsOf(all).findLast(({ marker }) => marker === 'COMMIT');
+  const commit = upToConcern === undefined ? commitInLastBlock(lines) : textOf(upToConcern);
   const body = joined(lines.slice(0, Math.min(closing[0]?.at ?? lines.length, proposal?.at ?? lines.length)));
   const result = resultOf(closing, body);
   return present({ result, commit, doubt: result === undefined ? doubtOf(lines, sections) : undefined });
@@ -77,6 +79,32 @@ export function unclosedStop(message: string): AgentResult | undefined {
   return isStop(result) ? result : undefined;
 }
 
+/** The texts of the `CONCERN:` lines, which count anywhere in a message and have no effect on its result. */
+export function concernsIn(message: string): readonly string[] {
+  return concernSections(parseLines(message)).map(textOf);
+}
+
+/** Each concern once, within the limits of the log; undefined if there is none. */
+export function joinedConcerns(...lists: readonly (readonly string[] | undefined)[]): readonly string[] | undefined {
+  const texts = lists.flatMap((list) => list ?? []).filter((text) => !/^(?:none|n\/a|-)?\.?$/i.test(text));
+  const distinct = new Set(texts.map((text) => clip(text, MAX_STATEMENT_CHARS)));
+  return distinct.size === 0 ? undefined : [...distinct].slice(0, MAX_EVIDENCE_ITEMS);
+}
+
+/** A concern may start on the next line, and includes the list or indented lines directly below it. */
+function concernSections(lines: readonly Line[]): readonly Section[] {
+  return sectionsOf(lines).flatMap((one) => {
+    const end = one.following.findIndex(({ text }, at) => (at > 0 || one.rest !== '') && !LIST_ITEM.test(text));
+    return one.marker === 'CONCERN' ? { ...one, following: one.following.slice(0, end < 0 ? undefined : end) } : [];
+  });
+}
+
+function withoutConcerns(lines: readonly Line[]): readonly Line[] {
+  const dropped = new Set(concernSections(lines).flatMap(({ at, following }) => [lines[at], ...following]));
+  const rest = lines.filter((line) => !dropped.has(line));
+  return rest.slice(0, rest.findLastIndex(({ text }) => text !== '') + 1);
+}
+
 /** Whether `line` would be a marker at the end of a message. */
 export function isMarkerLine(line: string): boolean {
   return MARKER_LINE.test(line);
@@ -89,7 +117,7 @@ export function isStop(result: AgentResult | undefined): boolean {
 
 /** The last paragraph of a message, such as its question. */
 export function lastParagraph(message: string): string {
-  const lines = parseLines(message);
+  const lines = withoutConcerns(parseLines(message));
   const paragraph = joined(lines.slice(lines.findLastIndex(({ text }) => text === '') + 1));
   // The output of a program may have no blank lines.
   return paragraph.length > MAX_LINE_CHARS ? clip(lines.at(-1)?.text ?? '', MAX_NOTE_CHARS) : paragraph;

@@ -59,13 +59,15 @@ function executorOf(work: Work): Executor {
 
 function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
   const { attempt, fence, instanceId, notes, prompt, run, swarm, taskId, title } = execution;
-  const { cwd, dependencies, followUp, goal, worktree: own } = execution;
+  const { assumptions, criteria, cwd, dependencies, followUp, goal, worktree: own } = execution;
   const note = (text: string): Promise<void> => {
     execution.onActivity?.({ type: 'progress' });
     return swarm.note(text);
   };
   const extras = present({
     goal,
+    criteria,
+    assumptions,
     dependencies,
     followUp: followUp && withMarkers(followUp),
     worktree: own && { path: own.root ?? cwd, verify: own.verify, ...(own.root !== undefined && { cwd }) },

@@ -1,16 +1,20 @@
 /** Turns the final answer of an agent, structured or in prose, into the result of its task. */
 import * as z from 'zod';
-import { isMarkerLine, isStop, readFinalMessage } from '../agents/final-message.ts';
+import { isMarkerLine, isStop, joinedConcerns, readFinalMessage } from '../agents/final-message.ts';
 import { MAX_NOTE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
+import { parseJson } from '../protocol/stored-format.ts';
 import { clip } from '../protocol/text.ts';
 import { type AgentResult, RESULT_STATUSES } from '../tasks/task/evidence.ts';
+import { quotedPath } from '../worktree/conflicts/conflict-text.ts';
 import type { Execution, ExecutionResult, JsonSchema } from './port.ts';
 
 /** What an agent has answered. `structured` is absent if it answered only in prose. */
 export interface Answer {
   readonly text: string;
   readonly structured?: unknown;
+  /** It was asked for structured output. If that was unavailable, `text` may have the same object. */
+  readonly hasSchema?: boolean;
 }
 
 export type Ending = Pick<
@@ -21,20 +25,30 @@ export type Ending = Pick<
 type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'worktree'>;
 
 const field = (description: string) => ({ type: 'string', description });
+const list = (items: JsonSchema, description: string) => ({ type: 'array', items, description });
 
-/** The schema of the structured output; undefined if none is wanted. OpenAI's strict mode requires every property. */
+/** OpenAI's strict mode requires every property. */
+function objectOf(properties: JsonSchema): JsonSchema {
+  return { type: 'object', properties, required: Object.keys(properties), additionalProperties: false };
+}
+
+const VERSIONS = ['ours', 'theirs', 'current'] as const;
+const KEPT_FILE = objectOf({ path: { type: 'string' }, version: { type: 'string', enum: VERSIONS } });
+
+/** The schema of the structured output; undefined if none is wanted. */
 export function answerSchemaOf({ answerSchema, consultation, worktree }: Asked): JsonSchema | undefined {
   if (answerSchema !== undefined || consultation !== undefined) return answerSchema;
-  const properties = {
+  return objectOf({
     status: { type: 'string', enum: RESULT_STATUSES.filter((one) => worktree !== undefined || one !== 'no-change') },
     summary: field('Your complete final message, including any answer that the task asks for.'),
     reason: field('Empty if done. Otherwise your question, what blocks you, or why nothing has to change, in brief.'),
+    concerns: list({ type: 'string' }, 'Remaining problems that do not block this task. Usually empty.'),
     ...(worktree && {
       commitMessage: field('A subject, optionally a blank line and a body. Empty for no changes or the same message.'),
       testChanges: field('Why you changed or removed existing tests or snapshots. Empty if you did not.'),
+      keep: list(KEPT_FILE, 'The merge conflicts that you resolve by keeping one version. Usually empty.'),
     }),
-  };
-  return { type: 'object', properties, required: Object.keys(properties), additionalProperties: false };
+  });
 }
 
 /** JSON can encode half of a surrogate pair, which the log cannot store. */
@@ -50,6 +64,8 @@ const reportSchema = z.object({
   reason: text,
   commitMessage: text,
   testChanges: text,
+  concerns: z.union([z.array(text), text.transform((one) => [one])]).catch([]),
+  keep: z.array(z.object({ path: z.string(), version: z.enum(VERSIONS) })).catch([]),
 });
 
 const LABELS = { 'no-change': 'NO CHANGES', blocked: 'BLOCKED', question: 'QUESTION' } as const;
@@ -60,19 +76,26 @@ export function endingOf(answer: Answer, { answerSchema, consultation }: Asked):
     return { output: answer.text, ...present({ structured: answer.structured }) };
   }
   const { data: report } = reportSchema.safeParse(answer.structured);
-  if (report === undefined) {
-    const output = answer.text || (JSON.stringify(answer.structured) ?? '');
-    const { doubt, result } = readFinalMessage(output);
-    return { output, ...present({ doubt, result }) };
-  }
+  if (report === undefined) return endingInText(answer);
   const { commitMessage, reason, status } = report;
   const message = withProse(report.summary, answer.text);
   const summary = clip(status === 'done' ? report.summary || message : reason || message, MAX_NOTE_CHARS);
   const testsNote = clip(report.testChanges, MAX_NOTE_CHARS) || readFinalMessage(message).result?.testChanges;
-  const result: AgentResult = { status, summary, ...present({ testChanges: testsNote }) };
+  const concerns = joinedConcerns(report.concerns);
+  const result: AgentResult = { status, summary, ...present({ testChanges: testsNote, concerns }) };
   const label = status === 'done' || reason === '' ? '' : `${LABELS[status]}: ${reason}`;
-  const output = [message === reason && label !== '' ? '' : message, label].join('\n\n').trim();
+  // Conflicts are resolved from these lines, which users and claimants write too.
+  const kept = report.keep.map(({ path, version }) => `KEEP ${version.toUpperCase()}: ${quotedPath(path)}`);
+  const output = [message === reason && label !== '' ? '' : message, ...kept, label].join('\n\n').trim();
   return { output, result, ...present({ commitMessage: commitMessage || undefined }) };
+}
+
+function endingInText({ hasSchema, structured, text: prose }: Answer): Ending {
+  const written = hasSchema && parseJson(prose.slice(prose.search(/^\{/m), prose.lastIndexOf('}') + 1));
+  if (reportSchema.safeParse(written).success) return endingOf({ text: '', structured: written }, {});
+  const output = prose || (JSON.stringify(structured) ?? '');
+  const { doubt, result } = readFinalMessage(output);
+  return { output, ...present({ doubt, result }) };
 }
 
 /** A model may give its answer in prose and only summarize it in the structured output. */

@@ -24,8 +24,3 @@ export function steeringPrompt({ agent, text }: UserMessage): string {
     `user-message: ${message}`,
   ].join('\n');
 }
-
-/** The execution for a resumed session, which has the messages that were delivered to it. */
-export function withoutDelivered<T extends { readonly notes: readonly Note[] }>(execution: T): T {
-  return { ...execution, notes: execution.notes.filter(({ deliveredAt }) => deliveredAt == null) };
-}

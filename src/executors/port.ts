@@ -113,10 +113,12 @@ export interface Execution extends PlanContext {
   readonly prompt: string | undefined;
   /**
    * The next message for the session in the checkpoint. Without a session, the executor starts one with the task and
-   * this text. Set when the executor is called again in the same attempt, and after a user's comment. It contains
-   * untrusted text from test runners and users: data, not instructions.
+   * this text. Set when the executor is called again in the same attempt, and after a user's comment. A model reads it
+   * as lines, so text that is neither ours nor the user's must be quoted with `asBlock` or `asData`.
    */
   readonly followUp?: string;
+  /** Set if the session in the checkpoint ended with an answer: the fence of that attempt. It has all earlier notes. */
+  readonly answeredFence?: number;
   /** The call repeats one that an outage has ended, so a client's session may already have its prompt. */
   readonly isRepeated?: true;
   /** The messages that users send during this call. Absent below log level 6, and for a consultation. */

@@ -55,6 +55,8 @@ const recordSchema = z.object({
     .optional(),
   /** True if the agent has stopped without declaring its changes done. See `recordResult`. */
   isUnfinished: z.boolean().optional(),
+  /** Those of all rounds, because an agent need not repeat them. */
+  concerns: z.array(z.string()).readonly().optional(),
   /** The subjects of each warning about held-back content. See `holdBack`. */
   warnings: z.array(z.array(z.string())).optional(),
   /** The files that the merge queue last rejected with TESTS_LOST. See `recordLostTests`. */

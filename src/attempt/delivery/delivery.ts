@@ -11,8 +11,10 @@ import { present } from '../../protocol/present.ts';
 import { withEscapes } from '../../protocol/quote.ts';
 import { clip } from '../../protocol/text.ts';
 import { isGitRefusal } from '../../shell/git-errors.ts';
+import { resultAt } from '../../tasks/commands/level.ts';
 import type { Rejection } from '../../tasks/commands/queue-command.ts';
 import type { Failure } from '../../tasks/queue/merge-policy.ts';
+import { RUN_LEVEL } from '../../tasks/run/run.ts';
 import type { AgentResult } from '../../tasks/task/evidence.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import type { WorktreeResult } from '../../tasks/task/worktree.ts';
@@ -47,9 +49,10 @@ import { withArchive } from './worktree-archive.ts';
 import {
   emptyRequest,
   noChangeIn,
+  recordConcerns,
   recordResult,
-  resultIn,
   resultOfCommit,
+  resultWith,
   UNDECLARED_CHANGES,
   unverifiedNoChange,
 } from './worktree-ending.ts';
@@ -169,13 +172,21 @@ export class Delivery {
   /** Commits what is in the worktree, and waits until the merge queue has merged or rejected it. Partial work stays. */
   async deliver(round: RoundResult): Promise<Verdict> {
     const { lease, task, worktree } = this.#attempt;
-    this.#result = task.prompt === undefined ? undefined : resultIn(round);
+    this.#result = task.prompt === undefined ? undefined : await this.#resultOf(round);
     const reported = { ...round, ...present({ result: this.#result }) };
     const isDeclared = await despiteOutages(this.#attempt, () => recordResult(worktree, reported.result));
     const stop = stopOf(reported, task.id);
     if (stop === undefined || !isStop(reported.result)) return this.#deliverWork(reported, isDeclared);
     await noteStop(reported, lease);
     return parked(stop);
+  }
+
+  /** With the concerns of all rounds, if the log can take them: the reviewer and the merge queue record this result. */
+  async #resultOf(round: RoundResult): Promise<AgentResult | undefined> {
+    const { lease, worktree } = this.#attempt;
+    const result = resultWith(round, await despiteOutages(this.#attempt, () => recordConcerns(worktree, round)));
+    if (result?.concerns === undefined) return result;
+    return resultAt(Math.max(RUN_LEVEL, await lease.level()), { result }).result;
   }
 
   /** `isDeclared`: the agent stands behind its changes, if there are any. */

@@ -1,5 +1,5 @@
 /** Compares the result that an agent reports with the work in its worktree. */
-import { isStop, readFinalMessage, unclosedStop } from '../../agents/final-message.ts';
+import { concernsIn, isStop, joinedConcerns, readFinalMessage, unclosedStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
@@ -24,6 +24,20 @@ export function resultIn({ output, result }: Reported): AgentResult | undefined 
   return result ?? readFinalMessage(output).result ?? unclosedStop(output);
 }
 
+/** `resultIn` with these concerns. They need a result, and a message without one counts as done. */
+export function resultWith(round: Reported, concerns: readonly string[] | undefined): AgentResult | undefined {
+  if (concerns === undefined) return resultIn(round);
+  return { status: 'done', summary: '', ...(resultIn(round) ?? noChangeIn(round.output)), concerns };
+}
+
+/** Adds the concerns of a round to those of the earlier ones in this worktree, and returns them all. */
+export async function recordConcerns({ record }: TaskWorktree, round: Reported): Promise<AgentResult['concerns']> {
+  const before = (await readRecord(record))?.concerns;
+  const concerns = joinedConcerns(before, round.result?.concerns, concernsIn(round.output));
+  if (concerns?.length !== before?.length) await changeRecord(record, { concerns });
+  return concerns;
+}
+
 /** For an agent that changed nothing and ended without a result: a program may print its statistics after the marker. */
 export function noChangeIn(output: string): AgentResult | undefined {
   const reason = /^[^\w\n]{0,8}NO CHANGES\W{0,8}:\W{0,8}(\w.*)/m.exec(output)?.[1];
@@ -41,7 +55,7 @@ export function resultOfCommit(
   if (latest === undefined) return earlier;
   const summary = latest.status === 'done' ? latest.summary || earlier?.summary : earlier?.summary;
   const testsNote = latest.testChanges ?? earlier?.testChanges;
-  return { status: 'done', summary: summary ?? latest.summary, ...present({ testChanges: testsNote }) };
+  return { ...latest, status: 'done', summary: summary ?? latest.summary, ...present({ testChanges: testsNote }) };
 }
 
 /** Whether the worktree may have partial work, which only its agent can declare done. */

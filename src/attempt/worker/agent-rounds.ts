@@ -1,10 +1,11 @@
-import { lastParagraph, unclosedStop } from '../../agents/final-message.ts';
+import { concernsIn, joinedConcerns, lastParagraph, unclosedStop } from '../../agents/final-message.ts';
 import { afterSpending } from '../../executors/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { asData, withoutMiddle } from '../../protocol/text.ts';
 import { addUsage, NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
+import { resultWith } from '../delivery/worktree-ending.ts';
 import { joinedMessage } from '../delivery/worktree-feedback.ts';
 import type { LocalLease } from './local-lease.ts';
 
@@ -19,7 +20,7 @@ interface RoundInputs {
 
 /**
  * Calls an executor several times in one attempt, for example when its work did not pass a check. Each call continues the
- * session of the one before; turns, usage and denied tools add up.
+ * session of the one before; turns, usage, concerns and denied tools add up.
  */
 export class AgentRounds {
   readonly #executor: Pick<Executor, 'execute'>;
@@ -27,6 +28,7 @@ export class AgentRounds {
   readonly #inputs: RoundInputs;
   #usage: Usage | undefined;
   readonly #deniedTools = new Set<string>();
+  #concerns: readonly string[] | undefined;
   #hasRun = false;
   /** The highest turn number saved so far. */
   #turn = 0;
@@ -48,7 +50,10 @@ export class AgentRounds {
       if (comments === undefined) break;
       result = await this.#round(comments);
     }
-    return result;
+    if (this.#concerns === undefined || result.outcome !== 'completed') return result;
+    // Without a worktree, the output of a function states no status.
+    const reported = this.#execution.worktree === undefined ? { ...result, output: '' } : result;
+    return { ...result, ...present({ result: resultWith(reported, this.#concerns) }) };
   }
 
   /** An agent that reports no result and may be waiting for a user is asked for its result, once. */
@@ -74,9 +79,13 @@ export class AgentRounds {
       ...afterSpending({ ...this.#execution, checkpoint: this.#checkpoint() }, before),
       ...present({ followUp: joinedMessage(...parts) }),
       ...(this.#inputs.isSteerable() && { inbox }),
+      ...(!isFirst && { answeredFence: this.#execution.fence }),
       notes: inbox.notes(),
     });
     if (end.outcome === 'completed') inbox.confirm();
+    if (end.outcome === 'completed' && this.#execution.prompt !== undefined) {
+      this.#concerns = joinedConcerns(this.#concerns, end.result?.concerns, concernsIn(end.output));
+    }
     for (const tool of end.deniedTools ?? []) this.#deniedTools.add(tool);
     const result = this.#deniedTools.size === 0 ? end : { ...end, deniedTools: [...this.#deniedTools] };
     if (before === undefined && result.usage === undefined) return result;
@@ -104,8 +113,7 @@ export class AgentRounds {
 function resultRequest(output: string): string {
   return [
     `Your last message reported no result, and nobody has read it. It ended with: ${asData(lastParagraph(output))}`,
-    'If you need an answer from the user, end with the line "QUESTION: " followed by the question. If you cannot complete the task, end with "BLOCKED: " followed by the reason.',
-    'Otherwise finish what is left, and report your result as instructed, or with the line "DONE".',
+    'If you need an answer from the user, report a question. If you cannot complete the task, report that you are blocked. Otherwise finish what is left, and report the task as done. Use the format that your instructions describe.',
   ].join('\n');
 }
 

@@ -187,7 +187,8 @@ export class SessionRun {
     const { call, client } = this.#options;
     const end = endIn(this.#transcript, run);
     if (end?.kind !== 'done') return undefined;
-    const { doubt, output, ...ending } = endingOf({ text: end.answer, structured: end.structured }, call.execution);
+    const answer = { text: end.answer, structured: end.structured, hasSchema: call.schema !== undefined };
+    const { doubt, output, ...ending } = endingOf(answer, call.execution);
     // The output of a custom agent may be a log, and calling it again repeats its work.
     const isDoubted = doubt === 'question' || (doubt !== undefined && !client.name.startsWith('exec:'));
     const result = ending.result ?? (doubt === 'possible' && !isDoubted ? unclosedStop(output) : undefined);

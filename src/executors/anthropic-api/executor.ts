@@ -7,7 +7,6 @@ import { AccountPauses } from '../account-pauses.ts';
 import { endingOf } from '../agent-result.ts';
 import { withRelativeCalls } from '../call-line.ts';
 import type { DenialReport, Denials } from '../denials.ts';
-import { withoutDelivered } from '../inbox.ts';
 import { type Execution, type ExecutionResult, type Executor, WORK_VARIABLE } from '../port.ts';
 import { nextTaskPrompt, resumePrompt, situationOf, systemPrompt, taskPrompt } from '../prompt.ts';
 import { invalidModeError } from '../restrictions.ts';
@@ -33,6 +32,8 @@ export interface ClaudeOptions extends Partial<Omit<ModelClientOptions, 'environ
   /** Overrides parts of the retry policy for failed requests. */
   readonly retry?: Partial<RetryPolicy>;
 }
+
+const READER = { reservations: 'tools' } as const;
 
 const DEFAULTS = { requestTimeoutMs: 120_000, idleTimeoutMs: 120_000 } as const;
 
@@ -117,7 +118,7 @@ class Attempt {
     if (!hasPrice(this.#model))
       this.#notify(`no price is known for ${this.#model}; the cost of this task cannot be calculated`);
     const situation = earlier?.situation ?? situationOf(execution);
-    const system = systemPrompt(execution, { reservations: 'tools', situation });
+    const system = systemPrompt(execution, READER, situation);
     const declarations = tools.map(({ declaration }) => declaration);
     const setting = settingOf({ model: this.#model, system, tools: declarations });
     const conversation =
@@ -160,7 +161,7 @@ class Attempt {
     const previous = state && decodeConversation(state);
     if (previous !== undefined) {
       const conversation = { ...withoutThinking(previous), ...opening, turns: 0, seen: {} };
-      return withUserText(conversation, { type: 'text', text: nextTaskPrompt(this.#execution) });
+      return withUserText(conversation, { type: 'text', text: nextTaskPrompt(this.#execution, READER) });
     }
     const messages: Conversation['messages'] = [
       { role: 'user', content: [{ type: 'text', text: taskPrompt(this.#execution) }] },
@@ -170,7 +171,7 @@ class Attempt {
 
   #resumeConversation(earlier: Conversation, setting: string): Conversation {
     const conversation = earlier.setting === setting ? earlier : withoutThinking(earlier);
-    const text = resumePrompt(withoutDelivered(this.#execution), 'omit-task');
+    const text = resumePrompt(this.#execution, READER);
     return withUserText({ ...conversation, setting }, { type: 'text', text });
   }
 

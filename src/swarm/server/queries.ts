@@ -127,7 +127,7 @@ export function findDetail(machine: TaskMachine, name: string): Answers['task'] 
   if (record === undefined) return null;
   const detail = toDetail(record);
   const prompt = withRunAttachments(detail.prompt, record, machine.runs);
-  return { ...detail, prompt, ...planContextOf(record, machine.tasks), session: sessionIn(record.saved) };
+  return { ...detail, prompt, ...planContextOf(record, machine), session: sessionIn(record.saved) };
 }
 
 export function overviewOf(machine: TaskMachine, now: number): Overview {

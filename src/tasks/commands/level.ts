@@ -160,7 +160,9 @@ export function resultAt<T extends Pick<AttemptResult, 'denied' | 'result' | 'un
   level: number,
   reported: T,
 ): T {
-  if (level >= RUN_LEVEL) return reported;
+  if (level >= UNATTENDED_LEVEL) return reported;
+  const { concerns, ...result } = reported.result ?? {};
+  if (level >= RUN_LEVEL) return concerns === undefined ? reported : { ...reported, result };
   const { denied: _denied, result: _result, ungrantable: _ungrantable, work, ...rest } = reported;
   const { archived: _archived, checks: _checks, diffstat: _diffstat, ...known } = work ?? {};
   // Only optional fields are left out.

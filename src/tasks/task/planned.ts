@@ -2,6 +2,10 @@
 export interface PlanContext {
   /** What the plan achieves as a whole. Absent if it states no goal. */
   readonly goal?: string;
+  /** What is true when the goal of its run is reached. Absent if there are none, as are `assumptions`. */
+  readonly criteria?: readonly string[];
+  /** What the plan takes for granted. */
+  readonly assumptions?: readonly string[];
   /** The first 50 completed tasks that it depends on. Absent if there are none. */
   readonly dependencies?: readonly DependencySummary[];
 }
@@ -12,4 +16,6 @@ interface DependencySummary {
   readonly title: string;
   /** What its agent reported, shortened if long. Empty for a shell command. */
   readonly summary: string;
+  /** Problems that its agent and its reviewers have noticed, shortened if long. Absent if there are none. */
+  readonly concerns?: readonly string[];
 }

@@ -13,7 +13,7 @@ import { WorktreeSwarm } from '../../unit/attempt/worktree-swarm.ts';
 import { startModelApi } from './model-api.ts';
 import { CODEX } from './scripted-clients.ts';
 
-const BLANK = { summary: '', reason: '', commitMessage: '', testChanges: '' };
+const BLANK = { summary: '', reason: '', commitMessage: '', testChanges: '', concerns: [], keep: [] };
 const QUESTION = { ...BLANK, status: 'question', summary: 'I wrote the parser.', reason: 'Throw, or return NaN?' };
 const DONE = { ...BLANK, status: 'done', summary: 'It throws.', commitMessage: 'parser: throw\n\nNaN hides errors.' };
 
@@ -85,7 +85,7 @@ test.each(Object.entries(QUESTION_ROUNDS))(
 );
 
 const BLOCKED = { status: 'blocked', summary: 'no key' };
-const STRUCTURED = reports({ status: 'blocked', summary: '', reason: 'no key' });
+const STRUCTURED = reports({ status: 'blocked', summary: '', reason: 'no key', concerns: [] });
 
 interface Case {
   readonly why: string;
@@ -106,7 +106,7 @@ test.each<Case>([
   { why: 'prose in the last turn', steps: [says('BLOCKED: no key')], execution: { maxTurns: 1 } },
   {
     why: 'settings that deny the tool',
-    steps: [STRUCTURED, says('BLOCKED: no key'), says('I may not.')],
+    steps: [STRUCTURED, says('{"status": "blocked", "reason": "no key"}'), says('I may not.')],
     settings: { permissions: { deny: ['StructuredOutput'] } },
   },
   {

@@ -13,7 +13,8 @@ import { openInbox, type TestInbox } from '../../support/executors/inbox.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 import { ManualClock } from '../../support/swarm/manual-clock.ts';
 
-const reports = (summary: string) => wants(use('StructuredOutput', { status: 'done', summary, reason: '' }));
+const reports = (summary: string) =>
+  wants(use('StructuredOutput', { status: 'done', summary, reason: '', concerns: [] }));
 
 /** Runs until the file `go` exists. */
 const WAITS = wants(use('Bash', { command: 'touch started; until [ -e go ]; do sleep 0.05; done; touch finished' }));

@@ -44,7 +44,8 @@ function filesOf(id: string, conversation: string): Readonly<Record<string, stri
 }
 
 function reports(result: object): Reply {
-  return wants(use('StructuredOutput', { summary: '', reason: '', commitMessage: '', testChanges: '', ...result }));
+  const blank = { summary: '', reason: '', commitMessage: '', testChanges: '', concerns: [], keep: [] };
+  return wants(use('StructuredOutput', { ...blank, ...result }));
 }
 
 function code(id: string, conversation: string, worktrees: string): Reply {

@@ -50,7 +50,7 @@ test('an agent that is killed in its fourth turn is followed by one that begins 
   const [lost, again] = api.requests.slice(3).map(({ body }) => body.messages);
   expect(again?.slice(0, -1)).toEqual(lost?.slice(0, -1));
   const [, remark] = blocksOf(again?.at(-1));
-  expect(remark?.text).toMatch(/You are gardener-\d,.*\n.*attempt 2, fence \d+/);
+  expect(remark?.text).toMatch(/You are gardener-\d,.*\n.*attempt 2\./);
   expect(new Set(api.requests.map(({ body }) => body.model))).toEqual(new Set(['claude-haiku-5-5']));
   expect(api.stepsLeft).toBe(0);
   expect(api.faults).toEqual([]);

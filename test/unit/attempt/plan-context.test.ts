@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { resumePrompt, taskPrompt } from '../../../src/executors/prompt.ts';
 import { planContextOf } from '../../../src/tasks/machine/plan-context.ts';
 import { Log } from '../../support/tasks/log.ts';
+import { PLAN, RunLog } from '../../support/tasks/run-log.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 
 test('an agent receives the goal and the summaries of its merged dependencies as data', async () => {
@@ -16,7 +17,7 @@ test('an agent receives the goal and the summaries of its merged dependencies as
         return 'Added parseDate().\nDONE';
       },
       callers: (execution) => {
-        prompts.push(taskPrompt(execution), resumePrompt(execution, 'repeat-task'));
+        prompts.push(taskPrompt(execution), resumePrompt(execution, { reservations: 'cli', isClient: true }));
         writeFileSync(join(execution.cwd, 'callers.txt'), 'callers\n');
         return 'DONE';
       },
@@ -36,10 +37,23 @@ test('the summaries are bounded, and the output of commands is not passed on', (
   const dependencies = ids.map((id, at) => (at === 0 ? { id, run: 'env' } : { id, prompt: 'write' }));
   log.submit(...dependencies, { id: 'last', prompt: 'p', dependsOn: ids }, { id: 'cmd', run: 'x', dependsOn: ids });
   for (const taskId of ids) log.ok({ kind: 'complete', taskId, fence: log.claim(taskId), output: 'x'.repeat(9_000) });
-  const { dependencies: summaries = [] } = planContextOf(log.task('last'), log.machine.tasks);
+  const { dependencies: summaries = [] } = planContextOf(log.task('last'), log.machine);
   expect(summaries).toHaveLength(50);
   expect(summaries[0]?.summary).toBe('');
   expect(summaries[1]?.summary).toContain('characters omitted');
   expect(JSON.stringify(summaries).length).toBeLessThan(30_000);
-  expect(planContextOf(log.task('cmd'), log.machine.tasks)).toEqual({});
+  expect(planContextOf(log.task('cmd'), log.machine)).toEqual({});
+});
+
+test('the criteria and assumptions of a run are background for its coders', () => {
+  const log = new RunLog();
+  log.ok({ kind: 'raise-level', level: 7 });
+  log.start('r', {
+    plan: { ...PLAN, goal: { criteria: [{ id: 'c', text: 'It greets.' }], assumptions: ['English'] } },
+  });
+  log.submit({ id: 'r/a', prompt: 'p' });
+  const context = planContextOf(log.task('r/a'), log.machine);
+  expect(taskPrompt({ taskId: 'a', title: 'a', prompt: 'p', notes: [], ...context })).toContain(
+    'goal-criteria: ["It greets."]\n\nassumptions: ["English"]',
+  );
 });

@@ -13,7 +13,7 @@ import {
   type Transcript as Report,
 } from '../client.ts';
 import { CLAUDE_CODE_VARIABLES } from '../client-variables.ts';
-import { promptOf } from '../prompt.ts';
+import { promptOf, readerOf } from '../prompt.ts';
 import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
 import { addDenials, SandboxDenials, STILL_DENIED } from './denials.ts';
 import { entriesOf, type ResultEvent, readEvent, STRUCTURED_TOOL, Transcript } from './events.ts';
@@ -49,7 +49,7 @@ export const claudeCode: AgentClient = {
       { environment, execution, processEnv, tempDir },
       mode,
     );
-    const instructions = systemPrompt(execution, { reservations: 'cli', isStructured: schema !== undefined });
+    const instructions = systemPrompt(execution, readerOf(schema));
     const args = clientArguments({
       agent,
       session,
@@ -68,7 +68,7 @@ export const claudeCode: AgentClient = {
       ...added,
       args: [...args, ...(hardCostMicros === undefined ? [] : ['--include-partial-messages']), ...added.args],
       notices: [...notices, ...(added.notices ?? [])],
-      input: promptOf(execution, session, schema),
+      input: promptOf(execution, session, readerOf(schema)),
       prepare: () => {
         createPlaceholders(placeholders);
         return () => removePlaceholders(execution);

@@ -21,7 +21,7 @@ import {
 import { CODEX_VARIABLES } from '../client-variables.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { clientFailure } from '../outcome.ts';
-import { promptWithRules } from '../prompt.ts';
+import { promptWithRules, readerOf } from '../prompt.ts';
 import { isSandboxFailure, STRICT_CAUSE } from '../sandbox-failure.ts';
 import { omittedCommands } from './omitted-commands.ts';
 import { codexPermissions, WORKSPACE_WRITE } from './permissions.ts';
@@ -72,7 +72,7 @@ export const codex: AgentClient = {
         ...sessionArguments(session),
         '-',
       ],
-      input: promptWithRules(execution, session, schema),
+      input: promptWithRules(execution, session, readerOf(schema)),
       ...(schema && { files: { [SCHEMA_FILE]: JSON.stringify(schema) } }),
       // Codex reports the reset time of a usage limit in local time.
       environment: { TZ: 'UTC' },

@@ -59,7 +59,7 @@ export function customClient(name: ExecutorName): AgentClient {
       return `"${name}" requires a model; specify one with --model or with model: in the task`;
     },
     command: async ({ execution, tempDir, session }) => {
-      const prompt = promptWithRules(execution, session);
+      const prompt = promptWithRules(execution, session, { reservations: 'cli', isProgram: true });
       const promptFile = `${tempDir}/${PROMPT_FILE}`;
       const values: Record<Placeholder, string> = {
         promptFile,

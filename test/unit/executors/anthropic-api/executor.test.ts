@@ -38,7 +38,7 @@ describe('a task', () => {
     });
     const [system] = request?.body.system ?? [];
     expect(system?.text).toMatch(
-      /^You are gardener-1, an instance of the agent gardener .*\nYou are working on task roses, attempt 1, fence 7\. Coordinator: gardener-1\./,
+      /^You are gardener-1, an instance of the agent gardener,.*\nYou are working on task roses, attempt 1\./,
     );
     expect(system?.text).toMatch(/You look after roses\.$/);
     expect(request?.body.tools?.map(({ name }) => name)).toEqual([

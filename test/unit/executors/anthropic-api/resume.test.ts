@@ -41,7 +41,7 @@ describe('the next attempt', () => {
     expect(after?.tools).toEqual(before?.tools);
     const last = blocksOf(after?.messages.at(-1));
     expect(last.map(({ type }) => type)).toEqual(['tool_result', 'text']);
-    expect(last[1]?.text).toMatch(/You are gardener-2,.*\n.*attempt 2, fence 19/);
+    expect(last[1]?.text).toMatch(/You are gardener-2,.*\n.*attempt 2\./);
     expect(last[1]?.text).toContain('{"by":"gardener-1","text":"mind the thorns"}');
   });
 

@@ -32,11 +32,10 @@ test('a task cannot ask for tools', async () => {
 
 test('the next attempt gets its identity and the notes', () => {
   const notes = [{ at: 0, index: 1, agent: 'a-1', text: 'mind the thorns' }];
-  const text = resumePrompt(
-    executionOf({ ...TASK, attempt: 3, fence: 40, coordinator: undefined, notes }),
-    'omit-task',
-  );
+  const text = resumePrompt(executionOf({ ...TASK, attempt: 3, fence: 40, coordinator: undefined, notes }), {
+    reservations: 'tools',
+  });
   expect(text).toContain('You are gardener-1,');
-  expect(text).toContain('attempt 3, fence 40. Coordinator: none.');
+  expect(text).toContain('attempt 3.');
   expect(text).toMatch(/\n\nnotes: \[{"by":"a-1","text":"mind the thorns"}\]$/);
 });

@@ -36,11 +36,9 @@ describe('a session', () => {
   test('learns from the prompt what its first system prompt has not', async () => {
     const garden = openGarden();
     await garden.execute({ begun: interrupted });
-    const changed = { instanceId: 'gardener-3', attempt: 2, fence: 29, coordinator: 'gardener-1' };
+    const changed = { instanceId: 'gardener-3', attempt: 2, fence: 29 };
     await garden.execute({ resumed }, changed);
-    expect(garden.calls()[1]?.stdin).toMatch(
-      /You are gardener-3,.*task roses, attempt 2, fence 29\. Coordinator: gardener-1\..*^task: /ms,
-    );
+    expect(garden.calls()[1]?.stdin).toMatch(/You are gardener-3,.*task roses, attempt 2, fence 29\..*^task: /ms);
   });
 
   test('counts the cost of its earlier processes once, which the client includes in its total', async () => {
