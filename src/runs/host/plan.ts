@@ -79,7 +79,7 @@ export interface PlannedRun {
 export async function planRun(source: PlanSource, given: PlanOptions, context: RunContext): Promise<PlannedRun> {
   const { cwd, environment, warn } = context;
   const { besides, parsed } = await admitPlan(source, given, context);
-  const name = runName(parsed.origin.name, new Date(), parsed.runGoal?.title);
+  const name = runName(parsed.origin.name, new Date());
   // A function takes both scripts and prompts.
   const isEmbedded = context.embedWorkers === undefined ? undefined : (true as const);
   const executor = isEmbedded ? undefined : await executorFor(parsed, given, context);

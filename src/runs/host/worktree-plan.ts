@@ -132,11 +132,9 @@ export async function findPullRequestTarget(
   return planPullRequest(toolNamed('gh', repository), repository, into);
 }
 
-/** `plan-1223-1405` for `plan.yaml` on 23 December at 14:05. A `title` replaces that default name, but no other. */
-export function runName(file: string, now: Date, title = ''): string {
-  const name = basename(file, extname(file));
-  const isTitled = name === 'plan' && /[a-z]/i.test(title);
-  const stem = (isTitled ? title.slice(0, 30) : name)
+/** `plan-1223-1405` for `plan.yaml` on 23 December at 14:05. */
+export function runName(file: string, now: Date): string {
+  const stem = basename(file, extname(file))
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')
     .replace(/^-|-$/g, '')

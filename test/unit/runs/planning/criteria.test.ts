@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { MAX_GOAL_CHARS } from '../../../../src/protocol/limits.ts';
-import { runName } from '../../../../src/runs/host/worktree-plan.ts';
 import { readGoalAnswer } from '../../../../src/runs/planning/answer.ts';
 import { coderAbilities } from '../../../../src/runs/planning/coder-abilities.ts';
 import { choosePlanner, draftPlan } from '../../../../src/runs/planning/draft.ts';
@@ -112,12 +111,4 @@ test.each([
 ] as const)('the planner knows what coders may do with $why', async ({ text, ...coders }) => {
   const machine = { agentFile: undefined, cwd: '/', environment: { [NO_SANDBOX]: '1' } };
   expect(await coderAbilities({ ...coders, ...machine })).toMatch(text);
-});
-
-test.each([
-  { why: 'its title', file: 'plan.yaml', title: 'CSV/TSV in v1.2!', name: 'csv-tsv-in-v1-2' },
-  { why: 'a chosen file name', file: 'dates.yaml', title: 'Roses', name: 'dates' },
-  { why: 'its file if the title has no Latin letter', file: 'plan.yaml', title: '玫瑰', name: 'plan' },
-])('a run is named after $why', ({ file, name, title }) => {
-  expect(runName(file, new Date(2026, 11, 23, 14, 5), title)).toBe(`${name}-1223-1405`);
 });
