@@ -164,7 +164,7 @@ async function rehearse(given: PlanningKeys, { context, flags }: Invocation): Pr
 
 /** Without the flags that became keys of the file, which would otherwise override an edit of it. */
 function runOptionsOf(flags: PlanFlags): PlanOptions {
-  const { executor, into, ...others } = flags;
+  const { executor, into, planner: _ofPlanning, ...others } = flags;
   const options = { ...others, noInto: into === false };
   for (const key of keysOf('plan')) Reflect.deleteProperty(options, fieldOf(key));
   // The executor of an agent file takes precedence over that of the task file, but not over the flag.
