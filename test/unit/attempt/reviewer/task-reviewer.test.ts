@@ -112,7 +112,7 @@ test.each([
 ])('at log level $level, the concerns of an approval are $concerns', async ({ concerns, level }) => {
   const script: Script = ({ consultation, cwd }) => {
     if (consultation) return { structured: { verdict: 'approve', summary: 'fine', concerns: ['b ignores a', ' '] } };
-    write(cwd, { 'a.txt': 'a\n' });
+    write(cwd, { 'b.txt': 'b\n' });
     return 'DONE';
   };
   const { t } = await new WorktreeSwarm({ level, review: {} }).work({ t: script });
