@@ -58,7 +58,6 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
   const waived = new Set(approvals.flatMap((approval) => approval.holds.map(({ text }) => text)));
   return [
     ...endingLines(task),
-    ...verdictLines(task),
     ...(task.grantedCommands ?? []).map((command) => commandLine('granted', command)),
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
     ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
@@ -68,15 +67,17 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
     ...reviews.flatMap((review, at) => reviewLines(review, at === reviews.length - 1 ? 'latest' : 'earlier')),
     ...(task.evidence?.reviewDropped ? [REVIEW_DROPPED] : []),
     ...approvals.map(approvalLine),
-    ...concernsOf({ ...task, id: '' }).map(({ by, text }) => ({ label: `${by}'s concern`, text })),
   ];
 }
 
-function verdictLines({ result }: CheckedTask): readonly EvidenceLine[] {
-  const { criteria = [], uncovered = [] } = result?.check ?? {};
+/** `evidenceLines` with the verdicts of a check and the concerns, for a view that has no other place for those. */
+export function fullEvidenceLines(task: TaskJson): readonly EvidenceLine[] {
+  const { criteria = [], uncovered = [] } = task.result?.check ?? {};
   return [
+    ...evidenceLines(task),
     ...criteria.map(({ evidence, id, status, text }) => ({ label: status, text: `${id}: ${text}\n${evidence}` })),
     ...uncovered.map((text) => ({ label: 'not covered', text })),
+    ...concernsOf(task).map(({ by, text }) => ({ label: `${by}'s concern`, text })),
   ];
 }
 

@@ -44,7 +44,7 @@ export function isCompletedUnmet({ result, state }: Pick<TaskJson, 'result' | 's
 }
 
 /** `2 of 3 criteria` */
-export function metText(criteria: Criteria): string {
+function metText(criteria: Criteria): string {
   return `${criteria.filter(({ status }) => status === 'met').length} of ${criteria.length} criteria`;
 }
 

@@ -4,7 +4,7 @@ import { openConcerns } from '../../tasks/goal/concerns.ts';
 import type { GoalJson } from '../../tasks/goal/goal.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { summarizeEvidence } from '../../views/evidence-summary.ts';
-import { type EvidenceLine, evidenceLines, verifyText } from '../../views/evidence-text.ts';
+import { type EvidenceLine, fullEvidenceLines, verifyText } from '../../views/evidence-text.ts';
 import { goalSections } from '../../views/goal-report.ts';
 import { html, type Markup } from './html-page.ts';
 
@@ -31,7 +31,7 @@ export function goalMarkup(goal: GoalJson | undefined, tasks: readonly TaskJson[
 /** What the completed tasks have in common, then each task. Those that did not simply pass are expanded. */
 export function evidenceSection(tasks: readonly TaskJson[]): Markup | undefined {
   const items = tasks.flatMap((task) => {
-    const lines = evidenceLines(task);
+    const lines = fullEvidenceLines(task);
     if (lines.length === 0) return [];
     const labels = [...new Set(lines.filter(({ isNotable }) => isNotable).map(({ label }) => label))];
     const open = labels.length === 0 ? undefined : html` open`;

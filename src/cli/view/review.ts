@@ -8,7 +8,7 @@ import { grantableCommands, whyUngrantable } from '../../tasks/task/denial.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import { visibleCommand } from '../../tasks/task/visible-command.ts';
-import { evidenceLines } from '../../views/evidence-text.ts';
+import { fullEvidenceLines } from '../../views/evidence-text.ts';
 import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '../../views/failed-verification.ts';
 import type { TaskChanges } from '../../worktree/diff/task-diff.ts';
 import type { ShownWork } from '../../worktree/diff/task-work.ts';
@@ -42,7 +42,7 @@ export function headerLines(task: ReviewedTask, remaining: number, paint: Paint 
     ...section(code === null ? 'needs review' : `needs review: ${plain(code)}`, [reasonOf(task)]),
     ...section('criteria', criteria?.map((one) => plain(`${one.id}: ${one.text}`)) ?? []),
     ...section('denied commands', deniedLines(task)),
-    ...section('evidence', labelledLines(evidenceLines({ ...task, deniedCommands: [] }))),
+    ...section('evidence', labelledLines(fullEvidenceLines({ ...task, deniedCommands: [] }))),
     ...section('failing earlier tests', task.evidence?.earlierTests?.failing.map(plain) ?? []),
     ...section('last note', lastNoteLines(task)),
     ...(commit === null ? [] : ['', `changes in commit ${commit.slice(0, 12)}`]),

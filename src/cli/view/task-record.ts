@@ -6,7 +6,7 @@ import type { TaskDetail } from '../../tasks/task/task.ts';
 import { fullIdOf } from '../../tasks/task/task-id.ts';
 import { costText, microsOf, usdText } from '../../tasks/task/usage.ts';
 import { archiveText } from '../../views/archived-files.ts';
-import { evidenceLines } from '../../views/evidence-text.ts';
+import { fullEvidenceLines } from '../../views/evidence-text.ts';
 import { hasFailedVerification } from '../../views/failed-verification.ts';
 import { labelledLines } from './evidence.ts';
 import { stateWords, usageWords } from './status.ts';
@@ -63,7 +63,7 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY, f
   return [
     ...facts.filter(([, value]) => value !== '-').map(([name, value]) => `${name.padEnd(11)}${plain(value)}`),
     ...workLines(task),
-    ...section('evidence', labelledLines(evidenceLines(task))),
+    ...section('evidence', labelledLines(fullEvidenceLines(task))),
     ...section('attempts', attemptLines(task)),
     ...task.notes.flatMap((note) => section(noteTitle(note), plainLines(note.text))),
     ...task.hooks.flatMap(({ hook, outcome, stdout, stderr }) =>

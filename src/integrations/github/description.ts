@@ -171,10 +171,10 @@ function taskLines(merged: readonly TaskJson[], path: string, room: Room): reado
   ];
 }
 
-/** One line, so that hundreds of tasks fit. The agent's summary is in the commit, and open concerns are above. */
+/** One line, so that hundreds of tasks fit. The agent's summary is in the commit. */
 function detailsOf(task: TaskJson): readonly string[] {
   const lines = evidenceLines(task)
-    .filter(({ label }) => label !== 'done' && !label.endsWith('concern'))
+    .filter(({ label }) => label !== 'done')
     .map((line) => (line.label === 'tree' ? { ...line, text: line.text.slice(0, 12) } : line));
   return lines.length === 0 ? [] : [`- ${markdownCode(task.id)}: ${lines.map(lineText).join(' · ')}`];
 }
