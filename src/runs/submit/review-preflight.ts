@@ -3,7 +3,7 @@ import { whyTesterCannotExecute } from '../../attempt/goal/tester-ability.ts';
 import { loadRoleAgent } from '../../attempt/reviewer/agent.ts';
 import { checkReviewers, chooseAgent } from '../../attempt/reviewer/choice.ts';
 import type { Environment } from '../../hooks/environment.ts';
-import { hasCode, reworded } from '../../protocol/errors.ts';
+import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
@@ -35,21 +35,22 @@ const WITHOUT_ROLE = {
 } as const;
 
 /**
- * Returns the goal, without a default planner that the workers cannot run.
+ * Returns the goal, without the default planner if no worker could take the prompts that it writes.
  *
- * @throws SwarmError BAD_INPUT if the tester, or a planner that the user has chosen, cannot be used on this machine.
+ * @throws SwarmError BAD_INPUT if the tester or the planner cannot be used on this machine.
  */
 export async function checkRoles(goal: RunGoal, settings: RoleSettings, environment: Environment): Promise<RunGoal> {
   if (goal.criteria.length === 0) return goal;
   const { planner, ...withoutPlanner } = goal;
   if (goal.tester) await checkRole({ ...goal.tester, name: 'tester' }, settings, environment);
-  try {
-    if (planner) await checkRole({ ...planner, name: 'planner' }, settings, environment);
+  if (planner === undefined) return goal;
+  if (settings.isEmbedded || roleWorkers(settings, environment).some(({ executor }) => executor !== 'command')) {
+    await checkRole({ ...planner, name: 'planner' }, settings, environment);
     return goal;
-  } catch (error) {
-    if (hasCode(error, 'BAD_INPUT') && Object.keys(planner ?? {}).length === 0) return withoutPlanner;
-    throw error;
   }
+  if (Object.keys(planner).length === 0) return withoutPlanner;
+  const message = `no worker could take the planner's tasks; choose an agent with --executor, or set \`planner: false\``;
+  throw new SwarmError('BAD_INPUT', message);
 }
 
 async function checkRole(role: TaskRole, settings: RoleSettings, environment: Environment): Promise<void> {

@@ -36,5 +36,5 @@ test('workers that run only commands need a chosen tester, and do without the de
   const check = (roles: object) => checkRoles({ ...goal, ...roles }, settings, environment);
   expect(await check({ planner: {} })).toEqual(goal);
   await expect(check({ tester: {} })).rejects.toThrow(/cannot run a tester.*--no-tester/);
-  await expect(check({ planner: { model: 'opus' } })).rejects.toThrow('`planner: false`');
+  await expect(check({ planner: { executor: 'exec: sh' } })).rejects.toThrow('`planner: false`');
 });
