@@ -43,9 +43,9 @@ function unusedTag(text: string): string {
   }
 }
 
-/** The contents of the blocks in a message, with their labels, and the text around them. */
-export function splitBlocks(message: string): readonly { readonly label?: string; readonly text: string }[] {
-  const pieces = message.split(/^===== BEGIN (.*) (\[[\da-f]{8}\])\n((?:(?!===== BEGIN ).*\n)*?)===== END \1 \2$/m);
+/** The contents of the blocks in a prompt, with their labels, and the text around them. */
+export function splitBlocks(prompt: string): readonly { readonly label?: string; readonly text: string }[] {
+  const pieces = prompt.split(/^===== BEGIN (.*) (\[[\da-f]{8}\])\n((?:(?!===== BEGIN ).*\n)*?)===== END \1 \2$/m);
   return pieces.flatMap((text, at) => {
     if (at % 4 === 3) return { label: pieces[at - 2] ?? '', text: text.slice(0, -1) };
     return at % 4 === 0 ? { text } : [];

@@ -13,8 +13,8 @@ const MARKERS: readonly (readonly [request: RegExp, line: string])[] = [
 const HEADING = 'To report this, complete the task with an output that ends with the lines that apply:';
 
 /** Adds to feedback what its blocks mean, and the marker lines for the reports that it asks for. */
-export function withMarkers(message: string): string {
-  const lines = MARKERS.filter(([request]) => request.test(message)).map(([, line]) => `- ${line}`);
-  const notice = message.includes('\n===== BEGIN ') ? [BLOCK_NOTICE] : [];
-  return [message, ...notice, ...(lines.length === 0 ? [] : [HEADING, ...lines])].join('\n');
+export function withMarkers(feedback: string): string {
+  const lines = MARKERS.filter(([request]) => request.test(feedback)).map(([, line]) => `- ${line}`);
+  const notice = feedback.includes('\n===== BEGIN ') ? [BLOCK_NOTICE] : [];
+  return [feedback, ...notice, ...(lines.length === 0 ? [] : [HEADING, ...lines])].join('\n');
 }

@@ -4,7 +4,7 @@ import { type ClaimResult, startClaim, submitClaim } from '../../attempt/claim/c
 import { withMarkers } from '../../attempt/claim/markers.ts';
 import { isHeld } from '../../attempt/claim/remote-lease.ts';
 import { followUpOf } from '../../attempt/comments.ts';
-import { joinedMessage, setupText } from '../../attempt/delivery/worktree-feedback.ts';
+import { joinedMessage } from '../../attempt/delivery/worktree-feedback.ts';
 import { AttemptDriver } from '../../attempt/driver.ts';
 import type { Attempt } from '../../attempt/open-attempt.ts';
 import {
@@ -15,6 +15,7 @@ import {
   failCommand,
 } from '../../attempt/outcome.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
+import { outputTail } from '../../merge-queue/output.ts';
 import { tolerate } from '../../node/retry.ts';
 import { hasCode, invariant, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
@@ -60,7 +61,7 @@ export async function openClaim(context: ClaimContext, claim: TaskFence, task: T
     const start = await startClaim(attempt);
     if (start.kind === 'ready') return openedClaimOf(attempt, start.message);
     const { code, output, reason, state } = await fail(context, claim, start);
-    const cause = output === undefined ? reason : setupText({ output, reason });
+    const cause = output === undefined ? reason : `${reason}. Last lines of output:\n${outputTail(output)}`;
     return new SwarmError(code, lines(`${task.id} is now ${state}: ${cause}`));
   }).catch(async (error: unknown) => {
     // Rejected if the claim has ended already.
