@@ -184,5 +184,5 @@ test('a project without runs asks for a goal', async () => {
   await expectAccessible(page);
   await page.keyboard.press('Control+Enter');
   expect(await page.getByRole('dialog').getByLabel('Goal', { exact: true }).inputValue()).toBe('Handle dates');
-  await expect.poll(() => server.asked).toEqual([{ path: '/api/plans', body: { goal: 'Handle dates' } }]);
+  await expect.poll(() => server.asked).toEqual([{ path: '/api/plans', body: { goal: 'Handle dates', ask: true } }]);
 });
