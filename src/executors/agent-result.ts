@@ -27,18 +27,18 @@ type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'worktree'>;
 const field = (description: string) => ({ type: 'string', description });
 const list = (items: JsonSchema, description: string) => ({ type: 'array', items, description });
 
-/** OpenAI's strict mode requires every property. */
-function objectOf(properties: JsonSchema): JsonSchema {
-  return { type: 'object', properties, required: Object.keys(properties), additionalProperties: false };
+/** See `Execution.answerSchema`. */
+export function objectSchema(properties: object, required = Object.keys(properties)): JsonSchema {
+  return { type: 'object', properties, required, additionalProperties: false };
 }
 
 const VERSIONS = ['ours', 'theirs', 'current'] as const;
-const KEPT_FILE = objectOf({ path: { type: 'string' }, version: { type: 'string', enum: VERSIONS } });
+const KEPT_FILE = objectSchema({ path: { type: 'string' }, version: { type: 'string', enum: VERSIONS } });
 
 /** The schema of the structured output; undefined if none is wanted. */
 export function answerSchemaOf({ answerSchema, consultation, worktree }: Asked): JsonSchema | undefined {
   if (answerSchema !== undefined || consultation !== undefined) return answerSchema;
-  return objectOf({
+  const properties = {
     status: { type: 'string', enum: RESULT_STATUSES.filter((one) => worktree !== undefined || one !== 'no-change') },
     summary: field('Your complete final message, including any answer that the task asks for.'),
     reason: field('Empty if done. Otherwise your question, what blocks you, or why nothing has to change, in brief.'),
@@ -48,7 +48,11 @@ export function answerSchemaOf({ answerSchema, consultation, worktree }: Asked):
       testChanges: field('Why you changed or removed existing tests or snapshots. Empty if you did not.'),
       keep: list(KEPT_FILE, 'The merge conflicts that you resolve by keeping one version. Usually empty.'),
     }),
-  });
+  };
+  return objectSchema(
+    properties,
+    Object.keys(properties).filter((name) => name !== 'concerns' && name !== 'keep'),
+  );
 }
 
 /** JSON can encode half of a surrogate pair, which the log cannot store. */

@@ -175,7 +175,7 @@ export interface Execution extends PlanContext {
   };
   /**
    * Replaces the schema of the task result and the rules about it. Ignored by clients without structured output. For
-   * Codex, every object must require all of its properties and forbid others.
+   * Codex, every object must forbid other properties, and every nested one must require all of its own.
    */
   readonly answerSchema?: JsonSchema;
   readonly timeoutMs: Millis;

@@ -26,7 +26,6 @@ const RULES = [
 
 const SCHEMA = {
   ...PLAN_SCHEMA,
-  required: ['summary', 'tasks'],
   properties: {
     summary: {
       type: 'string',

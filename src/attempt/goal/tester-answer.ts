@@ -13,10 +13,13 @@ const texts = z.array(z.string().trim());
 const verdicts = z.array(z.object({ id: z.string(), status: z.enum(CRITERION_STATUSES), evidence: z.string().trim() }));
 const answerSchema = z.object({ criteria: verdicts, uncovered: texts.nullish(), resolvedConcerns: texts.nullish() });
 
-/** For structured output. Every property is required and none is added, as OpenAI's strict mode demands. */
-export const CHECK_SCHEMA = z.toJSONSchema(answerSchema.extend({ uncovered: texts, resolvedConcerns: texts }), {
-  target: 'openapi-3.0',
-});
+/** For structured output. */
+export const CHECK_SCHEMA = z.toJSONSchema(
+  answerSchema.extend({ uncovered: texts.optional(), resolvedConcerns: texts.optional() }),
+  {
+    target: 'openapi-3.0',
+  },
+);
 
 interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {
   readonly id: string;

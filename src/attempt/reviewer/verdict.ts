@@ -7,11 +7,11 @@ import { REVIEW_VERDICTS, type Review } from '../../tasks/task/evidence.ts';
 
 export type Verdict = Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdict'>;
 
-/** For structured output. Every property is required and none is added, as OpenAI's strict mode demands. */
+/** For structured output. */
 export const VERDICT_SCHEMA = {
   type: 'object',
   additionalProperties: false,
-  required: ['verdict', 'summary', 'comments', 'concerns'],
+  required: ['verdict', 'summary', 'comments'],
   properties: {
     verdict: { type: 'string', enum: REVIEW_VERDICTS },
     summary: { type: 'string', description: 'The reasons for the verdict, in a few sentences.' },

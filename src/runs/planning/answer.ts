@@ -10,6 +10,7 @@ import {
   readAnswer,
   TOO_LONG,
 } from '../../attempt/goal/planner-answer.ts';
+import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
 import { present } from '../../protocol/present.ts';
 import { quoted } from '../../task-file/problems.ts';
@@ -26,12 +27,8 @@ const CANNOT_ASK = 'no one can answer questions now; plan with the likeliest ans
 const STRING = { type: 'string' };
 const STRINGS = { type: 'array', items: STRING };
 
-function objectSchema(properties: object, required = Object.keys(properties)): JsonSchema {
-  return { type: 'object', additionalProperties: false, required, properties };
-}
-
-/** For structured output. Only `tasks` is required, except by Codex, whose strict mode has no optional properties. */
-export function goalSchema(executor: string, { mayAsk }: { readonly mayAsk: boolean }): JsonSchema {
+/** For structured output. */
+export function goalSchema({ mayAsk }: { readonly mayAsk: boolean }): JsonSchema {
   const properties = {
     title: STRING,
     criteria: { type: 'array', items: objectSchema({ id: STRING, text: STRING, coveredBy: STRINGS }) },
@@ -40,7 +37,7 @@ export function goalSchema(executor: string, { mayAsk }: { readonly mayAsk: bool
     ...(mayAsk && { questions: STRINGS }),
     objection: STRING,
   };
-  return objectSchema(properties, executor === 'codex' ? undefined : ['tasks']);
+  return objectSchema(properties, ['tasks']);
 }
 
 const { id, text } = ANSWER_VALUES;

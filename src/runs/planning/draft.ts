@@ -323,7 +323,7 @@ async function consult(
     clarified = withReplies(request, replies);
     return repliesMessage(replies, { isShared: clarified.specification === undefined });
   };
-  const format = { rules: PLANNING_RULES, schema: goalSchema(planner, { mayAsk }), textFormat: TEXT_FORMAT };
+  const format = { rules: PLANNING_RULES, schema: goalSchema({ mayAsk }), textFormat: TEXT_FORMAT };
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
   const conversation = { agent, checkout, confinement, cwd, environment, message, timeoutMs, signal, accept, onEvent };
   const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...format, ...conversation, ask });

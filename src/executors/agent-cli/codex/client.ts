@@ -29,6 +29,11 @@ import { readCodexSettings } from './settings.ts';
 
 const SCHEMA_FILE = 'schema.json';
 
+/** OpenAI's strict mode has no optional properties. */
+function strictSchema(schema: NonNullable<ClientCall['schema']>): object {
+  return { ...schema, required: Object.keys(schema.properties ?? {}) };
+}
+
 const CONFINED_CAUSE =
   'it failed in the sandbox, and Codex cannot run a single command outside it; allow a host with --sandbox-host, or use another executor';
 
@@ -73,7 +78,7 @@ export const codex: AgentClient = {
         '-',
       ],
       input: promptWithRules(execution, session, readerOf(schema)),
-      ...(schema && { files: { [SCHEMA_FILE]: JSON.stringify(schema) } }),
+      ...(schema && { files: { [SCHEMA_FILE]: JSON.stringify(strictSchema(schema)) } }),
       // Codex reports the reset time of a usage limit in local time.
       environment: { TZ: 'UTC' },
     };

@@ -54,7 +54,7 @@ test.each([
 test('the schema suits strict structured output', () => {
   expect(CHECK_SCHEMA).toMatchObject({
     additionalProperties: false,
-    required: ['criteria', 'uncovered', 'resolvedConcerns'],
+    required: ['criteria'],
     properties: { criteria: { items: { additionalProperties: false, required: ['id', 'status', 'evidence'] } } },
   });
 });
