@@ -115,7 +115,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
   ],
   'reviewer.md': [
     'eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7',
-    'eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7',
+    '7110d53ccb22f3dc2b4a8cf411c5193a3a3987f7b868af460164f4f801277bb0',
   ],
   'security-manager.md': [
     'e6dcc09ca962bf643c4f316634da0332f40bbfbea9605ce105acb2b94b57a1df',

@@ -28,7 +28,7 @@ export interface GoalFacts {
   readonly goal?: GoalJson | undefined;
   /** From `openConcerns`. */
   readonly concerns: readonly Concern[];
-  readonly tasks: readonly Pick<TaskJson, 'id' | 'reason' | 'role' | 'state'>[];
+  readonly tasks: readonly Pick<TaskJson, 'id' | 'reason' | 'result' | 'role' | 'state'>[];
 }
 
 const MAX_TITLE_CHARS = 200;
@@ -83,7 +83,10 @@ export function goalSections({ concerns, goal, tasks }: GoalFacts): readonly Goa
     {
       key: 'changes',
       heading: 'changes to the plan',
-      items: revisions.map(({ id, reason }) => ({ label: bareId(id), text: reason })),
+      items: revisions.map(({ id, reason, result }) => ({
+        label: bareId(id),
+        text: result?.proposed?.length && result.summary ? `${reason}: ${oneLine(result.summary)}` : reason,
+      })),
     },
   ];
   return sections.filter(({ items }) => items.length > 0);

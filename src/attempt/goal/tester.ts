@@ -40,8 +40,8 @@ const RULES = [
 
 const FIELDS = `Your answer has these fields:
 - "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (any part of it fails) or "blocked" (you could not find out). The evidence is the commands that you ran and what you saw, in a few lines; for a failure, also what you expected.
-- "uncovered": the parts of the goal that no criterion covers, each with what you saw when you tried it. Usually empty.
-- "resolvedConcerns": the ids of the concerns that you have shown not to apply.`;
+- "uncovered": the parts of the goal that no criterion covers, whether they work or not, each with what you saw when you tried it. Do not repeat concerns here.
+- "resolvedConcerns": the ids of the concerns that you have shown to be fixed or wrong. The user is shown all others, so one that you confirm needs no mention. Use these ids nowhere else.`;
 
 /** For one attempt. A model's `met` needs a command that ran on unchanged files; a program is believed. */
 export function testerQuestion(setting: TesterSetting): RoleQuestion {
@@ -86,7 +86,7 @@ function testerMessage({ checkout, goal, record, restored }: TesterSetting, conc
     asBlock('criteria', listed(goal.criteria)),
     goal.assumptions.length > 0 && asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`),
     concerns.length > 0 &&
-      `Authors and reviewers have noticed these problems. Try each. One that breaks a criterion makes it unmet.\n${asBlock('concerns', listed(concerns), { maxChars: MAX_CONCERNS_CHARS })}`,
+      `Authors and reviewers have noticed these problems, and later tasks may have fixed some. Try each. One that breaks a criterion makes it unmet.\n${asBlock('concerns', listed(concerns), { maxChars: MAX_CONCERNS_CHARS })}`,
     setup && asBlock('setup command, which has run in this checkout', setup),
     verify && asBlock('verification command of the project', verify),
     restored.length > 0 &&

@@ -25,7 +25,10 @@ export const REVIEW_RULES: readonly string[] = [
 export interface ReviewBrief {
   readonly spec: Pick<WorktreeSpec, 'checkChanges' | 'directory' | 'testChanges' | 'verify'>;
   readonly order: ReviewOrder;
-  readonly task: Pick<TaskDetail, 'evidence' | 'goal' | 'notes' | 'prompt' | 'run' | 'title'>;
+  readonly task: Pick<
+    TaskDetail,
+    'criteria' | 'dependencies' | 'evidence' | 'goal' | 'notes' | 'prompt' | 'run' | 'title'
+  >;
   readonly diff: DiffExcerpt;
   /** Absolute paths of the checkout, and of the file with the whole diff. */
   readonly paths: { readonly checkout: string; readonly diff: string };
@@ -58,10 +61,13 @@ function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
   const earlier = task.evidence?.reviews ?? [];
   // The result is usually read from the message, but may be that of an earlier round.
   const isNew = (text: string | undefined) => text?.split('\n').some((line) => !output.includes(line));
+  const isPlain = asData(prompt) === `"${prompt}"`;
   const labelled = {
-    task: { title, ...(run === null ? { prompt } : { command: run }), directory: spec.directory },
+    task: { title, ...(run === null ? isPlain && { prompt } : { command: run }), directory: spec.directory },
     // Other tasks do the rest of it, so the change is judged by its task.
     'goal-of-all-tasks': task.goal,
+    'criteria-of-that-goal': task.criteria,
+    'known-concerns': task.dependencies?.flatMap(({ concerns = [] }) => concerns),
     'user-comments': userComments(task),
     'earlier-reviews': earlier.slice(-2).map(({ comments, summary, verdict }) => ({ verdict, summary, comments })),
     'author-summary': isNew(result?.summary) && result?.summary,
@@ -73,7 +79,12 @@ function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
     .filter(([, value]) => Boolean(value) && !(Array.isArray(value) && value.length === 0))
     .map(([label, value]) => `${label}: ${asData(value)}`);
   const block = (label: string, text = '') => (text ? [asBlock(label, text, { maxChars: MAX_QUOTED_CHARS })] : []);
-  return [...lines, ...block('findings-output', details), ...block('author-message', output)];
+  const quoted = run === null && !isPlain ? [asBlock("author's task", prompt ?? '')] : [];
+  return [
+    ...lines.toSpliced(1, 0, ...quoted),
+    ...block('findings-output', details),
+    ...block('author-message', output),
+  ];
 }
 
 /** An answer comes with the words of the agent that had stopped for it; see `noteStop`. */

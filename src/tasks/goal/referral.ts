@@ -74,7 +74,11 @@ export function endReferral(change: Change, planner: TaskRecord, proposed: reado
     putTask(change, { ...planner, reason: changes });
     return isCheck(subject)
       ? finishTask(change, subject, { state: 'completed', reason })
-      : note(change, subject.id, `The plan was revised (${changes}), because this task had ended with: ${reason}`);
+      : note(
+          change,
+          subject.id,
+          `The plan was revised after the last attempt: ${changes}. Earlier notes may no longer apply.`,
+        );
   }
   const said = planner.reason || oneLine(planner.last?.result?.summary ?? '');
   const outcome = clip(`no change to the plan${said === '' ? '' : `: ${said}`}`, MAX_LINE_CHARS);
