@@ -105,11 +105,8 @@ export class RunHandle implements Run {
       const { result, state, tasks } = status;
       // A decision may have resumed it in the meantime.
       if (state === 'running') continue;
-      return {
-        ...status,
-        state,
-        succeeded: state === 'finished' && isWorkDone(status, tasks) && result?.error == null,
-      };
+      const succeeded = state === 'finished' && isWorkDone(status, tasks) && result?.error == null;
+      return { ...status, state, succeeded };
     }
   }
 

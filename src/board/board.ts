@@ -6,7 +6,6 @@ import { hasCode, isCode, isSystemError, SwarmError } from '../protocol/errors.t
 import { present } from '../protocol/present.ts';
 import type { ClusterStatus } from '../swarm/client/status.ts';
 import type { Notice, Overview, Swarm } from '../swarm/port.ts';
-import { openConcerns } from '../tasks/goal/concerns.ts';
 import type { QueueJson } from '../tasks/queue/queue-view.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import { countsText, type TaskJson } from '../tasks/task/task.ts';
@@ -127,8 +126,7 @@ export class Board {
     // A run that is resumed takes over the edits of its task file.
     if (this.#run !== undefined && this.#run.fence !== run.fence) this.cards.expireTitles();
     this.#run = run;
-    const tasks = this.cards.tasks();
-    const sections = goalSections({ goal: run.goal, concerns: openConcerns(tasks, run.goal), tasks });
+    const sections = goalSections(run.goal, this.cards.tasks());
     const goal = { ...present({ headline: goalHeadline(run.goal), text: run.goal?.text ?? undefined }), sections };
     this.#setFoot({ runs, goal, ended: outcomeOf(run), ...footFieldsOf(run) });
     if (this.#options.source.live === undefined) this.#showDisconnected();

@@ -1,10 +1,10 @@
 import { terminalCommand } from '../executors/agent-cli/saved-session.ts';
-import { concernsOf } from '../tasks/goal/concerns.ts';
 import { shownOutcome } from '../tasks/task/attempt-outcome.ts';
 import { whyUngrantable } from '../tasks/task/denial.ts';
 import { isFinished, type TaskDetail } from '../tasks/task/task.ts';
 import { visibleCommand } from '../tasks/task/visible-command.ts';
 import { evidenceLines } from '../views/evidence-text.ts';
+import { taskSections } from '../views/goal-report.ts';
 import { findWork } from '../worktree/diff/task-work.ts';
 import type { OpenedTask } from './task-wire.ts';
 import type { Card } from './wire.ts';
@@ -31,7 +31,7 @@ export async function openedTask(
     }),
     history: historyOf(task),
     result: output === '' ? null : output,
-    report: reportOf(task),
+    report: taskSections(task),
     evidence: evidenceLines(task),
     commit: task.commit,
     denied: (task.deniedCommands ?? []).map((command) => {
@@ -43,16 +43,6 @@ export async function openedTask(
     takesFollowUp: isPrompt === true && task.role === undefined && isFinished(state),
     isMerged: state === 'completed' && task.merged,
   };
-}
-
-function reportOf(task: TaskDetail): OpenedTask['report'] {
-  const { criteria = [], uncovered = [] } = task.result?.check ?? {};
-  const sections: OpenedTask['report'] = [
-    { key: 'criteria', heading: 'criteria', items: criteria.map(({ id, ...verdict }) => ({ label: id, ...verdict })) },
-    { key: 'uncovered', heading: 'not covered by a criterion', items: uncovered.map((text) => ({ text })) },
-    { key: 'concerns', heading: 'concerns', items: concernsOf(task).map(({ by, text }) => ({ label: by, text })) },
-  ];
-  return sections.filter(({ items }) => items.length > 0);
 }
 
 const OUTCOME_LABELS = {

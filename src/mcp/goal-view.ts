@@ -2,7 +2,6 @@
 
 import { present } from '../protocol/present.ts';
 import { asData, shortened } from '../protocol/text.ts';
-import { openConcerns } from '../tasks/goal/concerns.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
 import { type GoalItem, goalHeadline, goalSections } from '../views/goal-report.ts';
@@ -12,7 +11,7 @@ const MAX_TEXT_CHARS = 300;
 
 /** Undefined for a run without a goal or concerns. Criteria that are met come last, so they are the first to be cut. */
 export function goalView({ goal, id }: RunJson, tasks: readonly TaskJson[]) {
-  const sections = goalSections({ concerns: openConcerns(tasks, goal), goal, tasks }).map(({ heading, items, key }) => {
+  const sections = goalSections(goal, tasks).map(({ heading, items, key }) => {
     const sorted = items.toSorted((a, b) => Number(a.status === 'met') - Number(b.status === 'met'));
     const omitted = items.length - MAX_ITEMS[key];
     const more = omitted > 0 ? [{ text: `and ${omitted} more; see "raft-manager runs show ${id} --json"` }] : [];

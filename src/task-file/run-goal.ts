@@ -5,7 +5,10 @@ import type { Fields } from './fields.ts';
 import type { GOAL } from './goal-keys.ts';
 
 /** The ids of the criteria whose text `edited` lacks. Generated ids shift with an edit, so they are not compared. */
-export function lostCriteria({ criteria }: RunGoal, edited: RunGoal | undefined): readonly string[] {
+export function lostCriteria(
+  { criteria = [] }: Partial<Pick<RunGoal, 'criteria'>>,
+  edited?: RunGoal,
+): readonly string[] {
   return criteria.filter(({ text }) => !edited?.criteria.some((kept) => kept.text === text)).map(({ id }) => id);
 }
 

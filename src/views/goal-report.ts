@@ -1,7 +1,7 @@
 /** What the surfaces say about the goal of a run. Users and agents wrote the texts, so each surface escapes them. */
 
 import { oneLine, shortened } from '../protocol/text.ts';
-import type { Concern } from '../tasks/goal/concerns.ts';
+import { concernsOf, openConcerns } from '../tasks/goal/concerns.ts';
 import type { GoalJson } from '../tasks/goal/goal.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
 import { bareId } from '../tasks/task/task-id.ts';
@@ -24,12 +24,7 @@ export interface GoalSection {
   readonly items: readonly GoalItem[];
 }
 
-export interface GoalFacts {
-  readonly goal?: GoalJson | undefined;
-  /** From `openConcerns`. */
-  readonly concerns: readonly Concern[];
-  readonly tasks: readonly Pick<TaskJson, 'id' | 'reason' | 'result' | 'role' | 'state'>[];
-}
+type Task = Pick<TaskJson, 'evidence' | 'id' | 'reason' | 'result' | 'role' | 'state'>;
 
 const MAX_TITLE_CHARS = 200;
 
@@ -43,16 +38,11 @@ export function isCompletedUnmet({ result, state }: Pick<TaskJson, 'result' | 's
   return state === 'completed' && result?.check?.criteria.some(({ status }) => status !== 'met') === true;
 }
 
-/** `2 of 3 criteria` */
-function metText(criteria: Criteria): string {
-  return `${criteria.filter(({ status }) => status === 'met').length} of ${criteria.length} criteria`;
-}
-
 /** Such as `goal met: 3 of 3 criteria`. Undefined for a run without criteria. */
 export function goalHeadline(goal: GoalJson | undefined): string | undefined {
   if (goal === undefined || goal.criteria.length === 0) return undefined;
   const { acceptedBy, check, criteria, status } = goal;
-  const met = metText(criteria);
+  const met = `${criteria.filter((one) => one.status === 'met').length} of ${criteria.length} criteria`;
   return {
     met: `goal met: ${met}`,
     unmet: `goal not met: ${met} met`,
@@ -63,31 +53,38 @@ export function goalHeadline(goal: GoalJson | undefined): string | undefined {
 }
 
 /** The sections that are not empty, in the order in which a report starts. A run without a goal can have concerns. */
-export function goalSections({ concerns, goal, tasks }: GoalFacts): readonly GoalSection[] {
-  const { assumptions = [], check, criteria = [], status } = goal ?? {};
-  const itemsOf = (texts: readonly string[] = []) => texts.map((text) => ({ text }));
-  const revisions = tasks.filter(({ reason, role, state }) => role === 'planner' && state === 'completed' && reason);
-  const sections: readonly GoalSection[] = [
-    {
-      key: 'criteria',
-      heading: status === 'unchecked' && check != null ? 'criteria, as checked on an earlier result' : 'criteria',
-      items: criteria.map(({ id, ...verdict }) => ({ label: id, ...verdict })),
-    },
-    { key: 'uncovered', heading: 'not covered by a criterion', items: itemsOf(check?.uncovered) },
-    { key: 'assumptions', heading: 'assumptions', items: itemsOf(assumptions) },
-    {
-      key: 'concerns',
-      heading: 'open concerns',
-      items: concerns.map(({ by, task, text }) => ({ label: `${task} (${by})`, text })),
-    },
-    {
-      key: 'changes',
-      heading: 'changes to the plan',
-      items: revisions.map(({ id, reason, result }) => ({
-        label: bareId(id),
-        text: result?.proposed?.length && result.summary ? `${reason}: ${oneLine(result.summary)}` : reason,
-      })),
-    },
+export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[]): readonly GoalSection[] {
+  const { assumptions, check, criteria, status } = goal ?? {};
+  const isEarlier = status === 'unchecked' && check != null;
+  const concerns = openConcerns(tasks, goal).map(({ by, task, text }) => ({ label: `${task} (${by})`, text }));
+  const changes = tasks
+    .filter(({ reason, role, state }) => role === 'planner' && state === 'completed' && reason)
+    .map(({ id, reason, result }) => ({
+      label: bareId(id),
+      text: result?.proposed?.length && result.summary ? `${reason}: ${oneLine(result.summary)}` : reason,
+    }));
+  return [
+    ...checkSections(isEarlier ? 'criteria, as checked on an earlier result' : 'criteria', criteria, check?.uncovered),
+    ...section('assumptions', 'assumptions', assumptions?.map(itemOf)),
+    ...section('concerns', 'open concerns', concerns),
+    ...section('changes', 'changes to the plan', changes),
   ];
-  return sections.filter(({ items }) => items.length > 0);
+}
+
+/** What one task has reported: its verdicts if it is a check, and its concerns, including resolved ones. */
+export function taskSections(task: Task): readonly GoalSection[] {
+  const { criteria, uncovered } = task.result?.check ?? {};
+  const concerns = concernsOf(task).map(({ by, text }) => ({ label: by, text }));
+  return [...checkSections('criteria', criteria, uncovered), ...section('concerns', 'concerns', concerns)];
+}
+
+const itemOf = (text: string): GoalItem => ({ text });
+
+function checkSections(heading: string, criteria: Criteria = [], uncovered: readonly string[] = []): GoalSection[] {
+  const [verdicts, gaps] = [criteria.map(({ id, ...verdict }) => ({ label: id, ...verdict })), uncovered.map(itemOf)];
+  return [...section('criteria', heading, verdicts), ...section('uncovered', 'not covered by a criterion', gaps)];
+}
+
+function section(key: GoalSection['key'], heading: string, items: readonly GoalItem[] = []): GoalSection[] {
+  return items.length === 0 ? [] : [{ key, heading, items }];
 }

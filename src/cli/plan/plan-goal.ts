@@ -84,7 +84,6 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
   const { file, text } = save(plan, overwrite, invocation);
   if (flags.run) return runPlan(plan, invocation);
   printResult(flags, { file, ...plan, text }, () => [
-    '',
     ...summaryLines(plan),
     ...taskLines(plan, tableOptions()),
     '',
@@ -277,7 +276,6 @@ async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise
   const plan = await readPlan({ ...drafted, text }, flags.out, notingContext);
   const warnings = [...notes, ...deliveryWarnings(run)];
   const overview = [
-    '',
     ...summaryLines(plan),
     ...taskLines(plan, tableOptions()),
     '',

@@ -28,13 +28,10 @@ export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEn
 }
 
 function testerSettings({ goal }: PlannedRun): readonly Setting[] {
-  if (!goal?.criteria.length) return [];
-  return [
-    [
-      'tester',
-      goal.tester ? 'an agent checks the criteria after the last merge' : 'none; the criteria are not checked',
-    ],
-  ];
+  const text = goal?.tester
+    ? 'an agent checks the criteria after the last merge'
+    : 'none; the criteria are not checked';
+  return goal?.criteria.length ? [['tester', text]] : [];
 }
 
 function reviewText({ tasks }: PlannedRun): string {

@@ -1,6 +1,5 @@
 /** The evidence for the goal and of tasks, for the HTML report. */
 
-import { openConcerns } from '../../tasks/goal/concerns.ts';
 import type { GoalJson } from '../../tasks/goal/goal.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { summarizeEvidence } from '../../views/evidence-summary.ts';
@@ -19,7 +18,7 @@ export const EVIDENCE_STYLE = `
 const STATUS_CLASSES = { met: 'good', unmet: 'bad', blocked: 'wait', unchecked: 'muted' };
 
 export function goalMarkup(goal: GoalJson | undefined, tasks: readonly TaskJson[]): readonly Markup[] {
-  return goalSections({ concerns: openConcerns(tasks, goal), goal, tasks }).map(({ heading, items }) => {
+  return goalSections(goal, tasks).map(({ heading, items }) => {
     const rows = items.map(({ evidence, label, status, text }) => {
       const verdict = status && html`<strong class="${STATUS_CLASSES[status]}">${status}</strong> `;
       return html`<li>${verdict}${label && `${label}: `}${text}${evidence && html`<pre class="muted">${evidence}</pre>`}</li>`;

@@ -1,6 +1,5 @@
 /** The goal of a run and the decisions on its check, for a terminal. */
 import { plain, plainLines } from '../../shell/plain-text.ts';
-import { openConcerns } from '../../tasks/goal/concerns.ts';
 import { type GoalJson, isGoalOpen } from '../../tasks/goal/goal.ts';
 import { waitsForPerson } from '../../tasks/task/decision.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
@@ -14,7 +13,7 @@ import { section } from './task-record.ts';
 export function goalLines(goal: GoalJson | undefined, tasks: readonly TaskJson[], paint: Paint = noColours): string[] {
   const [title, headline] = [goalTitle(goal), goalHeadline(goal)];
   const style = isGoalOpen(goal) ? 'red' : goal?.status === 'met' ? 'green' : 'yellow';
-  const sections = goalSections({ concerns: openConcerns(tasks, goal), goal, tasks });
+  const sections = goalSections(goal, tasks);
   const lines = [
     ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
     ...(headline === undefined ? [] : [paint(style, plain(headline))]),

@@ -6,6 +6,7 @@ import { plain, plainLines } from '../../shell/plain-text.ts';
 import { costText, isNothing } from '../../tasks/task/usage.ts';
 import { visibleCommand } from '../../tasks/task/visible-command.ts';
 import { type Column, pad, type TableOptions, table } from './table.ts';
+import { section } from './task-record.ts';
 
 /** A label and its text. */
 export type Setting = readonly [label: string, text: string];
@@ -28,16 +29,12 @@ export function choiceLines(choices: readonly Choice[]): readonly string[] {
   );
 }
 
-/** The title, criteria and assumptions, each followed by an empty line. They are never truncated. */
+/** The title, criteria and assumptions, between empty lines. They are never truncated. */
 export function summaryLines({ assumptions = [], criteria = [], title }: GoalPlan): readonly string[] {
-  const section = (heading: string, items: readonly string[]): readonly string[] =>
-    items.length === 0 ? [] : [heading, ...items.map((item) => `  - ${plain(item)}`), ''];
-  const outcomes = criteria.map(({ id, text }) => `${id}: ${text}`);
-  return [
-    ...(title === undefined ? [] : [...settingLines([['title', title]]), '']),
-    ...section('criteria', outcomes),
-    ...section('assumptions', assumptions),
-  ];
+  const item = (text: string): string => `- ${plain(text)}`;
+  const outcomes = criteria.map(({ id, text }) => item(`${id}: ${text}`));
+  const head = title === undefined ? [] : ['', ...settingLines([['title', title]])];
+  return [...head, ...section('criteria', outcomes), ...section('assumptions', assumptions.map(item)), ''];
 }
 
 /** The tasks in order. Those of one stage can run concurrently. */

@@ -207,14 +207,12 @@ export function previewLines(
     { title: 'VERIFY', value: ({ worktree }) => worktree?.verify ?? '-', least: 10 },
     { title: 'WORK', value: ({ prompt, run }) => firstLine(prompt ?? run ?? ''), least: 12 },
   ];
-  const criteria = goal?.criteria.map(({ id, text }) => `  ${id}: ${plain(firstLine(text))}`) ?? [];
+  const criteria = goal?.criteria.map(({ id, text }) => `${id}: ${plain(firstLine(text))}`) ?? [];
   const target = into === null ? 'stays on its branch' : `goes into ${plain(into)}`;
   return [
     ...table(rows, columns, options),
+    ...section(`criteria (${goal?.tester ? 'checked by a tester' : 'not checked'}):`, criteria),
     '',
-    ...(criteria.length === 0
-      ? []
-      : [`criteria (${goal?.tester ? 'checked by a tester' : 'not checked'}):`, ...criteria, '']),
     ...(base === null ? [] : [`worktrees start at ${base.slice(0, 12)}; the result ${target}`]),
     `${file === '-' ? 'the plan' : plain(basename(file))} is valid (${counted(tasks.length, 'task')}); nothing was started`,
   ];

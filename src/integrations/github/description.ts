@@ -1,7 +1,6 @@
 /** The description of a pull request, in which the words of users, agents and tests stay text. */
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_CRITERIA } from '../../protocol/limits.ts';
-import { openConcerns } from '../../tasks/goal/concerns.ts';
 import type { GoalJson } from '../../tasks/goal/goal.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { summarizeEvidence } from '../../views/evidence-summary.ts';
@@ -84,7 +83,7 @@ class Room {
 
 function goalLines({ goal, tasks }: Work, room: Room): readonly string[] {
   const intro = [goalTitle(goal) ?? [], goalHeadline(goal) ?? []].flat().map((text) => `${markdownText(text)}\n`);
-  const sections = goalSections({ concerns: openConcerns(tasks, goal), goal, tasks });
+  const sections = goalSections(goal, tasks);
   return [
     ...(goal === undefined ? [] : ['### Goal', ...room.take(intro, 0.5)]),
     ...sections.flatMap(({ heading, items, key }) => {

@@ -85,10 +85,8 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     await publish(place, { commit, prePush, ref: `refs/heads/${head}`, remote, signal });
     const describe = (before?: string): string => bodyOf(work, repository.path, before);
     if (open === undefined) {
-      return {
-        url: await pulls.create({ head, title: titleOf(tasks, work.goal), body: describe() }),
-        change: 'opened',
-      };
+      const title = titleOf(tasks, work.goal);
+      return { url: await pulls.create({ head, title, body: describe() }), change: 'opened' };
     }
     step = `update the description of pull request ${open.url}, whose commits were pushed`;
     await pulls.updateBody(open, describe);

@@ -19,7 +19,7 @@ import { realPathOf } from '../../swarm/data-dir/discovery.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import { withoutFirstUse } from '../../task-file/problems.ts';
 import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
-import { effectiveAgent } from '../../task-file/run-goal.ts';
+import { effectiveAgent, lostCriteria } from '../../task-file/run-goal.ts';
 import { parseTaskFile } from '../../task-file/task-file.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
 import { checkRepository, findRepository } from '../../worktree/open/check.ts';
@@ -124,26 +124,18 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   );
   const text = await withRoles(draft.text, planning, { agent, client, current, repository });
   signal.throwIfAborted();
-  const result = await readPlan({ ...draft, text }, out, planning);
-  warnOfLostCriteria({ before: current, after: result }, warn);
-  return result;
+  return readPlan({ ...draft, text }, out, planning);
 }
 
-function warnOfLostCriteria(
-  { after, before }: Record<'after' | 'before', GoalPlan | undefined>,
-  warn: Context['warn'],
-): void {
-  const lost = before?.criteria?.filter((old) => !after?.criteria?.some((kept) => kept.text === old.text)) ?? [];
-  if (lost.length > 0) warn(`the revision changed or removed these criteria: ${lost.map(({ id }) => id).join(', ')}`);
-}
-
-/** In a plan with criteria, records the requested planner, and turns off a tester that could run nothing. */
+/** Warns of lost criteria. With the first ones, records the requested planner, and turns off a tester that could run nothing. */
 async function withRoles(
   text: string,
   { environment, model, out, planner, projectKeys, warn }: Planning,
   { agent, client, current, repository }: PlannerSource & Pick<Consulted, 'agent'>,
 ): Promise<string> {
   const { defaults, runGoal, topLevel } = parseTaskFile(out, text, { project: projectKeys });
+  const lost = lostCriteria(current ?? {}, runGoal);
+  if (lost.length > 0) warn(`the revision changed or removed these criteria: ${lost.join(', ')}`);
   // After the first draft with criteria, these keys are the user's.
   if (runGoal === undefined || current?.criteria !== undefined) return text;
   const isRequested = planner !== undefined || (model !== undefined && model === agent.model);

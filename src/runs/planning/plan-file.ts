@@ -188,11 +188,8 @@ export function withKeys(text: string, keys: object): string {
     else if (root.has(key)) replace(root, key, nodeOf(value, root.get(key, true)));
     else {
       const at = root.items.findIndex((pair) => String(pair.key) === 'tasks');
-      root.items.splice(
-        at,
-        0,
-        new Pair(Object.assign(new Scalar(key), { spaceBefore: key === 'title' }), nodeOf(value)),
-      );
+      const name = Object.assign(new Scalar(key), { spaceBefore: key === 'title' });
+      root.items.splice(at, 0, new Pair(name, nodeOf(value)));
     }
   }
   return withCommentGaps({ before: text, after: yamlText(document) });

@@ -92,12 +92,8 @@ export async function askPlanner<Plan>(
       const message = `the planner wrote no ${noun}${quote('It said', checked.objection)}`;
       throw new SwarmError('PLANNING_FAILED', message, present({ usage }));
     }
-    state = {
-      ...state,
-      attempt: state.attempt + 1,
-      timeoutMs: Math.max(1, state.timeoutMs - result.durationMs),
-      usage,
-    };
+    const remainingMs = Math.max(1, state.timeoutMs - result.durationMs);
+    state = { ...state, attempt: state.attempt + 1, timeoutMs: remainingMs, usage };
     if ('questions' in checked) {
       invariant(conversation.ask !== undefined, 'questions are accepted only if someone can answer');
       const followUp = await conversation.ask(checked.questions);
