@@ -5,7 +5,7 @@ import { asData, clip, shortened } from '../protocol/text.ts';
 import { isGoalOpen } from '../tasks/goal/goal.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import { choicesOf, waitsForPerson } from '../tasks/task/decision.ts';
-import type { TaskJson } from '../tasks/task/task.ts';
+import { isSettled, type TaskJson } from '../tasks/task/task.ts';
 import { costText, isNothing } from '../tasks/task/usage.ts';
 import { evidenceLines } from '../views/evidence-text.ts';
 import { interruptionLines, runCountsText, shownQueue } from '../views/interruption.ts';
@@ -31,6 +31,8 @@ export interface RunSnapshot {
   readonly tasks: readonly TaskJson[];
   /** The log index up to which events are included. */
   readonly cursor: number;
+  /** The cursor of the previous answer. */
+  readonly after?: number | undefined;
 }
 
 /** Unfinished runs are always listed. `runs`: newest first. */
@@ -43,10 +45,14 @@ export function listAnswer(runs: readonly RunJson[]) {
   return withInterruptions({ data, text: [...lines, `Next: ${next}`].join('\n') }, shown);
 }
 
-export function runAnswer({ cursor, run, tasks, timing }: RunSnapshot, warnings: readonly string[]) {
+export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, warnings: readonly string[]) {
   const needsReview = (task: TaskJson): boolean => run.state !== 'cancelled' && waitsForPerson(task, 'run');
-  const shown = tasks.toSorted((a, b) => Number(needsReview(b)) - Number(needsReview(a))).slice(0, MAX_TASKS);
-  const rows = shown.map((task) => taskRow(run, task, needsReview(task) ? choicesOf(task) : []));
+  const isChanged = ({ changedIndex = 0, state }: TaskJson) => isSettled(state) && changedIndex > (after ?? cursor);
+  const rank = (task: TaskJson) => (needsReview(task) ? 2 : Number(tasks.length > MAX_TASKS && isChanged(task)));
+  const shown = tasks.toSorted((a, b) => rank(b) - rank(a)).slice(0, MAX_TASKS);
+  const rowFor = (task: TaskJson) => taskRow(run, task, needsReview(task) ? choicesOf(task) : []);
+  const rows = shown.map(rowFor);
+  const changed = after === undefined ? undefined : shown.filter(isChanged).map(({ id }) => `${run.id}/${id}`);
   const next = nextStep(run, { cursor, pending: shown.find(needsReview) });
   const goal = goalView(run, tasks);
   const queue = [shownQueue(run)].find(isQueueNotable);
@@ -55,10 +61,11 @@ export function runAnswer({ cursor, run, tasks, timing }: RunSnapshot, warnings:
     ...(goal?.lines ?? []),
     headOf(run),
     ...(queue === undefined ? [] : [queueText(queue)]),
-    ...rows.map(
-      ({ taskId, state, phase = null, interrupted, ...rest }) =>
-        `${taskId} ${stateAndPhase({ state, phase, ...present({ interrupted }) })}: ${asData(rest)}`,
-    ),
+    ...(changed?.length ? [`Changed since ${after}: ${changed.join(', ')}`] : []),
+    ...shown.map((task) => {
+      const { taskId, state: _state, phase: _phase, interrupted: _interrupted, ...rest } = rowFor(task);
+      return `${taskId} ${stateAndPhase(task)}: ${asData(rest)}`;
+    }),
     ...(more === undefined ? [] : [more]),
     ...(timing === undefined ? [] : [`Critical path: ${timingLines(timing).join('; ')}`]),
     `Next: ${next}`,
@@ -66,7 +73,7 @@ export function runAnswer({ cursor, run, tasks, timing }: RunSnapshot, warnings:
   const data = {
     ...present({ goal: goal?.data }),
     ...rowOf(run),
-    ...present({ queue: queue && queueRow(queue), more, timing }),
+    ...present({ queue: queue && queueRow(queue), changed, more, timing }),
     tasks: rows,
     cursor,
     next,

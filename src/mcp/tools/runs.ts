@@ -48,7 +48,7 @@ export const runStatusTool: Tool = defineTool({
       return withWarnings(listAnswer((await project.runs()).map(({ record }) => record)), warnings);
     }
     if (after !== undefined) await waitForEvent(project, { after, run, waitSeconds }, call);
-    return showRun(project, run, { call, warnings });
+    return showRun(project, run, { after, call, warnings });
   },
 });
 
@@ -209,7 +209,11 @@ async function waitForEvent(
 async function showRun(
   project: Project,
   name: string,
-  { call, warnings }: { readonly call: Call; readonly warnings: readonly string[] },
+  {
+    after,
+    call,
+    warnings,
+  }: { readonly after?: number | undefined; readonly call: Call; readonly warnings: readonly string[] },
 ) {
   const found = await project.run(name);
   const { run, tasks } = await found.read();
@@ -217,7 +221,7 @@ async function showRun(
   // A model polls a run until it ends, and pays for every answer.
   const timing = found.record.state === 'finished' ? readTiming(found, tasks) : null;
   const holds = run.state === 'running' ? await call.session.accountWarnings() : [];
-  return runAnswer({ run, tasks, cursor: run.settledIndex, ...(timing && { timing }) }, [...warnings, ...holds]);
+  return runAnswer({ after, run, tasks, cursor: run.settledIndex, ...(timing && { timing }) }, [...warnings, ...holds]);
 }
 
 /** @throws SwarmError BAD_INPUT */

@@ -62,3 +62,13 @@ test('accepting and landing an open goal are left to the user', () => {
   expect(finished.text).toContain('is finished, with its goal unmet');
   expect(finished.data.next).toMatch(/^The goal was not shown to work/);
 });
+
+test('a long list keeps what has changed since the cursor, and marks a check that did not pass', () => {
+  const log = new ShownQueue('a');
+  const old = { ...log.json('a'), state: 'completed', changedIndex: 5 } as const;
+  const check = { ...old, id: 'check', role: 'tester', changedIndex: 6 } as const;
+  const tasks = [...Array.from({ length: 50 }, (_, at) => ({ ...old, id: `t${at}` })), check];
+  const { data, text } = runAnswer({ run: log.run('plan'), tasks, after: 5, cursor: 6 }, []);
+  expect(data.changed).toEqual(['plan/check']);
+  expect(text).toContain('plan/check completed (unchecked): ');
+});
