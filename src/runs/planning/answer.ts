@@ -75,7 +75,10 @@ export function readGoalAnswer(
 ): CheckedAnswer<AnsweredPlan> {
   const candidates =
     structured === undefined ? ANSWER_KEYS.map((key) => findAnswer(output, key)) : [{ value: structured }];
-  const found = candidates.find((candidate) => 'value' in candidate);
+  // An empty objection in a draft must not select that draft over a broken correction.
+  const [found] = candidates.flatMap((one, at) =>
+    'value' in one && (at === 0 || !('tasks' in Object(one.value))) ? one : [],
+  );
   const { data, error } = answerSchema.safeParse(found === undefined ? {} : found.value);
   if (data === undefined)
     return { errors: issueTexts(error, { answer: Object.keys(answerShape), item: Object.keys(criterionShape) }) };

@@ -41,7 +41,7 @@ const MAX_LISTED_PATHS = 50;
 
 const CONTENT = `Your answer has these keys:
 - "title": a name for the whole run, of two to six words
-- "criteria": a list, usually of 2 to 10 objects, of what is true when the whole goal is reached. After the last merge, a tester who has not seen the tasks checks each one in a checkout of the result, without credentials or outside services. Cover every part of the goal, and the places where features meet each other or existing behaviour. Each has:
+- "criteria": a list, usually of 2 to 10 objects, of what is true when the whole goal is reached. After the last merge, a tester who has not seen the tasks checks each one in a checkout of the result. It can start local servers and make up test data such as passwords, but has none of the user's accounts or keys, and no outside services. Cover every part of the goal, and the places where features meet each other or existing behaviour. Each has:
   - "id": like that of a task
   - "text": what to run, as a user of the project would, and what must be seen. "The tests pass" is not a criterion.
   - "coveredBy": a list of the ids of the tasks that make it true; at least one

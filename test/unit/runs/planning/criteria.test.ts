@@ -23,7 +23,12 @@ test.each([
   { why: 'four questions', answer: { questions: [...'abcd'] }, error: 'more than 3 questions' },
   { why: 'questions for no one', answer: QUESTIONS, error: 'no one can answer' },
   { why: 'an objection and tasks', answer: { tasks, objection: 'No.' }, error: 'excludes tasks' },
-  { why: 'a broken correction', answer: PLAN, after: JSON.stringify(PLAN).slice(0, -1), error: 'not valid JSON' },
+  {
+    why: 'a broken correction',
+    answer: { ...PLAN, objection: '' },
+    after: JSON.stringify(PLAN).slice(0, -1),
+    error: 'not valid JSON',
+  },
 ])('an answer with $why is rejected', ({ after = '', answer, error }) => {
   const read = readGoalAnswer({ output: JSON.stringify(answer) + after }, { commandIds: ['lint'], mayAsk: false });
   expect(read).toMatchObject({ errors: [expect.stringContaining(error)] });
