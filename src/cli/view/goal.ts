@@ -35,7 +35,6 @@ function itemLines(items: readonly GoalItem[]): readonly string[] {
 export const CHECK_EFFECTS = {
   approve: 'accept the result as it is',
   answer: 'answer the tester',
-  add: 'add a task, then check again',
   retry: 'check again',
   drop: 'finish without landing',
 } as const;
@@ -47,7 +46,7 @@ export function checkSteps(task: Pick<TaskJson, 'id' | 'reason' | 'role' | 'runI
   return [
     [CHECK_EFFECTS.approve, `review approve ${name}`],
     [CHECK_EFFECTS.answer, `task answer ${name} TEXT`],
-    [CHECK_EFFECTS.add, `task add --in ${task.runId} --prompt TEXT`],
+    ['add a task (then resume the run)', `task add --in ${task.runId} --prompt TEXT`],
     [CHECK_EFFECTS.retry, `review retry ${name}`],
     [CHECK_EFFECTS.drop, `task drop ${name}`],
   ];
