@@ -104,6 +104,7 @@ async function landWithAgent(ended: NamedRun, options: LandOptions): Promise<Lan
   // The target now contains the result, which remains to be recorded.
   const { landing: landed } = await attempt({ ...options, into: run.result.into });
   const lines = [`run ${run.id} reconciled the result with ${run.result.into}`, ...landed.lines];
+  if (ended.record.goal?.status === 'met') lines.unshift('warning: the goal was not checked in the reconciled result');
   if (landed.setup !== undefined) return { ...landed, lines };
   return { ...landed, ...present({ setup: run.result.setup }), lines: [...lines, ...setupLines(run.result)] };
 }
