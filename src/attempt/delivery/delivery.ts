@@ -129,8 +129,14 @@ export class Delivery {
     // An earlier attempt may have stopped while its agent was resolving conflicts.
     if (!worktree.isNew || head === undefined) {
       const open = await openConflicts(worktree, { signal });
+      if (open.length > 0 || task.replannedFor === undefined) return open;
       // The planner may have added tasks whose work this one needs.
-      return open.length > 0 || task.replannedFor === undefined ? open : ((await this.#catchUp()) ?? []);
+      const merged = await this.#catchUp();
+      if (merged !== undefined) return merged;
+      // Uncommitted work is in the way. Its commit must not count as reported done.
+      await recordResult(worktree, { status: 'blocked', summary: '' });
+      await despiteOutages(this.#attempt, () => this.#commit({ output: '' }));
+      return (await this.#catchUp()) ?? [];
     }
     const update = { head, base: spec.base, confinement, environment, signal };
     const { conflicts } = await catchUpWithHead(worktree, update);
