@@ -3,7 +3,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { ifCode } from '../../protocol/errors.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
 import { dueCheck } from '../../tasks/goal/status.ts';
-import { waitsForPerson } from '../../tasks/task/decision.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { unusedId } from '../../tasks/task/task-id.ts';
 import type { PlannedRun } from '../host/plan.ts';
@@ -51,7 +50,7 @@ export async function renewCheck(
   const tasks = goal?.tester === undefined ? [] : await store.tasks();
   const check = tasks.findLast(({ role }) => role === 'tester');
   if (check === undefined || check.state === 'completed' || check.state === 'cancelled') return;
-  if (waitsForPerson(check, 'run')) await updateResult(tasks.filter((other) => other !== check));
+  await updateResult(tasks.filter((other) => other !== check));
   const task = {
     ...(await planCheck(check.id, { planned, run: await store.run(), settings })),
     dependsOn: check.dependsOn,

@@ -1,7 +1,10 @@
 /** What the goal of a run means for its landing. */
 import { isGoalOpen } from '../../tasks/goal/goal.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import type { ReadContext } from '../context.ts';
 import type { Refusal } from '../land/landing-blocker.ts';
+import { continuedRuns } from '../land/result-work.ts';
+import { Catalog } from '../read/catalog.ts';
 
 /** Why the host must not land the result. A user can, with `command`, once the run has ended. */
 export function goalRefusal(run: RunJson, command: string): Refusal | undefined {
@@ -10,8 +13,14 @@ export function goalRefusal(run: RunJson, command: string): Refusal | undefined 
 }
 
 /** For a user who has landed a result in which the goal was not shown to work. */
-export function goalWarnings(run: RunJson): readonly string[] {
+export async function goalWarnings(context: ReadContext, run: RunJson): Promise<readonly string[]> {
   const { goal, queue } = run;
+  // A follow-up or revert has no goal of its own.
+  const continued = goal === undefined ? await continuedRuns(context, run) : [];
+  for (const { run: earlier } of continued.length === 0 ? [] : await new Catalog(context).runs()) {
+    if (continued.includes(earlier.id) && isGoalOpen(earlier.goal))
+      return [`warning: this includes run ${earlier.id}, where ${doubtAbout(earlier)}`];
+  }
   const isOutdated = goal?.status === 'met' && goal.check?.commit !== queue?.head;
   return isOutdated || isGoalOpen(goal) ? [`warning: ${doubtAbout(run)}`] : [];
 }

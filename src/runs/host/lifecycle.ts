@@ -22,7 +22,7 @@ import { type Host, openHost } from '../../swarm/hosting/host.ts';
 import { supervisorOf } from '../../swarm/hosting/launch.ts';
 import { withStartLock } from '../../swarm/hosting/start-lock.ts';
 import { withoutRepeatedWarnings } from '../../swarm/hosting/supervisor.ts';
-import type { RunFence } from '../../tasks/commands/command.ts';
+import type { RunFence, TaskSpec } from '../../tasks/commands/command.ts';
 import { hasEnded } from '../../tasks/run/run.ts';
 import { spendingOf } from '../../tasks/run/spending.ts';
 import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
@@ -55,6 +55,7 @@ import {
   recordStart,
   takenNames,
   tasksInRun,
+  whyStartsPaused,
 } from './start.ts';
 import { watchStopRequest } from './stop-request.ts';
 import { recordWaits } from './wait-recorder.ts';
@@ -304,17 +305,17 @@ class HostedRun {
       await startResult(this.#run, runId);
       // Otherwise the agents of parked tasks would be called again on the same base.
       if (this.#run.resumedIn !== undefined) await this.#lander?.fixBase(signal);
-      await renewCheck({ client, store: logStore(client, runId) }, this.#run, async (tasks) =>
-        this.#lander?.update(tasks, signal),
-      );
       await queueTasks(client, this.#run, {
         review,
         runId,
         wait: hostWaitOptions(this.#execution),
         warn: context.warn,
       });
+      await renewCheck({ client, store: logStore(client, runId) }, this.#run, async (tasks) =>
+        addLandingTask(client, await this.#lander?.update(tasks, signal)),
+      );
       const { changed, name, resumedIn } = this.#run;
-      if (changed.length > 0) await client.execute({ kind: 'resume' }, PATIENT);
+      if (whyStartsPaused(this.#run) !== undefined) await client.execute({ kind: 'resume' }, PATIENT);
       if (changed.length > 0 || (resumedIn === undefined && runId !== name))
         this.#saveOrder(tasksInRun(this.#run, runId));
       onEvent({ type: 'started', runId, folder: swarm });
@@ -350,12 +351,8 @@ class HostedRun {
   /** A conflict with the target and the check of the goal need an agent, so they come while the run still takes tasks. */
   async #prepareLanding(client: ClusterClient, settled: AbortSignal): Promise<void> {
     const task = await this.#lander?.prepare(AbortSignal.any([this.#execution.signal, settled]));
-    if (task === undefined)
-      return startDueCheck({ client, store: logStore(client, this.#parts.held?.runId ?? '') }, this.#run);
-    // The run may have been cancelled.
-    await client
-      .execute({ kind: 'submit', key: `landing/${task.id}`, tasks: [task] }, PATIENT)
-      .catch(ifCode('WRONG_STATE'));
+    if (task !== undefined) return addLandingTask(client, task);
+    return startDueCheck({ client, store: logStore(client, this.#parts.held?.runId ?? '') }, this.#run);
   }
 
   async #conclude({ client, follower, held, host }: Session): Promise<RunReport> {
@@ -411,6 +408,14 @@ class HostedRun {
     const remedy = `progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume ${held.runId}"`;
     return reworded(error, `${this.#stopReason ?? error.message}; ${remedy}`);
   }
+}
+
+async function addLandingTask(client: ClusterClient, task: TaskSpec | undefined): Promise<void> {
+  if (task === undefined) return;
+  // The run may have been cancelled.
+  await client
+    .execute({ kind: 'submit', key: `landing/${task.id}`, tasks: [task] }, PATIENT)
+    .catch(ifCode('WRONG_STATE'));
 }
 
 /** The first task would start the result at its own base, which may not be that of the run. */

@@ -10,6 +10,7 @@ import { readReleasedRun, runFolderOf, upgradeReleasedRun } from '../../swarm/da
 import type { ExecuteOptions } from '../../swarm/port.ts';
 import type { CommandOf, RunFence, TaskSpec } from '../../tasks/commands/command.ts';
 import { parseCommand } from '../../tasks/commands/schema.ts';
+import { isFinal } from '../../tasks/run/completion.ts';
 import { RUN_LEVEL } from '../../tasks/run/run.ts';
 import { choicesOf, commandFor, type Decisions, waitsForPerson } from '../../tasks/task/decision.ts';
 import { ABANDONED } from '../../tasks/task/submission.ts';
@@ -83,11 +84,16 @@ function startCommand(run: PlannedRun, { context, taken }: StartOptions): Comman
   return { kind: 'start-run', key, name, taken, plan, adopt };
 }
 
+/** Without a pause, a queued task could start in its old form, and a queued check on the old result. */
+export function whyStartsPaused({ changed, goal, resumedIn }: PlannedRun): string | undefined {
+  if (changed.length > 0) return 'applying the edits to the task file';
+  return resumedIn !== undefined && goal?.tester !== undefined ? 'looking for new commits to check' : undefined;
+}
+
 /** Creates or resumes the run's record, and scopes `client` to it. An absent limit of `budget` keeps its value. */
 export async function recordStart(client: ClusterClient, run: PlannedRun, options: StartOptions): Promise<RunFence> {
   const limits = limitsAtStart(run, options.budget);
-  // Otherwise an interrupted task could start again in its old form.
-  const paused = run.changed.length === 0 ? {} : { paused: 'applying the edits to the task file' };
+  const paused = present({ paused: whyStartsPaused(run) });
   const held = await client.execute({ ...startCommand(run, options), ...limits, ...paused }, PATIENT);
   upgradeReleasedRun(runFolderOf(options.context.project, run.key));
   client.scopeTo(held.runId);
@@ -163,7 +169,10 @@ async function submit(client: TaskClient, run: PlannedRun, { runId, wait }: Queu
 
 /** Retrying a task also unblocks its dependents. */
 async function retryFailed(client: TaskClient, { runId, warn }: QueueOptions): Promise<void> {
-  for (const task of await client.query({ kind: 'tasks' }, PATIENT)) {
+  const tasks = await client.query({ kind: 'tasks' }, PATIENT);
+  for (const task of tasks) {
+    // It is repeated after them.
+    if (task.role === 'tester' && !isFinal(tasks.filter((other) => other !== task))) continue;
     const mayRetry = waitsForPerson(task, 'run') && choicesOf(task).includes('retry');
     if (!mayRetry) continue;
     await client.execute({ kind: 'retry', taskId: task.id }, PATIENT);

@@ -85,7 +85,8 @@ export async function planLandingTask(
 /** Why a running run gets no further task of this kind; undefined if it may. */
 export function whyNoMoreTasks(tasks: readonly TaskJson[]): string | undefined {
   const earlier = tasks.filter(isLandingTask);
-  const dropped = earlier.find(({ state }) => state !== 'completed');
+  const check = tasks.findLast(({ role }) => role === 'tester');
+  const dropped = check?.state === 'cancelled' ? check : earlier.find(({ state }) => state !== 'completed');
   if (dropped !== undefined) return `task ${dropped.id} was dropped`;
   return earlier.length < MAX_TASKS ? undefined : `agents have already updated the result ${MAX_TASKS} times`;
 }

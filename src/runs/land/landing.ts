@@ -113,39 +113,38 @@ export class Lander {
    * @returns the task that the run needs before it can land.
    */
   async prepare(signal: AbortSignal): Promise<TaskSpec | undefined> {
-    const { context, store } = this.#options;
     await this.fixBase(signal);
-    const tasks = await store.tasks();
-    const outcome = await this.update(tasks, signal);
+    return this.update(await this.#options.store.tasks(), signal);
+  }
+
+  /** Brings the result up to date with a target that has moved, unless one of `tasks` is left. Returns as `prepare`. */
+  async update(tasks: readonly TaskJson[], signal: AbortSignal): Promise<TaskSpec | undefined> {
+    const { context, store, worktrees } = this.#options;
+    const { into, pullRequest } = worktrees;
+    if (into === undefined || pullRequest !== undefined || signal.aborted) return undefined;
+    if (!isFinal(tasks) || !tasks.some(({ merged }) => merged) || (await this.#isUnmoved(into))) return undefined;
+    const outcome = await this.#attempt(signal, async (result) => {
+      const commits = await this.#commits(into);
+      const blocker = await bringUpToDate(result, into);
+      this.#known = blocker && { commits, blocker };
+      return blocker;
+    });
     if (!isMismatch(outcome) || signal.aborted) return undefined;
     const task = whyNoMoreTasks(tasks) ?? (await planLandingTask(outcome, { context, run: await store.run(), store }));
     this.#whyNoAgent = typeof task === 'string' ? task : undefined;
     return typeof task === 'string' ? undefined : task;
   }
 
-  /** Brings the result up to date with a target that has moved, unless one of `tasks` is left. */
-  async update(tasks: readonly TaskJson[], signal: AbortSignal): Promise<Outcome> {
-    const { into, pullRequest } = this.#options.worktrees;
-    if (into === undefined || pullRequest !== undefined || signal.aborted) return undefined;
-    if (!isFinal(tasks) || !tasks.some(({ merged }) => merged) || (await this.#isUnmoved(into))) return undefined;
-    return this.#attempt(signal, async (result) => {
-      const commits = await this.#commits(into);
-      const blocker = await bringUpToDate(result, into);
-      this.#known = blocker && { commits, blocker };
-      return blocker;
-    });
-  }
-
   /** Lets the branches follow the log, delivers the result, and records the outcome. A failure is in `record.error`. */
   async land(delivery: Delivery): Promise<Landing> {
-    const { hasEnded, store } = this.#options;
+    const { context, hasEnded, store } = this.#options;
     const shown = new Set(hasEnded ? (await store.queue())?.notices : []);
     const landing = await this.#deliver(delivery);
     if (landing.record !== undefined) await store.recordResult(landing.record);
     const notices = new Set([
       ...validNotices((await store.queue()) ?? { notices: [] }).filter((one) => !shown.has(one)),
       ...this.#notices,
-      ...(hasEnded && landing.into !== null ? goalWarnings(await store.run()) : []),
+      ...(hasEnded && landing.into !== null ? await goalWarnings(context, await store.run()) : []),
     ]);
     return { ...landing, lines: [...notices, ...landing.lines] };
   }

@@ -5,6 +5,7 @@ import type { CommandOf, TaskSpec } from '../commands/command.ts';
 import { extendChains } from '../machine/chain.ts';
 import { addNote, type Change, putTask } from '../machine/change.ts';
 import { taskExhaustion } from '../machine/controls.ts';
+import { isFinal } from '../run/completion.ts';
 import { runExhaustion, tasksOfRun } from '../run/run.ts';
 import { dependentsOf } from '../task/decision.ts';
 import { queueTask, updateDependents } from '../task/dependencies.ts';
@@ -45,6 +46,11 @@ export function referIfDue(change: Change, record: TaskRecord, failure: CommandO
 function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskRecord[]): boolean {
   const report = check.last?.result?.check;
   if (!verdictsIn(goal, report).some(({ status }) => status === 'unmet')) return false;
+  // Other work may meet them, and the check is repeated after it.
+  const others = tasks.filter(({ id }) => id !== check.id).map(toJson);
+  const startedAt = check.last?.fence ?? 0;
+  if (!isFinal(others) || others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt))
+    return false;
   if (hasMessageAfter(check.notes, check.referral?.index ?? 0)) return true;
   const previous = tasks.findLast((task) => isCheck(task) && task.id !== check.id);
   const before = previous?.referral === undefined ? 0 : countNotMet(goal, previous.last?.result?.check);

@@ -37,7 +37,9 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
   const check = reporter?.last?.result?.check;
   const criteria = verdictsIn(goal, check);
   const acceptedBy = whoAccepted(tasks);
-  const found = check?.commit === head ? statusOf(criteria) : 'unchecked';
+  const seen = check?.commit === head ? statusOf(criteria) : 'unchecked';
+  // Removing the unmet criteria from the task file must not make a dropped check land.
+  const found = seen === 'met' && tasks.findLast(isCheck)?.phase.state === 'cancelled' ? 'unchecked' : seen;
   const isOff = goal.tester === undefined || criteria.length === 0;
   const status = isOff ? 'off' : acceptedBy === undefined ? found : 'accepted';
   return {
@@ -80,6 +82,8 @@ export function dueCheck(goal: GoalJson | undefined, tasks: readonly TaskJson[])
   if (!isFinal(tasks.filter((task) => task !== latest))) return undefined;
   const workedAt = tasks
     .filter(({ role, state }) => role === undefined && state === 'completed')
+    // Only the user's own work revives a dropped check.
+    .filter(({ source }) => latest?.state !== 'cancelled' || source !== LANDING_SOURCE)
     .reduce((last, { changedIndex = 0 }) => Math.max(last, changedIndex), 0);
   const since = checks.filter(({ changedIndex = 0 }) => changedIndex > workedAt);
   if (latest === undefined) return { kind: 'add' };

@@ -35,6 +35,15 @@ describe('unmet criteria', () => {
     expect(log.states['replan-2']).toBe('queued');
   });
 
+  test.each(['add', 'work'] as const)('are checked again, not planned for, if other work came since: %s', (step) => {
+    const log = new GoalLog();
+    log.held(log.addCheck());
+    log[step]('mine');
+    log.check(1, 'check');
+    if (step === 'add') log.work('mine');
+    expect([log.goal?.rounds, log.due?.kind]).toEqual([0, 'repeat']);
+  });
+
   test('go to the user if they are only blocked, or the budget is exhausted', () => {
     const blocked = new GoalLog();
     blocked.check(1, blocked.addCheck(), 'blocked');

@@ -96,6 +96,16 @@ test('after a dropped check only a user lands', () => {
   expect(log.land()).toBe('ok');
 });
 
+test('neither fewer criteria nor an update from the target undo a drop', () => {
+  const log = merged();
+  log.check(1);
+  log.resume({ criteria: [{ id: 'c2', text: 'c2 holds' }] });
+  log.ok({ kind: 'cancel', taskId: 'r/check' });
+  expect(log.goal?.status).toBe('unchecked');
+  log.work('land', { source: LANDING_SOURCE });
+  expect([log.due, log.land()]).toEqual([undefined, 'WRONG_STATE']);
+});
+
 test('a parked check is repeated once for work that was merged since it started', () => {
   const log = merged();
   log.held(log.addCheck());
