@@ -29,7 +29,9 @@ import { isImplicit, isInUse, markImplicit, reshapeSwarm } from '../../swarm/hos
 import { hasGuests } from '../../swarm/hosting/run-helper.ts';
 import { finishReplacement } from '../../swarm/hosting/take-over.ts';
 import { RUN_LEVEL } from '../../tasks/run/run.ts';
+import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
 import type { RunContext } from '../context.ts';
+import { settledLevel } from '../unattended-keys.ts';
 import type { PlannedRun } from './plan.ts';
 
 export interface Placement {
@@ -107,7 +109,7 @@ async function findConflict(run: PlannedRun, context: RunContext): Promise<strin
     if (flag !== undefined) return `${flag} conflicts with the project's swarm`;
     return supervisorOf(folder) === undefined
       ? await whyNotStart(context, current)
-      : await whyNotJoin(context, current);
+      : ((await whyNotJoin(context, current)) ?? (await whyNoGoal(run, context)));
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     return `the project's swarm is unavailable (${error.message})`;
@@ -138,6 +140,16 @@ async function whyNotJoin({ identity, project }: RunContext, { level = 1 }: Rost
   const folder = standingSwarm(project);
   const overview = await withClient({ ...identity, folder }, (client) => client.query({ kind: 'overview' }));
   return overview.level < RUN_LEVEL ? OLDER_LEVEL : undefined;
+}
+
+/** `plan` writes a goal unasked, and must keep working at level 6. A run that shares the swarm's budget cannot leave it. */
+async function whyNoGoal(
+  { goal, settings }: PlannedRun,
+  { identity, project }: RunContext,
+): Promise<string | undefined> {
+  if (goal === undefined || settings.sharesBudget) return undefined;
+  const level = await withClient({ ...identity, folder: standingSwarm(project) }, (client) => settledLevel(client));
+  return level < UNATTENDED_LEVEL ? OLDER_LEVEL : undefined;
 }
 
 /** A run does not open a swarm to the network, and cannot wait for members on other machines. */
