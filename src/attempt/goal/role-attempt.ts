@@ -64,7 +64,8 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
   const goal = machine.runs.get(record.runId ?? '')?.plan.goal;
   if (goal === undefined) return { kind: 'failed', next: 'final', reason: `a ${role.name} needs a run with a goal` };
   const repository = await findRepository(options.workspace);
-  const agent = await chooseAgent(role, { ...options, directory, model: execution.model, repository });
+  const source = { coders: [options.definition], directory, repository };
+  const agent = await chooseAgent(role, { ...options, ...source, model: execution.model });
   const unconfined = await whyNotConfined(record.spec, { ...options, definition: agent.definition });
   if (unconfined !== undefined)
     return { kind: 'failed', next: 'retry', code: 'SANDBOX_UNAVAILABLE', reason: unconfined };

@@ -6,7 +6,7 @@ import { loadAgentFile } from '../../agents/load.ts';
 import { PLAN_AGENT, REVIEW_AGENT, standardPlaces, TEST_AGENT } from '../../agents/places.ts';
 import { scanAgents } from '../../agents/registry.ts';
 import { hasShell } from '../../executors/denials.ts';
-import { covers, ownModeOf, toolOf } from '../../executors/restrictions.ts';
+import { covers, deniedRulesOf, ownModeOf, toolOf } from '../../executors/restrictions.ts';
 import type { Environment } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { AgentChoice } from '../../tasks/goal/goal.ts';
@@ -31,6 +31,8 @@ export interface AgentSource {
   /** Of the tasks, from the top of the repository. */
   readonly directory?: string | undefined;
   readonly environment: Environment;
+  /** The agents of the workers. Their deny rules bind a tester unless the user names its agent or program. */
+  readonly coders?: readonly AgentDefinition[];
 }
 
 /**
@@ -45,8 +47,11 @@ export async function loadRoleAgent(
 ): Promise<AgentDefinition> {
   const agent = await findAgent(role, source);
   if (role.name !== 'tester') return withTools(agent, readingTools(agent), role.executor);
-  const keepsTools = role.agent !== undefined || agent.source.path === TEST_AGENT;
-  return keepsTools ? withTools(agent, agent.tools.allowed, role.executor) : sandboxed(agent, role.executor);
+  if (role.agent !== undefined) return withTools(agent, agent.tools.allowed, role.executor);
+  const inherited = role.executor.startsWith('exec:') ? [] : (source.coders ?? []).flatMap(deniedRulesOf);
+  const bound = { ...agent, tools: { ...agent.tools, denied: [...agent.tools.denied, ...inherited] } };
+  if (agent.source.path !== TEST_AGENT) return sandboxed(bound, role.executor);
+  return withTools(bound, agent.tools.allowed, role.executor);
 }
 
 async function findAgent(

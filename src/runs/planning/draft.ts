@@ -130,7 +130,7 @@ async function plan(planning: Planning): Promise<GoalPlan> {
 /** Warns of lost criteria. With the first ones, records the requested planner, and turns off a tester that could run nothing. */
 async function withRoles(
   text: string,
-  { environment, model, out, planner, projectKeys, warn }: Planning,
+  { environment, model, out, planner, projectKeys, runOptions, warn }: Planning,
   { agent, client, current, repository }: PlannerSource & Pick<Consulted, 'agent'>,
 ): Promise<string> {
   const { defaults, runGoal, topLevel } = parseTaskFile(out, text, { project: projectKeys });
@@ -140,7 +140,8 @@ async function withRoles(
   if (runGoal === undefined || current?.criteria !== undefined) return text;
   const isRequested = planner !== undefined || (model !== undefined && model === agent.model);
   const choice = present({ agent: runGoal.planner?.agent, executor: agent.executor.name, model: agent.model });
-  const setting = { ...defaults, environment, executor: client.value ?? agent.executor.name, repository };
+  const agentFiles = runOptions?.agentFile;
+  const setting = { ...defaults, agentFiles, environment, executor: client.value ?? agent.executor.name, repository };
   const reason =
     runGoal.tester &&
     (await whyTesterCannotExecute(runGoal.tester, setting).catch((error: unknown) => {

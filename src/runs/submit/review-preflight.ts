@@ -83,8 +83,9 @@ export async function testerWarnings(
 ): Promise<readonly string[]> {
   const tester = goal?.criteria.length ? goal.tester : undefined;
   if (tester === undefined) return [];
+  const agentFiles = settings.roster.nodes.map(({ agentFile }) => agentFile);
   const reasons = await Promise.all(
-    roleWorkers(settings, environment).map((one) => whyTesterCannotExecute(tester, one)),
+    roleWorkers(settings, environment).map((one) => whyTesterCannotExecute(tester, { ...one, agentFiles })),
   );
   const reason = reasons.find((one) => one !== undefined);
   if (reason === undefined) return [];

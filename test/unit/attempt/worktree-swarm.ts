@@ -32,6 +32,8 @@ interface Plan {
   readonly setupInputs?: readonly string[];
   /** The script of the agent's pre hook. */
   readonly preHook?: string;
+  /** The `disallowedTools` of the agent file. */
+  readonly denied?: string;
   readonly agents?: number;
   readonly history?: 'linear' | 'merge';
   readonly batch?: number;
@@ -60,7 +62,7 @@ export class WorktreeSwarm {
   /** Of the workers. */
   readonly environment: Record<string, string>;
   readonly #runKey: string | undefined;
-  readonly #preHook: string | undefined;
+  readonly #agentKeys: string;
   /** The Raft term that the workers see. */
   term = 1;
   /** The tasks in the order in which agents were called for them. */
@@ -78,12 +80,14 @@ export class WorktreeSwarm {
     verifyJobs,
     environment,
     preHook,
+    denied,
     goal,
     ...steps
   }: Plan = {}) {
     this.#verifyJobs = verifyJobs;
     this.#runKey = goal && 'r1';
-    this.#preHook = preHook;
+    const hooks = preHook === undefined ? '' : `hooks:\n  pre: ${JSON.stringify(preHook)}\n`;
+    this.#agentKeys = denied === undefined ? hooks : `${hooks}disallowedTools: ${denied}\n`;
     this.repository = TestRepository.withFiles(files);
     this.environment = { PATH, HOME: this.repository.folder, ...environment };
     const base = this.repository.git('rev-parse', 'HEAD');
@@ -158,8 +162,7 @@ export class WorktreeSwarm {
   #employ(instanceId: string, workspace: string): Worker {
     const { machine } = this.log;
     const session = { execute: this.execute } as never;
-    const hooks = this.#preHook === undefined ? '' : `hooks:\n  pre: ${JSON.stringify(this.#preHook)}\n`;
-    const definition = agentOf(`---\nname: coder\ndescription: writes code\n${hooks}---\nWrite code.\n`);
+    const definition = agentOf(`---\nname: coder\ndescription: writes code\n${this.#agentKeys}---\nWrite code.\n`);
     const attempts: AttemptOptions = {
       instanceId,
       definition,

@@ -30,7 +30,7 @@ function shell({ cwd, environment: env, history }: Execution, command: string): 
 
 test("the tester gets the result after setup, with the user's instructions and the concerns, and leaves nothing", async () => {
   const files = { 'a.txt': 'a\n', 'CLAUDE.md': 'user\n', '.gitignore': 'built\nbin\n' };
-  const swarm = swarmWith({ files, setup: 'cp a.txt built', preHook: 'test $TASK_ID = code' });
+  const swarm = swarmWith({ files, setup: 'cp a.txt built', preHook: 'test $TASK_ID = code', denied: 'Bash(rm *)' });
   await swarm.work({
     code(call) {
       shell(call, 'echo b >a.txt; echo task >CLAUDE.md');
@@ -48,6 +48,7 @@ test("the tester gets the result after setup, with the user's instructions and t
     );
     expect(call.prompt).toContain('code#1: b is short');
     expect(call.prompt).not.toContain('perfect');
+    expect(call.agent.tools.denied).toEqual(['Bash(rm *)']);
     mark = { RAFT_REVIEW_ID: call.environment.RAFT_REVIEW_ID };
     return verdict('met');
   });

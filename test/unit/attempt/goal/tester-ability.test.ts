@@ -24,6 +24,18 @@ test.each([
   expect(await whyTesterCannotExecute(choice, setting)).toEqual(reason && expect.stringContaining(reason));
 });
 
+test.each([
+  { rule: 'Bash', reason: 'gives it no shell' },
+  { rule: 'Read(.env)', reason: 'could bypass its deny rule Read(.env)' },
+  { rule: 'Bash(rm *)', choice: { executor: 'codex' }, reason: 'codex cannot enforce' },
+  { rule: 'Bash', choice: { agent: 'tester', executor: 'codex' } },
+])("the ability of the tester $choice under the workers' deny rule $rule", async ({ choice = {}, reason, rule }) => {
+  const project = projectWith();
+  write(project.repository, { 'own.md': `---\nname: own\ndescription: codes\ndisallowedTools: ${rule}\n---\nCode.\n` });
+  const setting = { ...project, agentFiles: [`${project.repository}/own.md`], executor: 'claude-code' };
+  expect(await whyTesterCannotExecute(choice, setting)).toEqual(reason && expect.stringContaining(reason));
+});
+
 test("a repository's tester gets no unconfined shell unless the user names it", async () => {
   const agent = await loadRoleAgent({ name: 'tester', executor: 'claude' }, projectWith('Read, Bash, WebFetch'));
   expect(agent).toMatchObject({ sandbox: 'auto', tools: { allowed: ['Read', 'Bash(git status)'] } });
