@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ifMissing, orElse } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { asBlock, BLOCK_NOTICE, splitBlocks, withEscapes } from '../protocol/quote.ts';
+import { asBlock, asBlocks, BLOCK_NOTICE, splitBlocks, withEscapes } from '../protocol/quote.ts';
 import { asData, asPath, withoutMiddle } from '../protocol/text.ts';
 import { sandboxRules } from '../sandbox/policy.ts';
 import { gitFolderOf } from '../shell/git.ts';
@@ -150,7 +150,7 @@ function taskLines(task: TaskText, { isProgram }: Partial<Reader>): readonly str
   const named = title === prompt || title === taskId ? undefined : { title };
   if (isProgram || asData(prompt) === `"${prompt}"`)
     return [`task: ${asData({ ...named, prompt })}`, ...planLines(task)];
-  return [`task:${named ? ` ${asData(named)}` : ''}\n${asBlock('task', prompt)}`, ...planLines(task)];
+  return [`task:${named ? ` ${asData(named)}` : ''}\n${asBlocks('task', prompt)}`, ...planLines(task)];
 }
 
 function planLines({ assumptions, criteria, dependencies, goal }: PlanContext): readonly string[] {

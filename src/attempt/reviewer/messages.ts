@@ -1,6 +1,6 @@
 /** What the reviewer is told, and what the task's agent and the user are told about its verdict. */
 import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits.ts';
-import { asBlock, BLOCK_NOTICE } from '../../protocol/quote.ts';
+import { asBlock, asBlocks, BLOCK_NOTICE } from '../../protocol/quote.ts';
 import { asData, asPath } from '../../protocol/text.ts';
 import type { Review, ReviewComment } from '../../tasks/task/evidence.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
@@ -79,7 +79,7 @@ function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
     .filter(([, value]) => Boolean(value) && !(Array.isArray(value) && value.length === 0))
     .map(([label, value]) => `${label}: ${asData(value)}`);
   const block = (label: string, text = '') => (text ? [asBlock(label, text, { maxChars: MAX_QUOTED_CHARS })] : []);
-  const quoted = run === null && !isPlain ? [asBlock("author's task", prompt ?? '')] : [];
+  const quoted = run === null && !isPlain ? [asBlocks("author's task", prompt ?? '')] : [];
   return [
     ...lines.toSpliced(1, 0, ...quoted),
     ...block('findings-output', details),
