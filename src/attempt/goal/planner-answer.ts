@@ -1,5 +1,6 @@
 /** Reads the tasks in a planner's answer. */
 import * as z from 'zod';
+import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { invariant } from '../../protocol/errors.ts';
 import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
@@ -23,23 +24,8 @@ const TASK_PROPERTIES = Object.fromEntries(
   }),
 );
 
-/** For structured output. Every property is required and none is added, as OpenAI's strict mode demands. */
-export const PLAN_SCHEMA = {
-  type: 'object',
-  additionalProperties: false,
-  required: ['tasks'],
-  properties: {
-    tasks: {
-      type: 'array',
-      items: {
-        type: 'object',
-        additionalProperties: false,
-        required: Object.keys(TASK_PROPERTIES),
-        properties: TASK_PROPERTIES,
-      },
-    },
-  },
-} as const;
+/** The property `tasks` of the structured output. */
+export const TASKS_SCHEMA = { type: 'array', items: objectSchema(TASK_PROPERTIES) };
 
 const text = z
   .string({ error: ({ input }) => (input === undefined ? 'is missing' : 'must be a string') })

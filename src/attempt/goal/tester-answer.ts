@@ -16,9 +16,7 @@ const answerSchema = z.object({ criteria: verdicts, uncovered: texts.nullish(), 
 /** For structured output. */
 export const CHECK_SCHEMA = z.toJSONSchema(
   answerSchema.extend({ uncovered: texts.optional(), resolvedConcerns: texts.optional() }),
-  {
-    target: 'openapi-3.0',
-  },
+  { target: 'openapi-3.0' },
 );
 
 interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {

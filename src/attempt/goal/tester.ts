@@ -9,7 +9,7 @@ import { type Concern, concernsOf } from '../../tasks/goal/concerns.ts';
 import type { GoalCheck } from '../../tasks/goal/goal.ts';
 import { toJson } from '../../tasks/task/task.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
-import { markerOf } from '../reviewer/verdict.ts';
+import { verdictFormat } from '../reviewer/messages.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { CHECK_SCHEMA, readCheck } from './tester-answer.ts';
 
@@ -53,7 +53,7 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
     rules: [...RULES, ...(sandbox === undefined ? [] : sandboxRules(sandbox))],
     message: testerMessage(setting, concerns),
     schema: CHECK_SCHEMA,
-    textFormat: `End your answer with one line that starts with \`${markerOf(id)}\` and continues with these fields as a JSON object. Nothing may follow it.`,
+    textFormat: verdictFormat(id),
     variables: { RAFT_REVIEW_ID: id },
     onEntry(entry) {
       if (entry.type === 'tool-call' && SHELL_TOOL.test(entry.name)) commands.set(entry.id, 'started');

@@ -128,7 +128,7 @@ function verdictRules({ error, order }: ReviewBrief): string {
   ].join('\n');
 }
 
-/** For a reviewer without structured output. It does not start with the marker, so an echo of it is no verdict. */
+/** For an agent without structured output. It does not start with the marker, so an echo of it is no verdict. */
 export function verdictFormat(id: string): string {
   return `End your answer with one line that starts with \`${markerOf(id)}\` and continues with these fields as a JSON object. Nothing may follow it.`;
 }

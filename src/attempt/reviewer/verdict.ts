@@ -1,5 +1,6 @@
 /** Reads the verdict in a reviewer's answer. Anything but one valid verdict is an error. */
 import * as z from 'zod';
+import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
@@ -8,30 +9,23 @@ import { REVIEW_VERDICTS, type Review } from '../../tasks/task/evidence.ts';
 export type Verdict = Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdict'>;
 
 /** For structured output. */
-export const VERDICT_SCHEMA = {
-  type: 'object',
-  additionalProperties: false,
-  required: ['verdict', 'summary', 'comments'],
-  properties: {
+export const VERDICT_SCHEMA = objectSchema(
+  {
     verdict: { type: 'string', enum: REVIEW_VERDICTS },
     summary: { type: 'string', description: 'The reasons for the verdict, in a few sentences.' },
     comments: {
       type: 'array',
       description: 'What must change before merging. Empty for an approval.',
-      items: {
-        type: 'object',
-        additionalProperties: false,
-        required: ['file', 'line', 'text'],
-        properties: {
-          file: { type: 'string', description: 'The path from the top of the repository.' },
-          line: { type: ['integer', 'null'], description: 'In the new version; null for the whole file.' },
-          text: { type: 'string' },
-        },
-      },
+      items: objectSchema({
+        file: { type: 'string', description: 'The path from the top of the repository.' },
+        line: { type: ['integer', 'null'], description: 'In the new version; null for the whole file.' },
+        text: { type: 'string' },
+      }),
     },
     concerns: { type: 'array', description: 'Problems that do not block this change.', items: { type: 'string' } },
   },
-} as const;
+  ['verdict', 'summary', 'comments'],
+);
 
 const words = z.string().trim().min(1);
 

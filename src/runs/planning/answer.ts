@@ -6,8 +6,8 @@ import {
   findAnswer,
   issueTexts,
   MAX_ANSWER_CHARS,
-  PLAN_SCHEMA,
   readAnswer,
+  TASKS_SCHEMA,
   TOO_LONG,
 } from '../../attempt/goal/planner-answer.ts';
 import { objectSchema } from '../../executors/agent-result.ts';
@@ -33,7 +33,7 @@ export function goalSchema({ mayAsk }: { readonly mayAsk: boolean }): JsonSchema
     title: STRING,
     criteria: { type: 'array', items: objectSchema({ id: STRING, text: STRING, coveredBy: STRINGS }) },
     assumptions: STRINGS,
-    ...PLAN_SCHEMA.properties,
+    tasks: TASKS_SCHEMA,
     ...(mayAsk && { questions: STRINGS }),
     objection: STRING,
   };

@@ -100,5 +100,8 @@ test('Codex: prose is no verdict, and the reviewer can read but not write', asyn
   const task = await expectTwoRounds('codex', (home) => CODEX.configure(api, home));
   expect(api.requests.at(-1)).toContain('price: 12');
   expectUserInstructions(api.requests.at(-1) ?? '');
+  // OpenAI rejects a schema with an optional property.
+  const { schema } = JSON.parse(api.requests.at(-1) ?? '').text.format;
+  expect(schema.required.toSorted()).toEqual(Object.keys(schema.properties).toSorted());
   expect(task?.reviewUsage).toMatchObject({ inputTokens: 400 });
 });
