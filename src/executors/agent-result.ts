@@ -95,10 +95,10 @@ export function endingOf(answer: Answer, { answerSchema, consultation }: Asked):
 }
 
 function endingInText({ hasSchema, structured, text: prose }: Answer): Ending {
-  const written = hasSchema && parseJson(prose.slice(prose.search(/^\{/m), prose.lastIndexOf('}') + 1));
-  if (reportSchema.safeParse(written).success) return endingOf({ text: '', structured: written }, {});
   const output = prose || (JSON.stringify(structured) ?? '');
   const { doubt, result } = readFinalMessage(output);
+  const written = hasSchema && !result && parseJson(prose.slice(prose.search(/^\{/m), prose.lastIndexOf('}') + 1));
+  if (reportSchema.safeParse(written).success) return endingOf({ text: '', structured: written }, {});
   return { output, ...present({ doubt, result }) };
 }
 

@@ -15,6 +15,11 @@ test.each([
     },
   },
   {
+    why: 'a marker after JSON that looks like a result',
+    answer: { text: '{"status": "done"}\nBLOCKED: no key', hasSchema: true },
+    ending: { output: '{"status": "done"}\nBLOCKED: no key', result: { status: 'blocked', summary: 'no key' } },
+  },
+  {
     why: 'a question',
     answer: { text: '', structured: { status: 'question', summary: 'Two ways.', reason: 'Which\ud800?' } },
     ending: { output: 'Two ways.\n\nQUESTION: Which\uFFFD?', result: { status: 'question', summary: 'Which\uFFFD?' } },
