@@ -95,7 +95,14 @@ export class WorktreeSwarm {
     if (machines === 'several') this.#makeRemote();
     this.log.at = Date.now();
     this.log.ok({ kind: 'raise-level', level });
-    if (goal) this.log.ok({ kind: 'start-run', key: 'r1', name: 'r1', taken: [], plan: { settings: '{}', goal } });
+    if (goal)
+      this.log.ok({
+        kind: 'start-run',
+        key: 'r1',
+        name: 'r1',
+        taken: [],
+        plan: { settings: '{}', goal, sharesBudget: true },
+      });
     this.#spec = { run: 'r1', base, ...remote, ...steps };
     for (let agent = 1; agent <= agents; agent++) {
       const top = machines === 'one' || agent === 1 ? this.repository.top : this.#clone(agent);

@@ -1,4 +1,5 @@
 import { execSync } from 'node:child_process';
+import { once } from 'node:events';
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -87,6 +88,20 @@ test('a denied command is no evidence, and its grant starts a new conversation',
     notes: [{ deliveredAt: expect.anything() }],
   });
   expect(turns).toEqual([undefined, 1, 2, undefined]);
+});
+
+test('an account hold and a hard budget interrupt a check without failing it', async () => {
+  const swarm = swarmWith();
+  await swarm.execute({ kind: 'configure', maxCostMicros: 100, hardBudget: true });
+  const script: Script = async (call, round) => {
+    if (round === 1) return { outcome: 'failed', hold: { code: 'USAGE_LIMIT', reason: 'all used', until: 1 } };
+    if (round === 3) return { ...verdict('met'), output: shell(call, 'true') };
+    await call.checkpoint.save({ turn: 1, usage: { ...NO_USAGE, costMicros: 100 }, state: new Uint8Array(1) });
+    if (!call.signal.aborted) await once(call.signal, 'abort');
+    await swarm.execute({ kind: 'configure', maxCostMicros: 200 });
+    return { outcome: 'cancelled' };
+  };
+  expect(await check(swarm, script)).toMatchObject({ state: 'completed', usage: { costMicros: 100 } });
 });
 
 test('three invalid answers fail the task without a retry', async () => {

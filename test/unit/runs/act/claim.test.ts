@@ -57,6 +57,15 @@ describe('a claimed task in a worktree', () => {
     expect((await client.task('top'))?.worktree).not.toHaveProperty('directory');
   });
 
+  test('keeps the concerns of a rejected completion', async () => {
+    const { client, start } = await openProject({});
+    const claim = await start('t');
+    await expect(client.complete(claim, { output: 'CONCERN: slow' })).rejects.toMatchObject({ code: 'NO_CHANGES' });
+    write(claim.path, { 'a.txt': 'b\n' });
+    await client.complete(claim, { output: 'CONCERN: racy' });
+    expect(await client.task('t')).toMatchObject({ merged: true, result: { concerns: ['slow', 'racy'] } });
+  });
+
   test('is completed only when its reviewer approves', async () => {
     const verdict = (name: string, comments: string): string =>
       `echo "VERDICT $RAFT_REVIEW_ID:" '{"verdict":"${name}","summary":"read","comments":[${comments}]}'`;
