@@ -58,7 +58,7 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
   return [
     isCheck(subject)
       ? 'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold, with tests. Include a concern or an uncovered finding only if the goal clearly requires it. The tester then checks all criteria again.'
-      : `Task ${name} could not be completed. Find out why: its prompt may rest on a wrong premise, lack groundwork or ask for too much. It gets one more try, with its changes so far, after the new tasks that do not depend on it.`,
+      : `Task ${name} could not be completed. Find out why: its prompt may rest on a wrong premise, lack groundwork or ask for too much. It gets one more try, and keeps its changes so far. Tasks that you add run first, unless they depend on it.`,
     ...block('goal', [goal.text ?? '']),
     ...block('criteria', criteria),
     ...block('findings that no criterion covers', check?.uncovered ?? []),

@@ -103,11 +103,12 @@ const EARLIER_TESTS = {
   deferred: 'have not run yet; they must pass after your approval',
 } as const;
 
-function checksText({ order: { checked }, spec: { checkChanges, testChanges, verify } }: ReviewBrief): string {
+function checksText({ order: { checked, holds }, spec: { checkChanges, testChanges, verify } }: ReviewBrief): string {
   const lines = [
     checked && 'The diff was scanned for secrets and large files.',
     checked && testChanges !== 'allow' && 'It was scanned for common ways to weaken tests.',
     checked && checkChanges !== 'allow' && 'It was scanned for common ways to weaken other checks.',
+    checked && holds.length === 0 && 'There were no findings.',
     checked?.earlierTests && `The earlier versions of the changed tests ${EARLIER_TESTS[checked.earlierTests]}.`,
     verify === undefined
       ? 'The task has no verify command, so no tests run for it, before or after your review.'

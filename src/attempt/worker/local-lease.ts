@@ -7,6 +7,7 @@ import type { LocalQueues } from '../../merge-queue/queue-log.ts';
 import { retry, tolerate } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { TaskFence } from '../../tasks/commands/command.ts';
+import { planContextOf } from '../../tasks/machine/plan-context.ts';
 import { withRunAttachments } from '../../tasks/run/attachments.ts';
 import { grantsFor } from '../../tasks/task/grant.ts';
 import { type TaskDetail, type TaskRecord, toDetail } from '../../tasks/task/task.ts';
@@ -75,7 +76,7 @@ export class LocalLease implements TaskLease {
   async task(): Promise<TaskDetail> {
     const record = this.#options.machine.tasks.get(this.claim.taskId);
     if (record === undefined) throw new SwarmError('STALE_FENCE', `${this.claim.taskId} no longer exists`);
-    const detail = toDetail(record);
+    const detail = { ...toDetail(record), ...planContextOf(record, this.#options.machine) };
     return { ...detail, prompt: withRunAttachments(detail.prompt, record, this.#options.machine.runs) };
   }
 

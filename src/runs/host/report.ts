@@ -48,7 +48,7 @@ export function hasSucceeded({ landing, run, tasks }: RunReport): boolean {
 }
 
 /** The state of a task after its run has stopped, when no task is running. */
-export function finalState(state: TaskState): string {
+function finalState(state: TaskState): string {
   return isActive(state) ? 'interrupted' : state;
 }
 

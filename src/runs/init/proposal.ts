@@ -14,6 +14,7 @@ import { checkLocalSettings, removeClientFiles } from '../planning/client-files.
 import type { Choice } from '../planning/detect/choice.ts';
 import { chooseClient, choosePlanner, PLANNER_TIMEOUT_MS } from '../planning/draft.ts';
 import type { GoalRequest } from '../planning/goal-plan.ts';
+import { TEXT_FORMAT } from '../planning/messages.ts';
 import { type Assignment, askPlanner, type CheckedAnswer } from '../planning/planner.ts';
 import { plannerConfinement } from '../planning/planner-sandbox.ts';
 import { trialTaskFile } from './trial.ts';
@@ -63,7 +64,7 @@ Both commands run in bash, at the top of a new git worktree that has only the co
 - fail if any part fails: join the parts with &&, the fast ones first, and write (cd DIRECTORY && COMMAND) for a subdirectory.
 They run in separate shells, so verify does not see what setup exports or activates. Leave out publishing, deployment, uploads, benchmarks and further versions of a matrix.
 
-Answer with one JSON object: as structured output if that is available, otherwise as your final message. Every string is one line of at most ${MAX_TEXT_CHARS} characters, and a list has at most ${MAX_ITEMS} items. All keys are required:
+In your answer, every string is one line of at most ${MAX_TEXT_CHARS} characters, and a list has at most ${MAX_ITEMS} items. All keys are required:
 - "setup": {"command": installs the dependencies, or "" if there is none; "source": the files that it comes from}
 - "verify": {"command": runs the checks, or "" if there are none; "source": likewise}
 - "envFrom": a list of the names of the user's variables that the checks cannot pass without, such as DATABASE_URL. Proxies and toolchains are passed already. Set constants in the command.
@@ -103,7 +104,7 @@ export async function proposeChecks(
     ].join('\n\n');
     onEvent({ type: 'started', planner, choices });
     const conversation = { agent, checkout, confinement, cwd, message, timeoutMs, accept: readProposal };
-    return askPlanner({ ...options, ...ASSIGNMENT, ...conversation });
+    return askPlanner({ ...options, ...ASSIGNMENT, textFormat: TEXT_FORMAT, ...conversation });
   });
 }
 

@@ -23,7 +23,9 @@ test.each(['Added it.\nTESTS: obsolete', 'DONE'])("has the author's words once a
 test('names only the checks that ran or will run', () => {
   expect(messageOf({})).toContain('Automatic checks:\n- The task has no verify command');
   const message = messageOf({ checked: { earlierTests: 'deferred' } }, { verify: 'make', checkChanges: 'allow' });
-  expect(message).toMatch(/weaken tests.\n.*have not run yet.*\n- After your approval, "make" must pass/);
+  expect(message).toMatch(
+    /weaken tests.\n- There were no findings.\n.*have not run yet.*\n- After your approval, "make" must pass/,
+  );
 });
 
 test('has an answer together with its question', () => {
