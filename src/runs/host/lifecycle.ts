@@ -328,13 +328,14 @@ class HostedRun {
 
   /** Reads the budget from the log, because a resumed run keeps its limits. */
   async #warnAboutBudget(client: ClusterClient, runId: string): Promise<void> {
-    const { settings, tasks } = this.#run;
+    const { goal, settings, tasks } = this.#run;
     const { isEmbedded, roster } = settings;
-    if (isEmbedded || !tasks.some(isPrompt)) return;
+    const roles = [goal?.tester, goal?.planner].flatMap((role) => role?.executor ?? []);
+    if (isEmbedded || !(tasks.some(isPrompt) || goal?.tester)) return;
     const executors = roster.nodes.map((node) => executorOf(roster, node));
     const run = await logStore(client, runId).run();
     const reviewers = run.budget.hard ? tasks.flatMap(({ worktree }) => worktree?.review?.executor ?? []) : [];
-    for (const text of await budgetWarnings(run, [...executors, ...reviewers.filter(isExecutorName)]))
+    for (const text of await budgetWarnings(run, [...executors, ...[...reviewers, ...roles].filter(isExecutorName)]))
       this.#execution.context.warn(text);
   }
 

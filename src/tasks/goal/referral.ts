@@ -89,8 +89,10 @@ export function endReferral(change: Change, planner: TaskRecord, proposed: reado
   const said = planner.reason || oneLine(planner.last?.result?.summary ?? '');
   const outcome = clip(`no change to the plan${said === '' ? '' : `: ${said}`}`, MAX_LINE_CHARS);
   putTask(change, { ...planner, reason: outcome });
+  // The planner may have found that a criterion is wrong.
+  const explained = isCheck(subject) ? clip(`${reason}; ${outcome}`, MAX_LINE_CHARS) : reason;
   if (state === 'failed') finishTask(change, subject, { state, reason });
-  else putTask(change, { ...subject, phase: { state, cause: 'asked' }, reason });
+  else putTask(change, { ...subject, phase: { state, cause: 'asked' }, reason: explained });
   updateDependents(change, subject.id);
   note(change, subject.id, outcome);
 }

@@ -25,6 +25,13 @@ describe('unmet criteria', () => {
     expect([log.goal?.rounds, log.goal?.status, log.close()]).toEqual(expected);
   });
 
+  test('go to the user with the words of a planner that proposes nothing', () => {
+    const log = new GoalLog();
+    log.check(1);
+    log.propose();
+    expect([log.states.check, log.task('r/check').reason]).toEqual(['parked', 'stuck; no change to the plan: thought']);
+  });
+
   test('get one more round for an answer, and none for a retry', () => {
     const log = rounds(1, 1);
     log.ok({ kind: 'retry', taskId: 'r/check-2' });
