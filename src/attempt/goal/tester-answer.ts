@@ -24,13 +24,13 @@ interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {
   readonly criteria: readonly Criterion[];
   readonly concerns: readonly Concern[];
   /** Why no criterion can be met, and no concern resolved. */
-  readonly objection: string | undefined;
+  readonly whyUnproven: string | undefined;
 }
 
 /** A criterion without exactly one acceptable verdict is an error, and `blocked` in the fallback. */
 export function readCheck(
   { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
-  { commit, concerns, criteria, id, objection, tree }: Asked,
+  { commit, concerns, criteria, id, whyUnproven, tree }: Asked,
 ): ReturnType<RoleQuestion['read']> {
   const [value, ...more] = structured === undefined ? markedValues(output, id) : [structured];
   if (value === undefined || more.length > 0)
@@ -53,10 +53,10 @@ export function readCheck(
     if (given === undefined || second !== undefined)
       return blocked(`${asData(criterion.id)} has ${given ? 'several verdicts' : 'no verdict'}`);
     if (given.evidence === '') return blocked(`${asData(criterion.id)} has no evidence`);
-    if (given.status === 'met' && objection !== undefined) return blocked(`"met" does not count: ${objection}`);
+    if (given.status === 'met' && whyUnproven !== undefined) return blocked(`"met" does not count: ${whyUnproven}`);
     return { ...criterion, ...given };
   };
-  const resolved = objection === undefined ? concerns.filter((one) => data.resolvedConcerns?.includes(one.id)) : [];
+  const resolved = whyUnproven === undefined ? concerns.filter((one) => data.resolvedConcerns?.includes(one.id)) : [];
   const bounded = (text: string): string => shortened(text, MAX_STATEMENT_CHARS);
   const outcome = outcomeOf({
     commit,

@@ -69,8 +69,8 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
         modified.length === 0
           ? 'no command was executed on the unchanged result'
           : `tracked files were changed during the check, which must be repeated on the restored files: ${asData(modified.slice(0, MAX_EVIDENCE_ITEMS))}`;
-      const objection = isModel && !hasExecuted ? cause : undefined;
-      return readCheck(answer, { ...setting, concerns, criteria: goal.criteria, objection });
+      const whyUnproven = isModel && !hasExecuted ? cause : undefined;
+      return readCheck(answer, { ...setting, concerns, criteria: goal.criteria, whyUnproven });
     },
   };
 }

@@ -1,4 +1,4 @@
-/** Reads the answer to a goal: a plan that says what success is, questions, or an objection. */
+/** Reads the answer to a goal: a plan that says what success is, questions, or why there is no plan. */
 import * as z from 'zod';
 import {
   ANSWER_VALUES,
@@ -21,7 +21,7 @@ import type { CheckedAnswer } from './planner.ts';
 const MAX_QUESTION_CHARS = 1_000;
 
 /** One of them marks an object in a message as the answer. */
-const ANSWER_KEYS = ['tasks', 'questions', 'objection'];
+const ANSWER_KEYS = ['tasks', 'questions', 'noPlanReason'];
 const CANNOT_ASK = 'no one can answer questions now; plan with the likeliest answers, and list them in "assumptions"';
 
 const STRING = { type: 'string' };
@@ -35,7 +35,7 @@ export function goalSchema({ mayAsk }: { readonly mayAsk: boolean }): JsonSchema
     assumptions: STRINGS,
     tasks: TASKS_SCHEMA,
     ...(mayAsk && { questions: STRINGS }),
-    objection: STRING,
+    noPlanReason: STRING,
   };
   return objectSchema(properties, ['tasks']);
 }
@@ -59,7 +59,7 @@ const answerShape = {
   questions: listOf(text.max(MAX_QUESTION_CHARS, `has more than ${MAX_QUESTION_CHARS} characters`))
     .max(MAX_QUESTIONS, `has more than ${MAX_QUESTIONS} questions`)
     .nullish(),
-  objection: optionalText,
+  noPlanReason: optionalText,
 };
 const answerSchema = z.strictObject(answerShape, 'must be an object such as {"tasks": [...]}');
 
@@ -75,7 +75,7 @@ export function readGoalAnswer(
 ): CheckedAnswer<AnsweredPlan> {
   const candidates =
     structured === undefined ? ANSWER_KEYS.map((key) => findAnswer(output, key)) : [{ value: structured }];
-  // An empty objection in a draft must not select that draft over a broken correction.
+  // An empty `noPlanReason` in a draft must not select that draft over a broken correction.
   const [found] = candidates.flatMap((one, at) =>
     'value' in one && (at === 0 || !('tasks' in Object(one.value))) ? one : [],
   );
@@ -83,17 +83,17 @@ export function readGoalAnswer(
   if (data === undefined)
     return { errors: issueTexts(error, { answer: Object.keys(answerShape), item: Object.keys(criterionShape) }) };
   if (JSON.stringify(data).length > MAX_ANSWER_CHARS) return { errors: [TOO_LONG] };
-  const { objection, questions, tasks } = data;
+  const { noPlanReason, questions, tasks } = data;
   const hasTasks = Array.isArray(tasks) && tasks.length > 0;
   if (questions?.length && mayAsk) return { questions };
-  if (objection && !hasTasks) return { objection };
+  if (noPlanReason && !hasTasks) return { noPlanReason };
   if (questions?.length && !hasTasks) return { errors: [CANNOT_ASK], said: questions.join(' ') };
   const answer = readAnswer({ output, structured: found && { tasks } });
   return 'errors' in answer ? answer : checkPlan({ ...data, tasks: answer.tasks }, commandIds);
 }
 
 function checkPlan(
-  { assumptions, criteria, objection, tasks, title }: z.output<typeof answerSchema> & Pick<AnsweredPlan, 'tasks'>,
+  { assumptions, criteria, noPlanReason, tasks, title }: z.output<typeof answerSchema> & Pick<AnsweredPlan, 'tasks'>,
   commandIds: readonly string[],
 ): CheckedAnswer<AnsweredPlan> {
   const known = new Set([...commandIds, ...tasks.map((task) => task.id)]);
@@ -101,7 +101,7 @@ function checkPlan(
     const unknown = coveredBy?.find((taskId) => !known.has(taskId));
     return unknown === undefined ? [] : `criteria[${at}].coveredBy names ${quoted(unknown)}, which is not a task`;
   });
-  if (objection) errors.push('"objection" excludes tasks; if the goal can be reached, move it to "assumptions"');
+  if (noPlanReason) errors.push('"noPlanReason" excludes tasks; if the goal can be reached, move it to "assumptions"');
   if (errors.length > 0) return { errors };
   const summary = present({
     title: title ?? undefined,

@@ -53,7 +53,7 @@ const CONTENT = `Your answer has these keys:
   - "acceptance": a list of criteria that a reviewer can check
   - "dependsOn": a list of the ids of tasks that must be merged first
   - "files": a list of the paths or globs, from the top of the repository, that the task is expected to change
-- "objection": normally empty. If there is nothing to do, or the goal rests on a false premise and cannot be planned, say here what you found, and leave all lists empty.
+- "noPlanReason": normally empty. If there is nothing to do, or the goal rests on a false premise and cannot be planned, say here what you found, and leave all lists empty.
 Only the user chooses commands, variables, models and permissions, so keys for them are rejected. The answer may have ${MAX_ANSWER_CHARS} characters.`;
 
 /** For a client without structured output. */

@@ -38,7 +38,7 @@ export interface Assignment {
 export type CheckedAnswer<Plan> =
   | { readonly plan: Plan }
   | { readonly questions: readonly string[] }
-  | { readonly objection: string }
+  | { readonly noPlanReason: string }
   | { readonly errors: readonly string[]; readonly said?: string };
 
 export interface Conversation<Plan> extends Assignment {
@@ -88,8 +88,8 @@ export async function askPlanner<Plan>(
     }
     const checked = accept(result);
     if ('plan' in checked) return { plan: checked.plan, usage };
-    if ('objection' in checked) {
-      const message = `the planner wrote no ${noun}${quote('It said', checked.objection)}`;
+    if ('noPlanReason' in checked) {
+      const message = `the planner wrote no ${noun}${quote('It said', checked.noPlanReason)}`;
       throw new SwarmError('PLANNING_FAILED', message, present({ usage }));
     }
     const remainingMs = Math.max(1, state.timeoutMs - result.durationMs);

@@ -7,7 +7,7 @@ const ASKED = {
   tree: 't',
   criteria: [{ id: 'a', text: 'It works.' }],
   concerns: [{ id: 'x#1', task: 'x', by: 'coder', text: 'slow' }],
-  objection: undefined,
+  whyUnproven: undefined,
 } as const;
 const MET = { id: 'a', status: 'met', evidence: 'ran it' };
 const line = (...criteria: readonly object[]): string => `VERDICT f00: ${JSON.stringify({ criteria })}`;

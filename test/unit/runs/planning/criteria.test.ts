@@ -22,10 +22,10 @@ test.each([
   { why: 'a setting', answer: { tasks, tester: false }, error: 'has the key `tester`' },
   { why: 'four questions', answer: { questions: [...'abcd'] }, error: 'more than 3 questions' },
   { why: 'questions for no one', answer: QUESTIONS, error: 'no one can answer' },
-  { why: 'an objection and tasks', answer: { tasks, objection: 'No.' }, error: 'excludes tasks' },
+  { why: 'a reason not to plan and tasks', answer: { tasks, noPlanReason: 'No.' }, error: 'excludes tasks' },
   {
     why: 'a broken correction',
-    answer: { ...PLAN, objection: '' },
+    answer: { ...PLAN, noPlanReason: '' },
     after: JSON.stringify(PLAN).slice(0, -1),
     error: 'not valid JSON',
   },
@@ -36,7 +36,7 @@ test.each([
 
 test("the criteria reach the run, and survive revisions with the user's edits", async () => {
   const bench = new PlanningBench(FILES);
-  const request = bench.request([{ ...PLAN, ...covered('price'), objection: '' }]);
+  const request = bench.request([{ ...PLAN, ...covered('price'), noPlanReason: '' }]);
   const plan = await draftPlan({ ...request, planner: request.executor }, bench.context());
   expect(plan).toMatchObject(SUMMARY);
   const roles = { tester: {}, planner: { executor: request.executor } };
@@ -89,9 +89,9 @@ test('an interruption ends the wait for answers', async () => {
   expect(bench.state()).toEqual(before);
 });
 
-test('an objection ends planning at once', async () => {
+test('a reason not to plan ends planning at once', async () => {
   const bench = new PlanningBench(FILES);
-  const planned = draftPlan(bench.request([{ objection: 'There is no shop.' }, PLAN]), bench.context());
+  const planned = draftPlan(bench.request([{ noPlanReason: 'There is no shop.' }, PLAN]), bench.context());
   await expect(planned).rejects.toThrow('the planner wrote no plan. It said: "There is no shop."');
 });
 
