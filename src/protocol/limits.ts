@@ -198,6 +198,12 @@ export const MAX_ENDED_RUN_CHARS = 16 * MIB;
 /** The settings of a run's workers, as JSON. */
 export const MAX_RUN_SETTINGS_CHARS = 768 * KIB;
 
+/** Checks, and comments, that the status of a followed pull request lists. The others are only counted. */
+export const MAX_FOLLOW_ITEMS = 50;
+/** Checks, and comments, of a pull request that can be followed. The journal then fits into one command. */
+export const MAX_PULL_REQUEST_ITEMS = 2_000;
+export const MAX_FOLLOW_JOURNAL_CHARS = 512 * KIB;
+
 /** Lost workers before a task is parked, since the task itself may be crashing them. */
 export const MAX_LOSSES = 5;
 

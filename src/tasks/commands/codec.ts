@@ -6,6 +6,7 @@ import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from '../t
 import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
 import { agentResult, checks, review, reviewSpec, runGoal, taskRole, testCounts } from './evidence-codec.ts';
+import { followRecord } from './follow-codec.ts';
 import { REJECTION_CODES, type Rejection, type RequestedWork, type Rewrite, type VerifyTime } from './queue-command.ts';
 import {
   binary,
@@ -227,6 +228,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'finish-run': [runFence],
   'cancel-run': [{ runId: text, reason: text }],
   'land-run': [{ runId: text, result: runResult }],
+  'follow-run': [{ runId: text, follow: followRecord }],
   'delete-run': [{ runId: text }],
   'report-phase': [{ ...fenced, phase: oneOf('setup', 'working', 'review') }, { waitsFor: text }],
   'report-capacity': [{ ...fenced, use: oneOf('checks', 'none', 'round') }, { usage }],

@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../../protocol/errors.ts';
 import type { RunGoal, TaskRole } from '../goal/goal.ts';
+import type { FollowRecord } from '../run/follow.ts';
 import type { GrantScope, Ungrantable } from '../task/denial.ts';
 import type { AgentResult } from '../task/evidence.ts';
 import type { MessageDelivery } from '../task/note.ts';
@@ -348,6 +349,8 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
   readonly 'cancel-run': { readonly runId: string; readonly reason: string };
   /** Records an attempt to land. */
   readonly 'land-run': { readonly runId: string; readonly result: RunResult };
+  /** Replaces the record of the run's pull request, if that has the version before this one. */
+  readonly 'follow-run': { readonly runId: string; readonly follow: FollowRecord };
   /** Removes a run that is not running, with its tasks. */
   readonly 'delete-run': { readonly runId: string };
 }
@@ -454,6 +457,7 @@ export interface ResultValues extends QueueResultValues, ReviewResultValues {
   readonly 'finish-run': { readonly runId: string };
   readonly 'cancel-run': { readonly runId: string };
   readonly 'land-run': { readonly runId: string };
+  readonly 'follow-run': { readonly runId: string };
   readonly 'delete-run': { readonly runId: string };
 }
 

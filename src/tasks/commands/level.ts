@@ -43,6 +43,7 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'finish-run': RUN_LEVEL,
   'cancel-run': RUN_LEVEL,
   'land-run': RUN_LEVEL,
+  'follow-run': UNATTENDED_LEVEL,
   'delete-run': RUN_LEVEL,
   'report-phase': QUEUE_LEVEL,
   'report-capacity': UNATTENDED_LEVEL,

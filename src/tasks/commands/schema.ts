@@ -21,6 +21,7 @@ import {
   testCounts,
   ungrantable,
 } from './evidence-schema.ts';
+import { followRecord } from './follow-schema.ts';
 import { LATEST_LEVEL } from './level.ts';
 import { REJECTION_CODES } from './queue-command.ts';
 
@@ -453,6 +454,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('finish-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
   z.strictObject({ kind: z.literal('land-run'), runId: id, result: runResult }),
+  z.strictObject({ kind: z.literal('follow-run'), runId: id, follow: followRecord }),
   z.strictObject({ kind: z.literal('delete-run'), runId: id }),
   ...queueCommands,
 ]);

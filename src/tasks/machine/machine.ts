@@ -13,7 +13,16 @@ import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from '../que
 import { updateRepairTurns } from '../queue/repair-turns.ts';
 import { type BudgetLeft, hardBudgetLeft } from '../run/hard-budget.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from '../run/run.ts';
-import { cancelRun, closeRun, deleteRun, finishRun, landRun, reportRun, stopRun } from '../run/run-lifecycle.ts';
+import {
+  cancelRun,
+  closeRun,
+  deleteRun,
+  finishRun,
+  followRun,
+  landRun,
+  reportRun,
+  stopRun,
+} from '../run/run-lifecycle.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { grant } from '../task/grant.ts';
 import { expire, renew } from '../task/lease.ts';
@@ -398,6 +407,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'finish-run': finishRun,
   'cancel-run': cancelRun,
   'land-run': landRun,
+  'follow-run': followRun,
   'delete-run': deleteRun,
   'report-phase': reportPhase,
   'report-capacity': reportCapacity,

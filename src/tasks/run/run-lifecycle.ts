@@ -170,6 +170,17 @@ export function landRun(change: Change, { result, runId }: CommandOf<'land-run'>
   return accept({ runId });
 }
 
+export function followRun(change: Change, { follow, runId }: CommandOf<'follow-run'>): TaskResult<'follow-run'> {
+  const run = change.state.runs.get(runId);
+  if (run === undefined) return unknownRun(runId);
+  if (!hasEnded(run.phase)) return refuse('WRONG_STATE', `run ${runId} has not ended`);
+  if (follow.version !== (run.follow?.version ?? 0) + 1) {
+    return refuse('STALE_VERSION', `another process has started to follow the pull request of run ${runId}`);
+  }
+  putRun(change, { ...run, follow }, 'reported');
+  return accept({ runId });
+}
+
 export function deleteRun(change: Change, { runId }: CommandOf<'delete-run'>): TaskResult<'delete-run'> {
   const run = change.state.runs.get(runId);
   if (run === undefined) return unknownRun(runId);
@@ -217,20 +228,20 @@ function enter(change: Change, { reason, ...run }: RunRecord, phase: RunPhase): 
   );
 }
 
-/** Enforces the limits of the history by dropping whole runs, those that ended first. `latest` is always kept. */
+/** Enforces the limits of the history by dropping whole runs, those that ended first. Keeps `latest` and followed runs. */
 function forgetEndedRuns(change: Change, latest: string): void {
   const { index, runs } = change.state;
   const newestFirst = [...runs.values()]
     .filter(({ phase }) => hasEnded(phase))
     .sort((a, b) => b.changedIndex - a.changedIndex);
   const total = { runs: 0, tasks: 0, chars: 0 };
-  for (const { id } of newestFirst) {
+  for (const { follow, id } of newestFirst) {
     total.runs += 1;
     total.tasks += index.ofRun(id).ids.size;
     total.chars += index.ofRun(id).chars;
     const fits =
       total.runs <= MAX_ENDED_RUNS && total.tasks <= MAX_ENDED_RUN_TASKS && total.chars <= MAX_ENDED_RUN_CHARS;
-    if (!fits && id !== latest) forgetRun(change, id);
+    if (!fits && id !== latest && follow?.status.state !== 'following') forgetRun(change, id);
   }
 }
 

@@ -1,6 +1,8 @@
 /** A run as the log stores it. */
+
 import type { RunPlan, RunResult } from '../commands/command.ts';
 import type { Usage } from '../task/usage.ts';
+import type { FollowRecord } from './follow.ts';
 
 /**
  * - `running`: a host runs its workers. Tasks are granted only in this phase.
@@ -31,6 +33,8 @@ export interface RunRecord {
   /** Why its host waits, or has stopped it. */
   readonly reason?: string;
   readonly result?: RunResult;
+  /** Present once its pull request has been followed. */
+  readonly follow?: FollowRecord;
   /** For an ended run with a goal: its result at the end. A later landing may rewrite that. */
   readonly finalHead?: string;
   /** The commands that a user has granted for all of its tasks. */

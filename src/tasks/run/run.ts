@@ -10,8 +10,18 @@ import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';
 import { waitsForPerson } from '../task/decision.ts';
 import { isSettled, type StateCounts, type TaskRecord, toJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
-import { exhaustion, isBound, NO_USAGE, type Usage, usageSince, usdOf } from '../task/usage.ts';
+import {
+  exhaustion,
+  isBound,
+  microsOf,
+  NO_USAGE,
+  type Usage,
+  type UsageLimits,
+  usageSince,
+  usdOf,
+} from '../task/usage.ts';
 import { canProgress } from './completion.ts';
+import type { FollowRecord, FollowStatus } from './follow.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
 
 /** First level with runs. */
@@ -63,6 +73,10 @@ export interface RunJson {
     /** The script that the user should run at the top of their checkout, if the landing has changed dependency files. */
     readonly setup?: string;
   } | null;
+  /** Absent unless its pull request has been followed. */
+  readonly follow?: FollowStatus;
+  /** The rest of the record of `follow`. */
+  readonly follower?: Omit<FollowRecord, 'status'>;
   /** Wall clock in ms. */
   readonly createdAt: number;
   /** When it last stopped; null while it is running. */
@@ -78,11 +92,12 @@ export interface RunJson {
 }
 
 /** A run as printed by `--json`. */
-export type PublicRun = Omit<RunJson, 'fence' | 'plannedGoal' | 'settings' | 'settledIndex'>;
+export type PublicRun = Omit<RunJson, 'fence' | 'follower' | 'plannedGoal' | 'settings' | 'settledIndex'>;
 
 /** Leaves out what only the run service uses. */
 export function publicRun({
   fence: _fence,
+  follower: _follower,
   plannedGoal: _goal,
   settings: _settings,
   settledIndex: _settled,
@@ -100,6 +115,11 @@ export function hasEnded(state: RunPhase | RunState): state is 'finished' | 'can
 export function awaitsLanding({ base, counts, queue, result, state }: RunJson): boolean {
   const hasWork = base !== null && counts.completed > 0 && queue?.head !== base;
   return state === 'finished' && hasWork && result?.into == null && result?.pullRequest == null;
+}
+
+/** The budget of a run, as a command sets it. */
+export function limitsOfRun({ budget: { hard, maxCostUsd, maxTokens } }: RunJson): Required<UsageLimits> {
+  return { maxTokens, maxCostMicros: maxCostUsd === null ? null : microsOf(maxCostUsd), hardBudget: hard === true };
 }
 
 /** In order of submission. */
@@ -163,6 +183,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     ...present({ grantedCommands: run.granted }),
     into: plan.into ?? null,
     result: result === undefined ? null : resultJson(result),
+    ...followJson(run.follow),
     createdAt: run.createdAt,
     endedAt: runState === 'running' ? null : run.changedAt,
     fence: run.fence,
@@ -186,6 +207,12 @@ export function outageAmong(tasks: readonly TaskRecord[]): string | undefined {
 
 export function resultJson({ error, into, pullRequest, setup }: RunResult): RunJson['result'] {
   return { into: into ?? null, pullRequest: pullRequest ?? null, error: error ?? null, ...present({ setup }) };
+}
+
+export function followJson(record: FollowRecord | undefined): Pick<RunJson, 'follow' | 'follower'> {
+  if (record === undefined) return {};
+  const { status, ...follower } = record;
+  return { follow: status, follower };
 }
 
 function settledIndexOf(tasks: readonly TaskRecord[]): number {

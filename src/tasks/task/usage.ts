@@ -95,6 +95,15 @@ export function exhaustion(usage: Usage, { maxTokens, maxCostMicros }: UsageLimi
   return undefined;
 }
 
+/** What remains of the limits after `usage`: at least 1 of each, because 0 means no limit. */
+export function limitsLeft({ hardBudget, maxCostMicros, maxTokens }: UsageLimits, usage: Usage): UsageLimits {
+  return {
+    maxTokens: isBound(maxTokens) ? Math.max(1, maxTokens - tokensOf(usage)) : null,
+    maxCostMicros: isBound(maxCostMicros) ? Math.max(1, maxCostMicros - usage.costMicros) : null,
+    hardBudget: hardBudget === true,
+  };
+}
+
 export function isBound(limit: number | null | undefined): limit is number {
   return limit != null && limit > 0;
 }
