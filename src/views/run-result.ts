@@ -18,7 +18,7 @@ export function isResultEmpty({ base, queue, state }: RunJson): boolean {
 
 /** The result branch; null once it is deleted, because it has landed or is empty. */
 export function remainingBranch(run: RunJson): string | null {
-  return run.result?.into != null || isResultEmpty(run) ? null : run.branch;
+  return run.result?.into != null || run.follow?.state === 'merged' || isResultEmpty(run) ? null : run.branch;
 }
 
 /** Asks the user to run `setup` after a landing that needs it; otherwise empty. */

@@ -16,7 +16,7 @@ const LOOKS_RANDOM = /^(?=.*[A-Za-z])(?=.*\d)\S{12,}$/;
 export function secretWarning(tasks: readonly Partial<TaskSpec>[]): string | undefined {
   for (const { id, env = {}, prompt = '', run = '', title = '' } of tasks) {
     const variable = Object.entries(env).find(([key, value]) => isSecret(key, value))?.[0];
-    const place = variable ?? Object.entries({ prompt, run, title }).find(([, text]) => hasKey(text))?.[0];
+    const place = variable ?? Object.entries({ prompt, run, title }).find(([, text]) => hasSecret(text))?.[0];
     if (place === undefined) continue;
     const name = variable ?? 'NAME';
     return `${place} of task ${id ?? ''} looks like a secret. The whole task is stored in the log, snapshots and backups, and "log" prints it. Set the variable on the machine that runs the task and pass it by name: envFrom: [${name}] in a task file, or --env-from ${name} for "task add"`;
@@ -25,10 +25,11 @@ export function secretWarning(tasks: readonly Partial<TaskSpec>[]): string | und
 }
 
 function isSecret(name: string, value: string): boolean {
-  return hasKey(value) || (SECRET_NAME.test(name) && LOOKS_RANDOM.test(value));
+  return hasSecret(value) || (SECRET_NAME.test(name) && LOOKS_RANDOM.test(value));
 }
 
-function hasKey(text: string): boolean {
+/** Whether the text has a key of a known format, or a URL with a password. */
+export function hasSecret(text: string): boolean {
   return KEY.test(text) || URL_WITH_PASSWORD.test(text);
 }
 

@@ -3,18 +3,16 @@
  * and those of old releases fail because GitHub has removed Projects (classic).
  */
 import * as z from 'zod';
-import { externalError } from '../../protocol/errors.ts';
-import { parseJson } from '../../protocol/stored-format.ts';
-import { shortened } from '../../protocol/text.ts';
-import { plain } from '../../shell/plain-text.ts';
 import { type GhRequest, isGhRefusal, runGh } from '../import/gh.ts';
 import type { Repository } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';
+import { dataIn, graphqlArguments } from './graphql.ts';
 
 /** The repository and branch that pull requests are merged into, and where their branches are. */
 export interface Target {
   readonly repository: Repository;
-  readonly base: string;
+  /** Undefined: any, which is enough to find a pull request. */
+  readonly base: string | undefined;
   /** The owner of the fork that has the branches. Undefined if `repository` has them. */
   readonly fork: string | undefined;
 }
@@ -40,7 +38,7 @@ const pageSchema = z.object({
 
 export type OpenPullRequest = z.infer<typeof openSchema>;
 
-const LIST = `query($owner: String!, $name: String!, $base: String!, $head: String, $after: String) {
+const LIST = `query($owner: String!, $name: String!, $base: String, $head: String, $after: String) {
   repository(owner: $owner, name: $name) {
     pullRequests(states: OPEN, baseRefName: $base, headRefName: $head, first: 100, after: $after) {
       nodes { id number url headRefName headRefOid isCrossRepository headRepositoryOwner { login } }
@@ -122,14 +120,7 @@ export class PullRequests {
   }
 
   #send(query: string, variables: object, request: GhRequest = {}): Promise<string> {
-    const args = ['api', 'graphql', `--hostname=${this.#target.repository.host}`, '--input=-'];
+    const args = graphqlArguments(this.#target.repository.host);
     return runGh(this.#gh, args, { ...request, input: JSON.stringify({ query, variables }) });
   }
-}
-
-/** An invalid response is an error: taking it for an empty list would open a second pull request. */
-function dataIn<T>(output: string, schema: z.ZodType<T>): T {
-  const response = z.object({ data: schema }).safeParse(parseJson(output)).data;
-  if (response !== undefined) return response.data;
-  throw externalError('service', `unexpected response from GitHub: ${shortened(plain(output), 200) || 'no content'}`);
 }

@@ -1,4 +1,4 @@
-import { commitOf, gitAt, headRef, isMergedInto, type RunPlace, resultBranch } from '../../git/place.ts';
+import { commitOf, gitAt, headRef, isAncestor, isMergedInto, type RunPlace, resultBranch } from '../../git/place.ts';
 import { reworded, SwarmError } from '../../protocol/errors.ts';
 import { counted } from '../../protocol/text.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
@@ -20,6 +20,16 @@ export type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
  * @throws SwarmError BAD_INPUT if the remote, `gh`, its login or the base branch is missing.
  */
 export async function planPullRequest(gh: Tool, repository: string, into?: string): Promise<PullRequestPlan> {
+  const remote = await pushRemoteOf(repository);
+  const { path } = await findGithubRepository(gh);
+  if (into === undefined) return { remote, base: await defaultBranch(gh, path) };
+  const args = ['ls-remote', '--exit-code', remote, `refs/heads/${into}`];
+  if ((await gitAt({ repository }, args, { exitCodes: [2] })).exitCode === 0) return { remote, base: into };
+  throw new SwarmError('BAD_INPUT', `--pr requires branch ${into} on ${remote}; run "git push ${remote} ${into}"`);
+}
+
+/** `origin`, or else the first remote. @throws SwarmError BAD_INPUT if there is none. */
+export async function pushRemoteOf(repository: string): Promise<string> {
   const remotes = (await gitAt({ repository }, ['remote'])).stdout.split('\n').filter((name) => name !== '');
   const remote = remotes.includes('origin') ? 'origin' : remotes[0];
   if (remote === undefined) {
@@ -28,11 +38,7 @@ export async function planPullRequest(gh: Tool, repository: string, into?: strin
       '--pr requires a GitHub remote; run "gh repo create" or "git remote add origin URL"',
     );
   }
-  const { path } = await findGithubRepository(gh);
-  if (into === undefined) return { remote, base: await defaultBranch(gh, path) };
-  const args = ['ls-remote', '--exit-code', remote, `refs/heads/${into}`];
-  if ((await gitAt({ repository }, args, { exitCodes: [2] })).exitCode === 0) return { remote, base: into };
-  throw new SwarmError('BAD_INPUT', `--pr requires branch ${into} on ${remote}; run "git push ${remote} ${into}"`);
+  return remote;
 }
 
 async function findGithubRepository(gh: Tool): Promise<Repository> {
@@ -59,6 +65,8 @@ export interface PullRequestWork extends Work {
   readonly plan: PullRequestPlan;
   /** False skips the user's pre-push hook. */
   readonly prePush?: boolean | undefined;
+  /** The pull request has been followed, so it may have the result and further commits. */
+  readonly isFollowed?: boolean;
   /** Aborts that hook and the push. */
   readonly signal?: AbortSignal;
 }
@@ -82,7 +90,9 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     const open = (await pulls.find(branch)) ?? (await findContinued(pulls, place, commit));
     if (open !== undefined) step = `update pull request ${open.url}`;
     const head = open?.headRefName ?? branch;
-    await publish(place, { commit, prePush, ref: `refs/heads/${head}`, remote, signal });
+    const tip = open?.headRefOid ?? commit;
+    const hasRepairs = work.isFollowed === true && tip !== commit && (await isAncestor(place, commit, tip));
+    if (!hasRepairs) await publish(place, { commit, prePush, ref: `refs/heads/${head}`, remote, signal });
     const describe = (before?: string): string => bodyOf(work, repository.path, before);
     if (open === undefined) {
       const title = titleOf(tasks, work.goal);
@@ -94,6 +104,32 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     throw reworded(error, `failed to ${step}: ${error.message}`);
+  }
+}
+
+export interface Addition extends Pick<PullRequestWork, 'place' | 'prePush' | 'signal'> {
+  readonly remote: string;
+  readonly branch: string;
+  /** Of `branch` in the remote. `commit` contains it, unless the branch has the same changes already. */
+  readonly tip: string;
+  readonly commit: string;
+}
+
+/** Pushes further commits to an open pull request, and leaves its description as it is. @throws as `openPullRequest` */
+export async function addToPullRequest(gh: Tool, { branch, place, tip, ...push }: Addition): Promise<PullRequest> {
+  try {
+    const repository = await findGithubRepository(gh);
+    const fork = await forkOwner(gh, { place, remote: push.remote, repository });
+    // A reviewer may have changed the base.
+    const open = await new PullRequests(gh, { repository, base: undefined, fork }).find(branch);
+    if (open === undefined) throw new SwarmError('WRONG_STATE', 'it is no longer open');
+    if (tip !== push.commit && (await isMergedInto(place, tip, push.commit))) {
+      await publish(place, { ...push, expected: tip, ref: `refs/heads/${branch}` });
+    }
+    return { url: open.url, change: 'updated' };
+  } catch (error) {
+    if (!(error instanceof SwarmError)) throw error;
+    throw reworded(error, `failed to update the pull request of ${branch}: ${error.message}`);
   }
 }
 

@@ -13,6 +13,8 @@ interface Push {
   readonly commit: string;
   /** The full name of the branch in the remote. */
   readonly ref: string;
+  /** An ancestor of `commit` that must be the tip of the branch, so that one which was reset or deleted meanwhile is not restored. */
+  readonly expected?: string | undefined;
   /** False skips the user's pre-push hook. */
   readonly prePush?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -21,8 +23,10 @@ interface Push {
 const MAX_HOOK_LINES = 20;
 
 /** @throws SwarmError BAD_INPUT if the pre-push hook or the remote rejects the push; STOPPED after `signal`. */
-export async function publish(place: RunPlace, { commit, prePush, ref, remote, signal }: Push): Promise<void> {
-  const target = ['--no-follow-tags', '--', remote, `${commit}:${ref}`];
+export async function publish(place: RunPlace, push: Push): Promise<void> {
+  const { commit, expected, prePush, ref, remote, signal } = push;
+  const lease = expected === undefined ? [] : [`--force-with-lease=${ref}:${expected}`];
+  const target = ['--no-follow-tags', ...lease, '--', remote, `${commit}:${ref}`];
   if (prePush !== false && (await hasPrePushHook(place.repository))) await runPrePush(place, target, signal);
   await uploadLfsObjects(place, [{ ref, to: commit }], { remote, signal });
   await gitAt(place, ['push', '--quiet', '--no-verify', ...target], { signal });

@@ -31,6 +31,21 @@ export function markdownCode(text: string): string {
   return `${fence}${space}${line || ' '}${space}${fence}`;
 }
 
+/** Words that start a command for a bot or a workflow, such as `/deploy`. Replies are written in the user's name. */
+const COMMANDS = /(?<![\w/.!])[/.!](?=\w)/g;
+const MAX_REPLY_CHARS = 2_000;
+
+/** As `markdownText`, but it keeps code spans, and has no command. */
+export function replyText(text: string): string {
+  const parts = plainExcerpt(text, MAX_REPLY_CHARS).split(/(?<= |^)`([^`]{1,200})`(?!`)/);
+  // `markdownText` trims.
+  const prose = (part: string): string => part.replace(/\S(?:.*\S)?/, (words) => markdownText(words, MAX_REPLY_CHARS));
+  return parts
+    .map((part, at) => (at % 2 === 1 ? markdownCode(part) : prose(part)))
+    .join('')
+    .replace(COMMANDS, BREAK);
+}
+
 /**
  * Text for the title of a pull request, which is not Markdown but becomes the subject of a squash merge. `limit` is in
  * UTF-16 code units, and escaping at most doubles the length.

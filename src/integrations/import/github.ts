@@ -106,7 +106,7 @@ function loginOf({ author }: Issue): string | undefined {
  *
  * @throws SwarmError if GitHub stays unavailable or the rate limit is used up.
  */
-async function permissionOf(gh: Tool, { host, name, owner }: Repository, login: string): Promise<Access> {
+export async function permissionOf(gh: Tool, { host, name, owner }: Repository, login: string): Promise<Access> {
   const path = `repos/${owner}/${name}/collaborators/${encodeURIComponent(login)}/permission`;
   const result = await tryGh(gh, ['api', path, `--hostname=${host}`]);
   if (result.exitCode !== 0)
@@ -122,7 +122,11 @@ export async function findRepository(gh: Tool, named?: string): Promise<Reposito
     throw new SwarmError('BAD_INPUT', `invalid repository "${named}"; expected --repo OWNER/NAME`);
   }
   const output = await runGh(gh, ['repo', 'view', ...(named === undefined ? [] : [named]), '--json', 'url']);
-  const { url } = parseOutput(output, z.object({ url: z.url() }));
+  return repositoryAt(parseOutput(output, z.object({ url: z.url() })).url);
+}
+
+/** `url`: that of the repository's web page, or of one below it. */
+export function repositoryAt(url: string): Repository {
   const { host, pathname } = new URL(url);
   const [, owner = '', name = ''] = pathname.split('/');
   return { host, owner, name, path: `${host === 'github.com' ? '' : `${host}/`}${owner}/${name}` };

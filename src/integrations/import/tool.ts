@@ -17,6 +17,8 @@ export interface Tool {
 }
 
 const TIMEOUT_MS = 120_000;
+/** At each end of an output that is far beyond any limit of an import, such as the log of a job. */
+const KEPT_CHARS = 64 * 2 ** 20;
 
 /** The output is parsed, so prompts, colours, pagers and update notices are disabled. */
 const NON_INTERACTIVE_ENV = { GH_PROMPT_DISABLED: '1', GH_NO_UPDATE_NOTIFIER: '1', NO_COLOR: '1' };
@@ -39,6 +41,7 @@ export function toolNamed(program: 'bd' | 'gh', cwd: string, retry: RetryOptions
       signal: new AbortController().signal,
       onData(text) {
         stdout += text;
+        if (stdout.length > 3 * KEPT_CHARS) stdout = `${stdout.slice(0, KEPT_CHARS)}${stdout.slice(-KEPT_CHARS)}`;
       },
     });
     if (end.kind === 'exited') return { exitCode: end.exitCode, stdout, stderr };

@@ -3,6 +3,7 @@ import { plain } from '../../shell/plain-text.ts';
 import { accountNames, holdWords } from '../../swarm/client/account-holds.ts';
 import type { AccountHold } from '../../tasks/commands/command.ts';
 import { BASE_FAILS } from '../../tasks/queue/queue-record.ts';
+import type { FollowStatus } from '../../tasks/run/follow.ts';
 import type { RunState } from '../../tasks/run/run.ts';
 
 /** How the host of a run exited. `failed`: with an error, which is the summary. */
@@ -23,6 +24,7 @@ export type Notification =
   | ({ readonly type: 'account-waits'; readonly account: string } & AccountHold)
   /** The result of the run fails `verify` without any new work. */
   | { readonly type: 'base-fails'; readonly reason: string }
+  | ({ readonly type: 'pull-request'; readonly summary: string } & Pick<FollowStatus, 'head' | 'state' | 'url'>)
   | ({ readonly type: 'run-ended' } & RunEnd);
 
 /** Not escaped for any destination. */
@@ -50,6 +52,8 @@ export function messageFor(run: string, events: readonly Notification[], now: nu
   const lines = events.map((event) => {
     if (event.type === 'account-waits') return holdWords(nameOf(event.account), event, now);
     if (event.type === 'base-fails') return `${BASE_FAILS}: ${plain(event.reason)}`;
+    if (event.type === 'pull-request')
+      return `pull request ${plain(event.url.split('/').at(-1) ?? '')}: ${event.summary}`;
     if (event.type === 'run-ended') return `${END_TEXTS[event.state]}: ${plain(event.summary)}`;
     return `${plain(event.task)} needs review: ${plain(event.reason)}`;
   });

@@ -1,8 +1,10 @@
 import { messageOf } from '../../protocol/errors.ts';
 import { ShutdownDeadline } from '../../shell/retry.ts';
 import type { AccountHold } from '../../tasks/commands/command.ts';
+import type { FollowStatus } from '../../tasks/run/follow.ts';
 import { waitsForPerson } from '../../tasks/task/decision.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
+import { followSummary, isFollowSettled } from '../../views/follow.ts';
 import { messageFor, type Notification, type RunEnd } from './message.ts';
 import { type Send, senderTo } from './senders.ts';
 
@@ -70,18 +72,30 @@ export class Notifier {
     this.#add({ type: 'base-fails', reason });
   }
 
-  /** Resolves when all messages are sent or have failed. Without an `end`, pending events and retries are discarded. */
+  /** Reports each state in which nothing is under way. The reason is left out, because it may have the output of a hook. */
+  onPullRequest(status: FollowStatus): void {
+    const { head, state, url } = status;
+    const summary = followSummary(status);
+    const key = `${head} ${summary}`;
+    if (!isFollowSettled(status) || this.#reported.has(key)) return;
+    this.#reported.add(key);
+    this.#add({ type: 'pull-request', url, head, state, summary });
+  }
+
+  /** Sends the pending events. Resolves when all messages are sent or have failed. */
+  async close(): Promise<void> {
+    this.#flush();
+    this.#deadline.setIn(LAST_RETRY_MS);
+    await this.#sending;
+  }
+
+  /** As `close`. Without an `end`, pending events and retries are discarded. */
   async end(end: RunEnd | undefined): Promise<void> {
-    clearTimeout(this.#timer);
     if (end === undefined) {
       this.#pending = [];
       this.#stopRetries.abort();
-    } else {
-      this.#pending.push({ type: 'run-ended', ...end });
-      this.#flush();
-    }
-    this.#deadline.setIn(LAST_RETRY_MS);
-    await this.#sending;
+    } else this.#pending.push({ type: 'run-ended', ...end });
+    await this.close();
   }
 
   #add(event: Notification): void {

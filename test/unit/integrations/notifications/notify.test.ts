@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Message } from '../../../../src/integrations/notifications/message.ts';
 import { Notifier, openNotifier } from '../../../../src/integrations/notifications/notify.ts';
 import { type Send, senderTo } from '../../../../src/integrations/notifications/senders.ts';
+import { STATUS } from '../../../support/forge/readings.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const WAITING = { ...TASK, state: 'parked', reason: 'tests fail', code: 'VERIFY_FAILED' } as const;
@@ -166,4 +167,24 @@ test('an interrupt ends the retries of a webhook', async () => {
 
 test('a machine without desktop notifications says so', () => {
   expect(senderTo('desktop', '/nowhere')).toMatch(/^notifications are disabled: \S+ was not found; install it/);
+});
+
+test('a pull request is reported once for each state in which nothing is under way', async () => {
+  const { sent, told } = notifier();
+  const checks = (counts: object) => ({ ...STATUS, checks: { counts, items: [] } });
+  const green = checks({ passed: 2 });
+  const states = [
+    STATUS,
+    checks({ pending: 1, passed: 1 }),
+    checks({ repairing: 1 }),
+    green,
+    { ...green, reason: 'waiting' },
+  ];
+  for (const status of states) told.onPullRequest(status);
+  told.onPullRequest({ ...green, state: 'stopped' });
+  told.onPullRequest({ ...green, state: 'needs-review', reason: 'output of a hook' });
+  await told.close();
+  expect(sent.map(({ text }) => text)).toEqual([
+    'pull request 7: followed; checks: 2 passed\npull request 7: needs review; checks: 2 passed',
+  ]);
 });

@@ -1,0 +1,81 @@
+/** Interprets the three kinds of feedback on GitHub, and writes and recognizes our replies. */
+import { present } from '../../protocol/present.ts';
+import { shortened } from '../../protocol/text.ts';
+import type { Answer, Author, Comment, Reply, Thread } from '../forge.ts';
+import type { CommentNode } from './queries.ts';
+import { markdownText, replyText } from './text.ts';
+
+/** With the state of a review or of a review comment. */
+export interface Posted extends CommentNode {
+  readonly state?: string;
+  readonly authorCanPushToRepository?: boolean;
+  readonly thread?: Thread;
+  readonly isResolved?: boolean;
+}
+
+/** Replies appear under the user's name, so each answer in them starts with this. `replyText` cannot produce it. */
+const MARKER = /^<!-- raft-manager reply to=(\S+) revision=(\S+) outcome=(addressed|answered|needs-decision) -->/gm;
+
+/** A quotation of a reply does not start with the marker. */
+function isReply({ body }: Posted): boolean {
+  return body.startsWith('<!-- raft-manager reply ');
+}
+
+/** The feedback, oldest first. Anyone can write a marker, so only the user's own replies count as answers. */
+export function commentsOf(posted: readonly Posted[]): readonly Comment[] {
+  const replies = new Map<string, Comment['reply']>();
+  for (const { body, id } of posted.filter((one) => isReply(one) && one.viewerDidAuthor)) {
+    const markers = [...body.matchAll(MARKER)];
+    const answers = markers.map(([, , revision, outcome]) => ({ revision, outcome }) as Answer);
+    replies.set(markers[0]?.[1] ?? '', { id, body, answers });
+  }
+  const writers = new Set(posted.filter((one) => one.authorCanPushToRepository).map(({ author }) => author?.login));
+  return posted
+    .filter((one) => !isReply(one) && one.state !== 'PENDING' && one.body.trim() !== '')
+    .toSorted((a, b) => Date.parse(a.createdAt) - Date.parse(b.createdAt))
+    .map((one) => ({
+      id: one.id,
+      revision: one.lastEditedAt ?? one.createdAt,
+      author: authorOf(one, writers),
+      body: one.body.replace(/\r\n/g, '\n'),
+      url: one.url,
+      isResolved: one.isResolved === true || one.isMinimized || one.state === 'DISMISSED',
+      ...present({ thread: one.thread, reply: replies.get(one.id) }),
+    }));
+}
+
+/** An app and a user may have the same login. */
+function authorOf({ author, viewerDidAuthor }: Posted, writers: ReadonlySet<string | undefined>): Author {
+  if (author === null) return { login: 'ghost', kind: 'other' };
+  const { __typename: type, login } = author;
+  if (type === 'Bot') return { login, kind: 'bot' };
+  if (type === 'Mannequin') return { login, kind: 'other' };
+  return { login, kind: viewerDidAuthor ? 'viewer' : writers.has(login) ? 'writer' : 'user' };
+}
+
+export function hasAnswer({ reply }: Comment, { outcome, revision }: Answer): boolean {
+  const last = reply?.answers.at(-1);
+  return last?.revision === revision && last.outcome === outcome;
+}
+
+const MAX_QUOTED_CHARS = 120;
+/** GitHub accepts 65,536. Beyond this, a new answer replaces the earlier ones. */
+const MAX_KEPT_CHARS = 40_000;
+
+/** The whole text of the reply to `comment`, which ends with this answer. Outside a thread, it quotes the comment. */
+export function replyBody(comment: Comment, { commit, outcome, revision, text }: Reply): string {
+  const { author, body, id, reply, thread } = comment;
+  const earlier = reply !== undefined && reply.body.length <= MAX_KEPT_CHARS ? reply.body : undefined;
+  const quotation = `> ${markdownText(author.login)}: ${replyText(shortened(body, MAX_QUOTED_CHARS))}\n`;
+  const heading = {
+    addressed: `addressed in ${commit}`,
+    answered: 'no change',
+    'needs-decision': 'the author of this pull request must decide',
+  }[outcome];
+  return [
+    ...(earlier === undefined ? [] : [`${earlier}\n`]),
+    `<!-- raft-manager reply to=${id} revision=${revision} outcome=${outcome} -->`,
+    ...(thread === undefined && earlier === undefined ? [quotation] : []),
+    `**raft-manager** (automated): ${heading}. ${replyText(text)}`.trimEnd(),
+  ].join('\n');
+}

@@ -1,0 +1,206 @@
+/** The `Forge` for GitHub and Enterprise Server. Every request goes through the user's `gh`, one at a time. */
+import { createHash } from 'node:crypto';
+import * as z from 'zod';
+import { SwarmError } from '../../protocol/errors.ts';
+import { MAX_PULL_REQUEST_ITEMS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import { parseJson } from '../../protocol/stored-format.ts';
+import type { Mergeability } from '../../tasks/run/follow.ts';
+import type { Check, Comment, FailureReport, Forge, Poll, PullRequestState, Reply } from '../forge.ts';
+import { type GhRequest, ghErrorOf, runGh, tryGh } from '../import/gh.ts';
+import { permissionOf, type Repository, repositoryAt } from '../import/github.ts';
+import type { Tool } from '../import/tool.ts';
+import { checksOf, logExcerpt } from './checks.ts';
+import { commentsOf, hasAnswer, type Posted, replyBody } from './comments.ts';
+import { dataIn, graphqlArguments } from './graphql.ts';
+import * as queries from './queries.ts';
+
+/** The part of the user's hourly quota that polling leaves to them. */
+const RESERVED_QUOTA = 0.4;
+
+/** `id` is that of an earlier reading. @throws SwarmError as `runGh`, if it must be looked up. */
+export async function openGitHub(
+  gh: Tool,
+  { id, url }: { readonly id: string | undefined; readonly url: string },
+): Promise<Forge> {
+  const repository = repositoryAt(url);
+  if (id !== undefined) return new GitHubForge(gh, repository, id);
+  const { host, name, owner } = repository;
+  const variables = { name, owner, number: Number(url.split('/').at(-1)) };
+  const output = await runGh(gh, graphqlArguments(host), { input: JSON.stringify({ query: queries.FIND, variables }) });
+  return new GitHubForge(gh, repository, dataIn(output, queries.findSchema).repository.pullRequest.id);
+}
+
+class GitHubForge implements Forge {
+  readonly host: string;
+  readonly #gh: Tool;
+  readonly #id: string;
+  /** As of the latest reading. */
+  #repository: Repository;
+
+  constructor(gh: Tool, repository: Repository, id: string) {
+    this.host = repository.host;
+    this.#gh = gh;
+    this.#id = id;
+    this.#repository = repository;
+  }
+
+  async poll(ids: readonly string[]): Promise<Poll> {
+    const input = JSON.stringify({ query: queries.POLL, variables: { ids } });
+    const result = await tryGh(this.#gh, graphqlArguments(this.host), { input });
+    // One missing pull request makes `gh` fail, but the response has the others.
+    const { data } = z.object({ data: queries.pollSchema }).safeParse(parseJson(result.stdout)).data ?? {};
+    if (data === undefined && result.exitCode !== 0) throw ghErrorOf(result);
+    const { nodes, rateLimit: quota } = data ?? dataIn(result.stdout, queries.pollSchema);
+    const digest = (node: object): string => createHash('sha256').update(JSON.stringify(node)).digest('hex');
+    return {
+      fingerprints: new Map(nodes.flatMap((node) => (node === null ? [] : [[node.id, digest(node)] as const]))),
+      resumeAt: quota !== null && quota.remaining < RESERVED_QUOTA * quota.limit ? Date.parse(quota.resetAt) : 0,
+    };
+  }
+
+  async read(): Promise<PullRequestState> {
+    const id = this.#id;
+    const { node } = await this.#query(queries.DETAIL, { id }, queries.detailSchema);
+    const { baseRef, headRefName: branch, headRefOid: head, url } = node;
+    this.#repository = repositoryAt(url);
+    const isOpen = node.state === 'OPEN';
+    // Directly after a push, the list of commits may still end with the one before.
+    const commit = node.commits.nodes.find((one) => one.commit.oid === head)?.commit;
+    const mergeability = mergeabilityOf(node);
+    return {
+      ...{ branch, head, id, mergeability, url },
+      state: isOpen ? 'open' : node.state === 'MERGED' ? 'merged' : 'closed',
+      hasDependents: !isOpen && (await this.#hasDependents(branch)),
+      base: { name: node.baseRefName, commit: baseRef?.target.oid, checks: await this.#checks(baseRef?.target) },
+      reason: (mergeability === 'dequeued' && node.timelineItems.nodes[0]?.reason) || '',
+      checks: await this.#checks(commit),
+      comments: commentsOf(await this.#posted(node)),
+    };
+  }
+
+  async #hasDependents(branch: string): Promise<boolean> {
+    const { node } = await this.#query(queries.DEPENDENTS, { id: this.#id, branch }, queries.dependentsSchema);
+    return (node.headRepository?.pullRequests.totalCount ?? 0) > 0;
+  }
+
+  async #checks(commit: queries.CommitNode | undefined): Promise<readonly Check[]> {
+    if (commit === undefined) return [];
+    const { checkSuites, id, statusCheckRollup: rollup } = commit;
+    return checksOf(
+      rollup === null ? [] : await this.#all(queries.CONTEXTS, rollup.id, rollup.contexts),
+      checkSuites === null ? [] : await this.#all(queries.SUITES, id, checkSuites),
+    );
+  }
+
+  async #posted({ comments, reviews, reviewThreads }: queries.DetailNode): Promise<readonly Posted[]> {
+    const posted: Posted[] = [
+      ...(await this.#all(queries.COMMENTS, this.#id, comments)),
+      ...(await this.#all(queries.REVIEWS, this.#id, reviews)),
+    ];
+    for (const node of await this.#all(queries.THREADS, this.#id, reviewThreads)) {
+      const { diffSide, id, isResolved, line, path } = node;
+      const inThread = await this.#all(queries.THREAD_COMMENTS, id, node.comments);
+      const inHead = present({ line: diffSide === 'RIGHT' ? (line ?? undefined) : undefined });
+      const thread = { id, path, ...inHead, diff: inThread[0]?.diffHunk ?? '' };
+      posted.push(...inThread.map((one) => ({ ...one, isResolved, thread })));
+    }
+    checkCount(posted.filter(({ body }) => body !== '').length, 'comments');
+    return posted;
+  }
+
+  /** `id`: that of the node that has the list. */
+  async #all<Node>(list: queries.Connection<Node>, id: string, first: queries.Page<Node>): Promise<readonly Node[]> {
+    const schema = z.object({ node: z.object({ page: list.page }) });
+    const nodes = [...first.nodes];
+    for (let page = first; page.pageInfo.hasNextPage; nodes.push(...page.nodes)) {
+      checkCount(nodes.length + 1, list.field);
+      ({ page } = (
+        await this.#query(queries.nextPageQuery(list), { id, after: page.pageInfo.endCursor }, schema)
+      ).node);
+    }
+    return nodes.filter((node) => node !== null);
+  }
+
+  async canWrite(login: string): Promise<boolean> {
+    return (await permissionOf(this.#gh, this.#repository, login)).kind === 'write';
+  }
+
+  /** GitHub counts the attempts, so neither a crash nor the user's own rerun leads to a second one. */
+  async rerun(rerunId: string): Promise<'pending' | 'spent'> {
+    const path = `actions/runs/${rerunId}`;
+    const readRun = async () => runSchema.safeParse(parseJson((await this.#rest(path)).stdout)).data;
+    const run = await readRun();
+    // A run that waits for a person may never finish.
+    if (run === undefined || run.status === 'waiting') return 'spent';
+    if (run.status !== 'completed') return 'pending';
+    if (run.run_attempt > 1) return run.conclusion === 'success' ? 'pending' : 'spent';
+    const findEarlier = async () => (((await readRun())?.run_attempt ?? 1) > 1 ? '' : undefined);
+    const { exitCode } = await this.#rest(`${path}/rerun-failed-jobs`, ['--method=POST'], { findEarlier });
+    return exitCode === 0 || (await findEarlier()) !== undefined ? 'pending' : 'spent';
+  }
+
+  async reportOf({ id, rerunId }: Check): Promise<FailureReport> {
+    const { node } = await this.#query(queries.REPORT, { id }, queries.reportSchema);
+    const failures = (node.annotations?.nodes ?? []).flatMap((one) => (one?.annotationLevel === 'FAILURE' ? one : []));
+    const texts = [
+      ...[node.title, node.summary, node.text],
+      failures.map(({ location, message, path }) => `${path}:${location.start.line}: ${message}`).join('\n'),
+      rerunId === undefined ? '' : await this.#log(`actions/jobs/${node.databaseId}/logs`),
+    ];
+    return {
+      text: texts.filter((text) => text).join('\n\n'),
+      locations: failures.map(({ location, path }) => ({ path, line: location.start.line })),
+    };
+  }
+
+  /** Empty if it has expired. Later releases of `gh` print colours only with a flag, which earlier ones reject. */
+  async #log(path: string): Promise<string> {
+    const flag = '--allow-escape-sequences';
+    const first = await this.#rest(path);
+    const { exitCode, stdout } = first.stderr.includes(flag) ? await this.#rest(path, [flag]) : first;
+    return exitCode === 0 ? logExcerpt(stdout) : '';
+  }
+
+  async reply(comment: Comment, reply: Reply): Promise<void> {
+    if (hasAnswer(comment, reply)) return;
+    const { add, update } = queries.REPLY[comment.thread === undefined ? 'conversation' : 'thread'];
+    const variables = { id: comment.reply?.id ?? comment.thread?.id ?? this.#id, body: replyBody(comment, reply) };
+    const findEarlier = async (): Promise<string | undefined> => {
+      const latest = (await this.read()).comments.find(({ id }) => id === comment.id);
+      return latest === undefined || hasAnswer(latest, reply) ? '' : undefined;
+    };
+    const input = JSON.stringify({ query: comment.reply === undefined ? add : update, variables });
+    const result = await tryGh(this.#gh, graphqlArguments(this.host), { findEarlier, input });
+    // The comment may just have been deleted.
+    if (result.exitCode !== 0 && (await findEarlier()) === undefined) throw ghErrorOf(result);
+  }
+
+  async #query<T>(query: string, variables: object, schema: z.ZodType<T>): Promise<T> {
+    const input = JSON.stringify({ query, variables });
+    return dataIn(await runGh(this.#gh, graphqlArguments(this.host), { input }), schema);
+  }
+
+  #rest(path: string, flags: readonly string[] = [], request: GhRequest = {}): ReturnType<typeof tryGh> {
+    const { host, name, owner } = this.#repository;
+    return tryGh(this.#gh, ['api', `repos/${owner}/${name}/${path}`, `--hostname=${host}`, ...flags], request);
+  }
+}
+
+const runSchema = z.object({ status: z.string(), conclusion: z.string().nullable(), run_attempt: z.int() });
+
+function checkCount(count: number, what: string): void {
+  if (count <= MAX_PULL_REQUEST_ITEMS) return;
+  const message = `the pull request has more than ${MAX_PULL_REQUEST_ITEMS} ${what}, which is the limit for following it`;
+  throw new SwarmError('LIMIT_EXCEEDED', message);
+}
+
+const MERGE_STATES: Readonly<Record<string, Mergeability>> = { BEHIND: 'behind', BLOCKED: 'blocked' };
+
+function mergeabilityOf(node: queries.DetailNode): Mergeability {
+  if (node.mergeQueueEntry !== null) return 'queued';
+  if (node.mergeable === 'CONFLICTING') return 'conflicting';
+  if (node.mergeable !== 'MERGEABLE') return 'unknown';
+  if (node.timelineItems.nodes[0]?.reason !== undefined) return 'dequeued';
+  return node.isDraft ? 'draft' : (MERGE_STATES[node.mergeStateStatus] ?? 'mergeable');
+}
