@@ -1,10 +1,12 @@
 /** Decides whether a task's commit may enter the merge queue, or needs its agent or a user first. */
+
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { RequestedWork } from '../../tasks/commands/queue-command.ts';
 import type { Failure } from '../../tasks/queue/merge-policy.ts';
+import { CI_SOURCE } from '../../tasks/run/follow.ts';
 import type { AgentResult, Checks, Hold } from '../../tasks/task/evidence.ts';
 import { isReviewRequired } from '../../tasks/task/review.ts';
 import type { Usage } from '../../tasks/task/usage.ts';
@@ -109,9 +111,10 @@ const NO_FINDINGS: Findings = { holds: [], details: '' };
 
 /** Kinds with a single finding come first, so that truncating the list drops no kind. */
 async function find(attempt: Attempt, { approved, commit, held, mayDefer, start }: GateOrder): Promise<Findings> {
-  const { spec, worktree } = attempt;
+  const { spec, task, worktree } = attempt;
+  const repairsCi = task.source === CI_SOURCE;
   const lost = await lostTestsOf(worktree, commit);
-  const weakened = (await findWeakenedChecks(worktree, { commit, spec })).filter(
+  const weakened = (await findWeakenedChecks(worktree, { commit, repairsCi, spec })).filter(
     ({ about }) => (about === 'tests' ? spec.testChanges : spec.checkChanges) !== 'allow',
   );
   const involvesDecision = (approved ?? held ?? lost) !== undefined || weakened.length > 0;

@@ -8,13 +8,13 @@ import { compareTrees } from './trees.ts';
 
 /**
  * Finds changes up to `commit` that weaken how the task is verified: its scripts, the settings of its tools, file-wide
- * suppressions, and skipped tests. Nothing from the repository is executed.
+ * suppressions, and skipped tests. With `repairsCi`, also those that weaken CI. Nothing from the repository is executed.
  *
  * @throws SwarmError BAD_INPUT if git cannot read the commit.
  */
 export async function findWeakenedChecks(
   worktree: Worktree,
-  { commit, spec }: { readonly commit: string; readonly spec: Verification },
+  { commit, repairsCi, spec }: { readonly commit: string; readonly repairsCi?: boolean; readonly spec: Verification },
 ): Promise<readonly Weakening[]> {
   const omitted = await omittedPaths(worktree.place.repository);
   // `verify` can use the paths that `setup` has checked out.
@@ -26,5 +26,8 @@ export async function findWeakenedChecks(
   );
   // The parsers would slow down the start of every instance.
   const { compareChecks } = await import('./compare.ts');
-  return compareChecks(comparison, spec, omitted);
+  const findings = await compareChecks(comparison, spec, omitted);
+  if (!repairsCi) return findings;
+  const inCi = await (await import('./ci.ts')).findWeakenedCi(comparison);
+  return [...new Map([...findings, ...inCi].map((one) => [one.text, one])).values()];
 }

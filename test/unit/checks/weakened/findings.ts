@@ -1,18 +1,21 @@
 import { expect, test } from 'vitest';
 import { compareChecks, type Verification } from '../../../../src/checks/weakened/compare.ts';
-import type { Tree } from '../../../../src/checks/weakened/trees.ts';
+import type { Comparison, Tree } from '../../../../src/checks/weakened/trees.ts';
 
 /** Contents by path. Objects are written as JSON, and undefined deletes a file. */
 export type Files = Readonly<Record<string, string | object | undefined>>;
 
 /** The findings for applying `edits` to `files`. */
 export async function findings(files: Files, edits: Files, spec: Verification = {}): Promise<readonly string[]> {
+  return (await compareChecks(comparisonOf(files, edits), spec)).map(({ text }) => text);
+}
+
+export function comparisonOf(files: Files, edits: Files): Comparison {
   const [was, is] = [textsOf(files), textsOf({ ...files, ...edits })];
   const changed = new Set(Object.keys(edits).filter((path) => was.get(path) !== is.get(path)));
   const changes = async (accept: (path: string) => boolean) =>
     [...changed].filter(accept).map((path) => ({ path, before: was.get(path), after: is.get(path) }));
-  const found = await compareChecks({ before: treeOf(was), after: treeOf(is), changed, changes }, spec);
-  return found.map(({ text }) => text);
+  return { before: treeOf(was), after: treeOf(is), changed, changes };
 }
 
 function textsOf(files: Files): ReadonlyMap<string, string> {
