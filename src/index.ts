@@ -109,6 +109,7 @@ export type { Concern } from './tasks/goal/concerns.ts';
 export type { AgentChoice, CriterionVerdict, GoalCheck, GoalJson, ProposedTask } from './tasks/goal/goal.ts';
 export type { TaskEvent } from './tasks/machine/change.ts';
 export type { QueueJson, QueueView } from './tasks/queue/queue-view.ts';
+export type { FollowStatus } from './tasks/run/follow.ts';
 export type { RunState } from './tasks/run/run.ts';
 export type {
   AgentResult,

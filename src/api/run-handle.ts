@@ -6,6 +6,7 @@ import { deleteRun } from '../runs/act/delete.ts';
 import { awaitRevert, startRevert } from '../runs/act/revert.ts';
 import { planRevert } from '../runs/act/revert-plan.ts';
 import type { Told } from '../runs/act/tell.ts';
+import { awaitFollower } from '../runs/follow/wait.ts';
 import { planResume } from '../runs/host/resume.ts';
 import { landEndedRun } from '../runs/land/land-ended.ts';
 import { progressOf } from '../runs/read/progress.ts';
@@ -13,6 +14,7 @@ import { readTiming } from '../runs/read/timing/timing.ts';
 import type { NamedRun } from '../runs/run.ts';
 import { submitTasks } from '../runs/submit/submit.ts';
 import { openConcerns } from '../tasks/goal/concerns.ts';
+import type { FollowStatus } from '../tasks/run/follow.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { Decision } from '../tasks/task/decision.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
@@ -34,7 +36,9 @@ import type {
 } from './run-port.ts';
 import { tellInRun } from './tell.ts';
 
-type Options<Method extends 'add' | 'events' | 'land' | 'result' | 'resume'> = NonNullable<Parameters<Run[Method]>[0]>;
+type Options<Method extends 'add' | 'events' | 'follow' | 'land' | 'result' | 'resume'> = NonNullable<
+  Parameters<Run[Method]>[0]
+>;
 
 type GrantOptions = NonNullable<Parameters<Run['grant']>[2]>;
 
@@ -44,7 +48,7 @@ export function summaryOf(run: RunJson): RunSummary {
   return {
     id,
     state,
-    ...present({ reason: run.reason, goal: run.goal }),
+    ...present({ reason: run.reason, goal: run.goal, follow: run.follow }),
     ...(state === 'interrupted' && { resumeCommand: `raft-manager ${resumeArguments(run)}` }),
     file,
     counts,
@@ -171,6 +175,15 @@ export class RunHandle implements Run {
     const target = { ...options, pr: options.pr === true || undefined };
     const { into, pullRequest = null, setup } = await landEndedRun(await this.#run(), target);
     return { into, pullRequest, ...present({ setup }) };
+  }
+
+  async follow(options: Options<'follow'> = {}): Promise<FollowStatus> {
+    checkOptions('follow', options);
+    const { followBots, hardBudget, notify, signal } = options;
+    await this.result(present({ signal }));
+    const budget = { ...limitsFrom(options.budget), ...present({ hardBudget }) };
+    const key = await this.#hosting.follow(this.#key, { budget, ...present({ followBots, notify }) });
+    return awaitFollower(this.#hosting.context, key, signal);
   }
 
   async revert(taskId: string, options: { readonly signal?: AbortSignal } = {}): Promise<RunRevert> {

@@ -1,12 +1,14 @@
 /** Hosts runs for a program: in its process, or detached. */
+
 import { resolve } from 'node:path';
 import { removeLog } from '../compose.ts';
-import { SwarmError } from '../protocol/errors.ts';
+import { ifCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import type { RunContext } from '../runs/context.ts';
-import { detachRun, UNATTENDED } from '../runs/host/detach.ts';
+import type { FollowOptions } from '../runs/follow/start.ts';
+import { detachFollower, detachRun, UNATTENDED } from '../runs/host/detach.ts';
 import type { RunEvent } from '../runs/host/events.ts';
-import { executeRun, type RunOptions } from '../runs/host/lifecycle.ts';
+import { executeRun, type RunHost, type RunOptions } from '../runs/host/lifecycle.ts';
 import type { PlannedRun } from '../runs/host/plan.ts';
 import { Project } from '../runs/project.ts';
 import { takeOverProject } from '../swarm/hosting/take-over.ts';
@@ -79,8 +81,7 @@ export class Hosting {
     return new Promise((resolveId, reject) => {
       let onError = reject;
       const onEvent = (event: RunEvent): void => {
-        if (event.type === 'warning') this.context.warn(event.text);
-        if (event.type === 'supervisor' && event.event.type === 'warning') this.context.warn(event.event.text);
+        this.#warnAbout(event);
         if (event.type !== 'started') return;
         this.#failure = undefined;
         onError = (error: unknown) => {
@@ -88,14 +89,48 @@ export class Hosting {
         };
         resolveId(event.runId);
       };
-      // Each execution has its own signals, so that its listeners do not accumulate on the caller's.
-      const host = { signal: AbortSignal.any([this.#signal]), haltSignal: new AbortController().signal, onEvent };
-      const execution: Promise<void> = executeRun(run, options, host, this.context)
-        .then((report) => resolveId(report.run.id))
+      const execution: Promise<void> = executeRun(run, options, this.#host(onEvent), this.context)
+        .then(async ({ run: { id, key }, toFollow }) => {
+          resolveId(id);
+          if (toFollow !== undefined) await this.follow(key, toFollow);
+        })
         .catch((error: unknown) => onError(error))
         .finally(() => this.#executions.delete(execution));
       this.#executions.add(execution);
     });
+  }
+
+  /** Starts to follow the pull request of a run, unless it is followed already. Returns the key of the run that has its record. */
+  async follow(runKey: string, options: FollowOptions): Promise<string> {
+    const { followPullRequest, runToFollow } = await import('../runs/follow/start.ts');
+    const run = await runToFollow(await this.project.run(runKey));
+    const followHere = () =>
+      new Promise<unknown>((resolveStart, reject) => {
+        let onError = reject;
+        const onStatus = (): void => {
+          onError = (error: unknown) =>
+            this.context.warn(`the pull request is no longer followed: ${messageOf(error)}`);
+          resolveStart(undefined);
+        };
+        const host = { ...this.#host((event) => this.#warnAbout(event)), onStatus };
+        followPullRequest(run, options, host).catch((error: unknown) => onError(error));
+      });
+    if (run.record.follow?.state !== 'following') {
+      await (this.#location === 'detached' ? detachFollower(run, options) : followHere()).catch(
+        ifCode('ALREADY_RUNNING'),
+      );
+    }
+    return run.record.key;
+  }
+
+  /** Each has its own signals, so that its listeners do not accumulate on the caller's. */
+  #host(onEvent: RunHost['onEvent']): RunHost {
+    return { signal: AbortSignal.any([this.#signal]), haltSignal: new AbortController().signal, onEvent };
+  }
+
+  #warnAbout(event: RunEvent): void {
+    if (event.type === 'warning') this.context.warn(event.text);
+    if (event.type === 'supervisor' && event.event.type === 'warning') this.context.warn(event.event.text);
   }
 
   /**

@@ -23,6 +23,7 @@ export const callback: z.ZodType = z.custom(isFunction, 'expected a function');
 export const executorName: z.ZodType = z.custom(isExecutor, `expected ${EXECUTORS}`);
 /** An executor's command line must not take it for an option. */
 export const modelName = text.regex(/^[^-]/, 'expected a model name such as sonnet');
+const notify = text.refine(isNotifyTarget, 'expected "desktop", or an http:// or https:// URL without credentials');
 const signal = z.instanceof(AbortSignal);
 const budget = z
   .strictObject({
@@ -47,17 +48,17 @@ const SCHEMAS = {
     maxTurns: z.int().min(1).max(limits.MAX_TURNS),
     budget,
     ...shapeOf('api'),
-    pr: z.boolean(),
     prePush: z.boolean(),
     withBase: z.boolean(),
     remote: text,
     verifyJobs: z.int().min(1).max(limits.MAX_VERIFY_JOBS),
     leaseMs: z.int().min(limits.MIN_LEASE_MS).max(limits.MAX_LEASE_MS),
-    notify: text.refine(isNotifyTarget, 'expected "desktop", or an http:// or https:// URL without credentials'),
+    notify,
   }),
   resume: z.strictObject({ budget, hardBudget: z.boolean(), signal }),
   grant: z.strictObject({ scope: z.enum(GRANT_SCOPES) }),
   revert: z.strictObject({ signal }),
+  follow: z.strictObject({ budget, followBots: z.array(text), hardBudget: z.boolean(), notify, signal }),
   land: z.strictObject({ into: text, pr: z.boolean(), prePush: z.boolean(), withBase: z.boolean(), signal }),
 };
 
@@ -92,14 +93,14 @@ export function sourceOf(plan: string | TaskPlan, cwd: string, name = 'plan'): P
 
 export function planOptionsOf(options: RunPlanOptions, cwd: string): PlanOptions {
   const { agentFiles, agents, executor, leaseMs, maxTurns, model, workers } = options;
-  const { pr, prePush, remote, verifyJobs, withBase } = options;
+  const { prePush, remote, verifyJobs, withBase } = options;
   // A function replaces the executor of every worker, including one that its agent file names.
   const name: ExecutorName | undefined = typeof executor === 'function' ? 'command' : executor;
   return {
     ...BOOTSTRAP_DEFAULTS,
     ...present({ agents, maxTurns, model, remote, verifyJobs }),
     ...present({ agentFile: agentFiles?.map((file) => resolve(cwd, file)), executor: name, worker: workers }),
-    ...present({ lease: leaseMs, pr, prePush, withBase }),
+    ...present({ lease: leaseMs, prePush, withBase }),
     ...readOptions('api', options),
   };
 }

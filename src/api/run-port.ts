@@ -1,8 +1,10 @@
 /** The public types of runs. */
+
 import type { ExecutorName } from '../agents/executor-name.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { Told } from '../runs/act/tell.ts';
 import type { Concern } from '../tasks/goal/concerns.ts';
+import type { FollowStatus } from '../tasks/run/follow.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import type { RunTiming } from '../views/timing.ts';
@@ -84,6 +86,7 @@ export type RunSummary = Pick<
   | 'createdAt'
   | 'endedAt'
   | 'file'
+  | 'follow'
   | 'goal'
   | 'id'
   | 'into'
@@ -251,6 +254,23 @@ export interface Run {
     readonly withBase?: boolean;
     readonly signal?: AbortSignal;
   }): Promise<RunLanding>;
+
+  /**
+   * Repairs and answers the pull request until it is merged or closed, following stops for review, or the signal of the handle
+   * stops it. Waits for a running run first. If the pull request is followed already, as after `follow: true`, this only waits,
+   * and the other options have no effect. `budget` covers the run and all repairs; an absent limit keeps its value.
+   *
+   * @returns the last state of the pull request.
+   * @throws SwarmError WRONG_STATE unless the run has ended with a pull request; the abort reason of `signal`, which ends only
+   *   the wait.
+   */
+  follow(options?: {
+    readonly budget?: RunBudget;
+    readonly hardBudget?: boolean;
+    readonly followBots?: readonly string[];
+    readonly notify?: string;
+    readonly signal?: AbortSignal;
+  }): Promise<FollowStatus>;
 
   /**
    * Reverts a merged task through the merge queue, and waits until the revert is merged. Resumes a stopped run. If the run has

@@ -103,6 +103,10 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly outageLimit?: number | string;
   /** Opens a pull request against `into` instead of updating that branch. */
   readonly pr?: boolean;
+  /** With `pr`: repairs and answers the pull request until it is merged or closed; see `Run.follow`. */
+  readonly follow?: boolean;
+  /** The logins of the GitHub apps whose comments on a followed pull request reach an agent. */
+  readonly followBots?: readonly string[];
   /** Where notifications go: `desktop`, the URL of a webhook, or `$NAME` for a variable that has it. */
   readonly notify?: string | false;
   /** The number of workers, 1 to 64. Default: 3. */

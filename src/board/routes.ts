@@ -30,7 +30,7 @@ import { openedTask } from './opened-task.ts';
 import { readOutput, transcriptPage } from './output.ts';
 import { checkPlan, goalRequestOf, streamPlan, type WaitingPlanners, waitingPlanner } from './plan-actions.ts';
 import type { ShownRuns } from './project.ts';
-import { cancelRun, landRun, resumeRun, startRun } from './run-actions.ts';
+import { cancelRun, followRun, landRun, resumeRun, startRun, stopRun } from './run-actions.ts';
 import type { ShownRun } from './run-view.ts';
 import type { OutputPage, StartedTask, ToldCard } from './task-wire.ts';
 import type { AddedTask, Card } from './wire.ts';
@@ -125,6 +125,8 @@ const RUN_ROUTES: Routes = {
   'resume/': { POST: runHandler(resumeRun) },
   'cancel/': { POST: runHandler(cancelRun) },
   'land/': { POST: runHandler(landRun) },
+  'follow/': { POST: runHandler(followRun) },
+  'stop/': { POST: runHandler(stopRun) },
 };
 
 const TASK_ROUTES: Routes = {

@@ -1,4 +1,5 @@
 /** Translates requests about whole runs into operations. */
+
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import * as z from 'zod';
@@ -8,8 +9,9 @@ import { SwarmError } from '../protocol/errors.ts';
 import { MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { cancelRun as cancel } from '../runs/act/cancel.ts';
+import { stopRun as stop } from '../runs/act/stop.ts';
 import type { RunContext } from '../runs/context.ts';
-import { detachRun, UNATTENDED } from '../runs/host/detach.ts';
+import { detachFollower, detachRun, UNATTENDED } from '../runs/host/detach.ts';
 import type { RunOptions } from '../runs/host/lifecycle.ts';
 import type { PlannedRun } from '../runs/host/plan.ts';
 import { planRun } from '../runs/host/plan.ts';
@@ -85,19 +87,10 @@ function parse<T>(schema: z.ZodType<T>, body: unknown): T {
 
 /** Starts a run in a process that outlives the board. */
 export function startRun(actor: Actor, body: unknown): Promise<StartedRun> {
-  const { budgetTokens, budgetUsd, file, name, notify, pr, tasks, text: content, ...options } = parse(newRun, body);
+  const { budgetTokens, budgetUsd, file, name, notify, tasks, text: content, ...options } = parse(newRun, body);
   const source = sourceOf(present({ file, name, tasks, text: content }), actor.context.cwd);
   return detach(actor, present({ budgetTokens, budgetUsd, notify }), (context) =>
-    planRun(
-      source,
-      {
-        ...BOOTSTRAP_DEFAULTS,
-        ...options,
-        ...readOptions('board', options),
-        ...present({ pr }),
-      },
-      context,
-    ),
+    planRun(source, { ...BOOTSTRAP_DEFAULTS, ...options, ...readOptions('board', options) }, context),
   );
 }
 
@@ -108,6 +101,22 @@ export function resumeRun(actor: Actor, run: string, body: unknown): Promise<Sta
 export async function cancelRun({ by, context }: Actor, run: string, body: unknown): Promise<PublicRun> {
   parse(z.strictObject({}), body);
   return publicRun(await cancel(await new Project(context).run(run), by));
+}
+
+/** Follows the pull request in a process that outlives the board. */
+export async function followRun({ context }: Actor, run: string, body: unknown): Promise<PublicRun> {
+  const { followBots, notify, ...limits } = parse(
+    resumption.extend({ followBots: z.array(text).exactOptional() }),
+    body,
+  );
+  const options = { budget: budgetOf(limits), ...present({ followBots, notify }) };
+  return publicRun(await detachFollower(await new Project(context).run(run), options));
+}
+
+export async function stopRun({ context }: Actor, run: string, body: unknown): Promise<PublicRun> {
+  parse(z.strictObject({}), body);
+  const found = await new Project(context).run(run);
+  return publicRun((await stop(found)).runs[0] ?? found.record);
 }
 
 export async function landRun({ context, signal }: Actor, run: string, body: unknown): Promise<Landed> {
@@ -131,14 +140,17 @@ function sourceOf(
   throw new SwarmError('BAD_INPUT', `file: ${path} does not exist or is not a regular file`);
 }
 
+function budgetOf({ budgetTokens, budgetUsd, hardBudget }: z.output<typeof resumption>): RunOptions['budget'] {
+  return present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd && microsOf(budgetUsd), hardBudget });
+}
+
 async function detach(
   actor: Actor,
-  { budgetTokens, budgetUsd, hardBudget, notify }: z.output<typeof resumption>,
+  { notify, ...limits }: z.output<typeof resumption>,
   plan: (context: RunContext) => Promise<PlannedRun>,
 ): Promise<StartedRun> {
   const warnings: string[] = [];
   const context: RunContext = { ...actor.context, warn: (warning) => void warnings.push(warning) };
-  const budget = present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd && microsOf(budgetUsd), hardBudget });
-  const options: RunOptions = { ...UNATTENDED, budget, ...present({ notify }) };
+  const options: RunOptions = { ...UNATTENDED, budget: budgetOf(limits), ...present({ notify }) };
   return { ...publicRun(await detachRun(await plan(context), options, context)), warnings };
 }

@@ -45,7 +45,7 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
     // The cards show the outages of tasks, whose start and end do not refresh this list.
     ...present({ reason: state === 'running' && hasOpenTasks(counts) ? undefined : run.reason }),
     goal: excerptOf(goal),
-    ...present({ goalStatus: run.goal?.status }),
+    ...present({ goalStatus: run.goal?.status, follow: run.follow }),
     title: excerptOf(title ?? run.goal?.title ?? goal),
     needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,
     total: Object.values(counts).reduce((sum, count) => sum + count, 0),
@@ -72,8 +72,12 @@ export function defaultEntryOf({ isServing }: Pick<Listing, 'isServing'>, cards:
 }
 
 function actionsOf(run: RunJson): readonly RunAction[] {
-  const { counts, state } = run;
+  const { counts, follow, result, state } = run;
   if (state === 'running') return ['cancel'];
   if (!hasEnded(state)) return ['resume', 'cancel'];
-  return remainingBranch(run) !== null && counts.completed > 0 ? ['land'] : [];
+  // The result of a followed run lacks the repairs.
+  if (follow !== undefined)
+    return follow.state === 'following' ? ['stop'] : follow.state === 'merged' ? [] : ['follow'];
+  if (remainingBranch(run) === null || counts.completed === 0) return [];
+  return result?.pullRequest == null ? ['land'] : ['land', 'follow'];
 }

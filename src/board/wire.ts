@@ -25,6 +25,8 @@
  * | POST /api/runs/RUN/resume  | `ResumeRequest` → the record, with `warnings` |
  * | POST /api/runs/RUN/cancel  | `{}` → the record of the run |
  * | POST /api/runs/RUN/land    | `LandRequest` → `Landed` |
+ * | POST /api/runs/RUN/follow  | `ResumeRequest`, and `followBots` → the record of the followed run |
+ * | POST /api/runs/RUN/stop    | `{}` → the record of the run |
  *
  * `task-wire.ts` has the routes of one task, and `plan-wire.ts` those that plan a goal.
  *
@@ -33,6 +35,7 @@
  */
 
 import type { GoalJson, TaskRole } from '../tasks/goal/goal.ts';
+import type { FollowStatus } from '../tasks/run/follow.ts';
 import type { GoalSection } from '../views/goal-report.ts';
 
 /** `manifest.json` in the build directory of the page. The server serves only these files. */
@@ -98,7 +101,7 @@ export interface Card {
   readonly changes: number;
 }
 
-export type RunAction = 'resume' | 'cancel' | 'land';
+export type RunAction = 'resume' | 'cancel' | 'land' | 'follow' | 'stop';
 
 type Cost = Pick<Card, 'costIsPartial' | 'costUsd' | 'tokens'>;
 
@@ -136,6 +139,8 @@ export interface RunEntry extends Cost {
     readonly error: string | null;
     readonly setup?: string;
   } | null;
+  /** Absent unless its pull request has been followed. */
+  readonly follow?: FollowStatus;
 }
 
 /** The limits of a run, which are null if it has none, and the usage that counts against them. */

@@ -117,8 +117,8 @@ async function submit(source: Source, options: ImportOptions, stop: AbortControl
     if (json) return;
     printLines([...(dryRun ? planLines(result.plan, tableOptions()) : []), ...summaryLines(result, options)]);
   };
-  const follow = willFollow ? { signal: stop.signal, onProgress: json ? () => undefined : printLine } : undefined;
-  const request = { onImported, ...present({ dryRun, follow, prune, run }), ...keyOptionsOf(options) };
+  const writeBack = willFollow ? { signal: stop.signal, onProgress: json ? () => undefined : printLine } : undefined;
+  const request = { onImported, ...present({ dryRun, prune, run, writeBack }), ...keyOptionsOf(options) };
   const { followed, ...imported } = await importTasks(await submitContext(options), source, request).finally(() =>
     interrupts?.close(),
   );

@@ -9,15 +9,13 @@ import { detachOption } from './options.ts';
 export function withRunFlags(command: Command): Command {
   return command
     .addOption(detachOption('run in the background; the run outlives this terminal').conflicts('report'))
-    .addOption(notifyOption())
+    .addOption(notifyOption('when a task needs review, an account is paused or the run ends'))
     .option('--keep', "keep the run's data directory after it finishes")
     .option('--report <file>', 'write an HTML report with the timeline, costs and changes');
 }
 
-function notifyOption(): Option {
-  const description =
-    'notify "desktop" or a webhook URL when a task needs review, an account is paused or the run ends';
-  return new Option('--notify <target>', description).argParser((text) => {
+export function notifyOption(occasions: string): Option {
+  return new Option('--notify <target>', `notify "desktop" or a webhook URL ${occasions}`).argParser((text) => {
     if (isNotifyTarget(text)) return text;
     throw new InvalidArgumentError('expected "desktop", or an http:// or https:// URL without credentials');
   });

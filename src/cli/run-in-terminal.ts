@@ -10,16 +10,20 @@ import { executeRun } from '../runs/host/lifecycle.ts';
 import type { PlannedRun } from '../runs/host/plan.ts';
 import { failureOutputFile, hasSucceeded, type RunReport, reportJson } from '../runs/host/report.ts';
 import type { Review } from '../runs/host/start.ts';
+import { Project } from '../runs/project.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import { runFolders } from '../swarm/data-dir/discovery.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
 import { isUnfinished, keyOfRun, runFolderOf } from '../swarm/data-dir/run-folder.ts';
+import type { FollowStatus } from '../tasks/run/follow.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import { publicRun } from '../tasks/run/run.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
+import { followInTerminal } from './follow-in-terminal.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
 import { ownCommand } from './own-package.ts';
 import { clusterStatusOf, printLine, printResult, tableOptions } from './reach.ts';
+import { followEndLines } from './view/follow.ts';
 import { openRunDisplay } from './view/run-display.ts';
 import { reportLines } from './view/run-report.ts';
 import { detachedLines } from './view/runs.ts';
@@ -52,10 +56,28 @@ function runOptionsOf(flags: RunFlags, review?: Review): RunOptions {
 export async function startRun(run: PlannedRun, invocation: Invocation, review?: Review): Promise<void> {
   const { context, flags } = invocation;
   const options = runOptionsOf(flags, review);
-  if (!flags.detach) return hostInTerminal(run, invocation, (host) => executeRun(run, options, host, context));
+  if (!flags.detach) {
+    const report = await hostInTerminal(run, invocation, (host) => executeRun(run, options, host, context));
+    return report.toFollow && followAfter(report, invocation);
+  }
   const started = await detachRun(run, options, context);
   const verb = run.resumedIn === undefined ? 'started' : 'resumed';
   printResult(flags, publicRun(started), () => detachedLines(started, { command: ownCommand(), verb }));
+}
+
+/** With `--json`, the one report comes when following has ended. */
+async function followAfter(report: RunReport, { context, flags }: Invocation): Promise<void> {
+  const { followPullRequest, runToFollow } = await import('../runs/follow/start.ts');
+  let follow: FollowStatus | undefined;
+  try {
+    const run = await runToFollow(await new Project(context).run(report.run.key));
+    follow = await followInTerminal((host) => followPullRequest(run, report.toFollow ?? {}, host), flags);
+  } finally {
+    const next = [`to follow the pull request: ${ownCommand()} runs follow ${report.run.id}`];
+    printResult(flags, reportJson({ ...report, run: { ...report.run, ...present({ follow }) } }), () =>
+      follow === undefined ? next : followEndLines(report.run.id, follow, ownCommand()),
+    );
+  }
 }
 
 /** `run --resume` picks the latest stopped run, so the run is named if the project has another unfinished one. */
@@ -69,7 +91,7 @@ export async function hostInTerminal(
   run: PlannedRun,
   invocation: Invocation,
   execute: (host: RunHost) => Promise<RunReport>,
-): Promise<void> {
+): Promise<RunReport> {
   let swarm: SwarmFolder | undefined;
   let runId = run.name;
   const display = openRunDisplay({
@@ -96,6 +118,7 @@ export async function hostInTerminal(
     const report = await execute({ signal: interrupts.signal, haltSignal: halt.signal, onEvent });
     await printReport(report, invocation);
     if (!hasSucceeded(report)) process.exitCode = EXIT.failed;
+    return report;
   } finally {
     display.close();
     interrupts.close();
@@ -106,7 +129,8 @@ async function printReport(report: RunReport, { context, flags }: Invocation): P
   const { file, id, key } = report.run;
   const outputFile = (taskId: string): string => failureOutputFile(runFolderOf(context.project, key), taskId);
   const options = { resume: resumeCommand(report.run, context), outputFile, ...tableOptions() };
-  printResult(flags, reportJson(report), () => ['', ...reportLines(report, options)]);
+  if (!(flags.json && report.toFollow))
+    printResult(flags, reportJson(report), () => ['', ...reportLines(report, options)]);
   if (flags.report === undefined) return;
   const { runPage } = await import('./view/run-page.ts');
   const path = resolve(flags.report);

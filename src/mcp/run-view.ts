@@ -3,11 +3,13 @@
 import { present } from '../protocol/present.ts';
 import { asData, clip, shortened } from '../protocol/text.ts';
 import { isGoalOpen } from '../tasks/goal/goal.ts';
+import { type FollowStatus, isPullRequestOpen } from '../tasks/run/follow.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import { choicesOf, waitsForPerson } from '../tasks/task/decision.ts';
 import { isSettled, type TaskJson } from '../tasks/task/task.ts';
 import { costText, isNothing } from '../tasks/task/usage.ts';
 import { evidenceLines } from '../views/evidence-text.ts';
+import { followSummary } from '../views/follow.ts';
 import { interruptionLines, runCountsText, shownQueue } from '../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../views/queue-text.ts';
 import { remainingBranch, setupLines } from '../views/run-result.ts';
@@ -21,6 +23,7 @@ const MAX_RUNS = 20;
 const MAX_TASKS = 40;
 const MAX_OUTPUT_CHARS = 600;
 const MAX_SUMMARY_CHARS = 400;
+const MAX_FOLLOW_ROWS = 10;
 const MAX_EVIDENCE_LINES = 4;
 const MAX_EVIDENCE_CHARS = 200;
 
@@ -55,12 +58,14 @@ export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, wa
   const changed = after === undefined ? undefined : shown.filter(isChanged).map(({ id }) => `${run.id}/${id}`);
   const next = nextStep(run, { cursor, pending: shown.find(needsReview) });
   const goal = goalView(run, tasks);
+  const follow = run.follow && followRow(run.follow);
   const queue = [shownQueue(run)].find(isQueueNotable);
   const more = tasks.length > rows.length ? `and ${tasks.length - rows.length} more tasks; see task_list` : undefined;
   const lines = [
     ...(goal?.lines ?? []),
     headOf(run),
     ...(queue === undefined ? [] : [queueText(queue)]),
+    ...(follow === undefined ? [] : [`Pull request: ${asData(follow)}`]),
     ...(changed?.length ? [`Changed since ${after}: ${changed.join(', ')}`] : []),
     ...shown.map((task) => {
       const { taskId, state: _state, phase: _phase, interrupted: _interrupted, ...rest } = rowFor(task);
@@ -73,7 +78,7 @@ export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, wa
   const data = {
     ...present({ goal: goal?.data }),
     ...rowOf(run),
-    ...present({ queue: queue && queueRow(queue), changed, more, timing }),
+    ...present({ queue: queue && queueRow(queue), follow, changed, more, timing }),
     tasks: rows,
     cursor,
     next,
@@ -100,12 +105,26 @@ function rowOf(run: RunJson) {
   return {
     run: id,
     state,
-    ...present({ reason, goalStatus: run.goal?.status }),
+    ...present({ reason, goalStatus: run.goal?.status, followState: run.follow?.state }),
     file,
     counts: runCountsText({ counts, state }),
     cost,
     branch: remainingBranch(run),
     result,
+  };
+}
+
+/** Lists only the most urgent checks and comments. */
+function followRow({ checks, comments, ...status }: FollowStatus) {
+  const first = <Items extends { readonly items: readonly unknown[] }>(all: Items) => ({
+    ...all,
+    items: all.items.slice(0, MAX_FOLLOW_ROWS),
+  });
+  return {
+    summary: followSummary({ ...status, checks, comments }),
+    ...status,
+    checks: first(checks),
+    comments: first(comments),
   };
 }
 
@@ -180,6 +199,11 @@ function afterFinish(run: RunJson): string {
   const isDelivered = branch === null || result?.pullRequest != null;
   if (isGoalOpen(run.goal)) {
     return `${OPEN_GOAL}.${isDelivered ? '' : ` Only the user may land ${branch}, with "raft-manager land ${id}".`}`;
+  }
+  if (run.follow?.state === 'following')
+    return 'Report the results. The pull request is followed without this session.';
+  if (run.follow !== undefined && isPullRequestOpen(run.follow)) {
+    return `Report why the pull request is no longer followed. If the user wants to continue, call run_update with run "${id}" and action "follow".`;
   }
   if (isDelivered) return 'Report the results.';
   const land = `If the user wants it merged, call run_land with run "${id}".`;

@@ -15,6 +15,7 @@ export interface UnattendedKeys {
   readonly attachments?: string;
   /** Empty for a goal with only a title or assumptions. */
   readonly criteria?: readonly unknown[];
+  readonly follow?: boolean;
   readonly hardBudget?: boolean;
   readonly review?: ReviewSpec;
   readonly setupInputs?: readonly string[] | false;
@@ -25,11 +26,13 @@ export interface UnattendedKeys {
 export function unattendedKeyOf({
   attachments,
   criteria,
+  follow,
   hardBudget,
   review,
   setupInputs,
   stallMs,
 }: UnattendedKeys = {}): string | undefined {
+  if (follow) return 'follow';
   if (hardBudget !== undefined) return 'hardBudget';
   if (criteria !== undefined) return criteria.length > 0 ? 'criteria' : 'title` or `assumptions';
   if (attachments !== undefined) return 'attachments';

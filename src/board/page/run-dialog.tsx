@@ -30,12 +30,24 @@ export const RUN_DIALOGS: Readonly<Record<RunChoice, Readonly<Record<'busy' | 'e
     busy: 'Pushing the result and opening the pull request…',
     effect: 'Its result branch is pushed, and gh opens a pull request for it. No local branch changes.',
   },
+  follow: {
+    name: 'Follow pull request',
+    busy: 'Reading the pull request…',
+    effect:
+      'Until it is merged or closed, agents repair its checks and conflicts, and reply to its comments in your name. That continues without the board.',
+  },
+  stop: {
+    name: 'Stop following',
+    busy: 'Stopping…',
+    effect: 'The pull request stays as it is. A repair that is under way continues when you follow it again.',
+  },
 };
 
 export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry }): JSX.Element {
   const { busy, effect, name } = RUN_DIALOGS[action];
   const { error, isBusy, submit } = useSubmission();
-  const { maxCostUsd = null, maxTokens = null } = action === 'resume' ? (foot.peek()?.budget ?? {}) : {};
+  const { maxCostUsd = null, maxTokens = null } =
+    action === 'resume' || action === 'follow' ? (foot.peek()?.budget ?? {}) : {};
   const into = useSignal(run.into ?? '');
   const budgetUsd = useSignal(String(maxCostUsd));
   const budgetTokens = useSignal(String(maxTokens));
@@ -44,10 +56,13 @@ export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry })
       const target = into.value.trim();
       return changeRun(run, 'land', { pr: action === 'pr', ...(target !== '' && { into: target }) });
     }
-    if (action === 'cancel') return changeRun(run, action, {});
-    return resume(run, {
-      ...(maxCostUsd !== null && { budgetUsd: limitOf(budgetUsd.value) }),
-      ...(maxTokens !== null && { budgetTokens: limitOf(budgetTokens.value) }),
+    if (action === 'cancel' || action === 'stop') return changeRun(run, action, {});
+    // The fields have the limits of the run, and its follower may have higher ones.
+    const isSent = (limit: number | null, text: string): boolean =>
+      limit !== null && (action === 'resume' || text !== String(limit));
+    return resume(run, action, {
+      ...(isSent(maxCostUsd, budgetUsd.value) && { budgetUsd: limitOf(budgetUsd.value) }),
+      ...(isSent(maxTokens, budgetTokens.value) && { budgetTokens: limitOf(budgetTokens.value) }),
     });
   };
   return (
@@ -97,10 +112,10 @@ function limitOf(text: string): number | null {
 }
 
 /** @throws RequestError */
-async function resume({ id }: RunEntry, body: ResumeRequest): Promise<void> {
+async function resume({ id }: RunEntry, action: 'resume' | 'follow', body: ResumeRequest): Promise<void> {
   const name = nameOf(id);
-  const { warnings = [] } = await request<{ warnings?: readonly string[] }>(runPath('/resume', name), { body });
-  const done = `Resumed: ${name}`;
+  const { warnings = [] } = await request<{ warnings?: readonly string[] }>(runPath(`/${action}`, name), { body });
+  const done = `${action === 'resume' ? 'Resumed' : 'Following'}: ${name}`;
   if (warnings.length === 0) showSuccess(done);
   else notice.value = { text: [done, ...warnings].join('\n'), kind: 'warning' };
 }

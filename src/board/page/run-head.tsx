@@ -7,6 +7,7 @@ import type { Budget, RunEntry } from '../wire.ts';
 import { Fold, Verbatim } from './fold.tsx';
 import { amount, capitalized, clock, cost, dollars, duration, visible } from './format.ts';
 import { GoalList } from './goal.tsx';
+import { FollowedPullRequest } from './pull-request.tsx';
 import { useFetch } from './requests.ts';
 import { RUN_DIALOGS } from './run-dialog.tsx';
 import { cards, currentRun, dialog, foot, nameOf, now, opened, type RunChoice, setPaused } from './state.ts';
@@ -43,6 +44,7 @@ export function RunHead(): JSX.Element | null {
           </Figure>
         )}
       </dl>
+      {run.follow !== undefined && <FollowedPullRequest status={run.follow} />}
       {run.id !== null && (
         <Fold name="Critical path">
           <CriticalPath run={run} />
@@ -109,7 +111,7 @@ function Actions({ isPaused, run }: { run: RunEntry; isPaused: boolean }): JSX.E
         <button
           type="button"
           key={action}
-          class={action === 'resume' || (action === 'land' && choices.length > 1) ? 'primary' : undefined}
+          class={action === 'resume' || (action === 'land' && choices.includes('pr')) ? 'primary' : undefined}
           onClick={() => {
             dialog.value = { kind: 'run', action, run };
           }}

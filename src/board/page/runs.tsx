@@ -1,6 +1,8 @@
 /** The list of runs, and the banner for other runs that need review. */
+
 import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
+import { followStateText } from '../../views/follow.ts';
 import type { RunEntry } from '../wire.ts';
 import { clock, cost, visible } from './format.ts';
 import { closeDialog, Modal } from './modal.tsx';
@@ -63,9 +65,10 @@ function RunRow({ run }: { run: RunEntry }): JSX.Element {
   );
 }
 
-function outcomeOf({ actions, needsReview, result }: RunEntry): string {
+function outcomeOf({ actions, follow, needsReview, result }: RunEntry): string {
   if (needsReview > 0) return `${needsReview} to review`;
   if (result?.into != null) return `landed on ${result.into}`;
+  if (follow !== undefined) return `pull request ${followStateText(follow)}`;
   if (result?.pullRequest != null) return 'pull request opened';
   return actions.includes('land') ? 'not landed' : '';
 }

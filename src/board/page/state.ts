@@ -395,12 +395,16 @@ export async function add(task: NewTask): Promise<void> {
 }
 
 /** @throws RequestError */
-export async function changeRun({ id }: RunEntry, action: 'cancel' | 'land', body: LandRequest): Promise<void> {
+export async function changeRun(
+  { id }: RunEntry,
+  action: 'cancel' | 'land' | 'stop',
+  body: LandRequest,
+): Promise<void> {
   const name = nameOf(id);
   const result = await request<Landed>(runPath(`/${action}`, name), { body });
   // The outcome of a landing stays, because it may contain the URL of a pull request.
   if (action === 'land') notice.value = { text: result.lines.join('\n'), kind: 'success' };
-  else showSuccess(`Cancelled: ${name}`);
+  else showSuccess(`${action === 'stop' ? 'Stopped' : 'Cancelled'}: ${name}`);
 }
 
 function put(card: Card): void {

@@ -1,11 +1,16 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
-import { type HostRequest, hostDetached } from '../../runs/host/detach.ts';
+import { detachFollower, followDetached, type HostRequest, hostDetached } from '../../runs/host/detach.ts';
+import { Project } from '../../runs/project.ts';
+import { followInTerminal } from '../follow-in-terminal.ts';
+import { ownCommand } from '../own-package.ts';
+import { printLine } from '../reach.ts';
 import { runContext } from '../run-context.ts';
 import { hostInTerminal } from '../run-in-terminal.ts';
+import { followEndLines } from '../view/follow.ts';
 
-/** Hosts a detached run. Its output goes to `host.log` in the run's directory. */
+/** Hosts a detached run, or follows its pull request. Its output goes to `host.log` in the run's directory. */
 export function defineRunHost(command: Command): void {
   command.action(async () => {
     if (process.send === undefined) throw new SwarmError('BAD_INPUT', 'use "raft-manager run --detach" instead');
@@ -14,6 +19,16 @@ export function defineRunHost(command: Command): void {
       stream.removeAllListeners('error').on('error', () => undefined);
     const [request] = (await once(process, 'message')) as [HostRequest];
     const context = { ...(await runContext({ dir: request.dir })), cwd: request.cwd };
-    await hostInTerminal(request.run, { context, flags: {} }, (host) => hostDetached(request, host, context));
+    if ('follow' in request) {
+      const run = await new Project(context).run(request.key);
+      const status = await followInTerminal((host) => followDetached(run, request.follow, host), {});
+      for (const line of followEndLines(run.record.id, status, ownCommand())) printLine(line);
+      return;
+    }
+    const { run, toFollow } = await hostInTerminal(request.run, { context, flags: {} }, (host) =>
+      hostDetached(request, host, context),
+    );
+    // In a new process, because the directory of the run is removed, and with it the file of this one's output.
+    if (toFollow !== undefined) await detachFollower(await new Project(context).run(run.key), toFollow);
   });
 }

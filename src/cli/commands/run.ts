@@ -69,6 +69,7 @@ const WITH_RESUME: readonly string[] = [
   'budgetTokens',
   'budgetUsd',
   'compactEtcd',
+  'follow',
   'hardBudget',
   'outageLimitMs',
   'pr',

@@ -20,10 +20,11 @@ import { type RunFlags, startRun } from '../run-in-terminal.ts';
 import { claimantName } from '../task-requests.ts';
 import { historyLines, runTable } from '../view/runs.ts';
 import { prePushOption } from '../worktree-options.ts';
+import { followCommand } from './runs-follow.ts';
 
 const RUN = 'run id, or a unique prefix';
 
-/** Lists, shows, watches, resumes, cancels, lands and deletes runs. */
+/** Lists, shows, watches, resumes, follows, cancels, lands and deletes runs. */
 export function defineRuns(runs: Command): void {
   runs.addCommand(listCommand(), { isDefault: true });
   const commands = [
@@ -32,12 +33,13 @@ export function defineRuns(runs: Command): void {
       .argument('[run]', `${RUN} (default: the latest run)`)
       .action(showRun),
     withReach(new Command('watch'), 'raft-manager runs watch')
-      .description('follow a run until it stops (exit code 1 unless all tasks completed)')
+      .description('show the progress of a run until it stops (exit code 1 unless all tasks completed)')
       .argument('[run]', `${RUN} (default: the only running run, or the latest if none is running)`)
       .action(async (name: string | undefined, options: ReachOptions) =>
         (await import('./task-watch.ts')).watchRun(name, options),
       ),
     resumeCommand(),
+    followCommand(),
     withReach(new Command('cancel'), 'raft-manager runs cancel plan-1226-0605')
       .description('cancel the unfinished tasks of a run and stop its workers; merged work stays on its branch')
       .argument('[run]', `${RUN} (default: the only unfinished run)`)
@@ -89,7 +91,7 @@ function resumeCommand(): Command {
     .option('--no-pr', 'open no pull request, even if a file asks for one')
     .addOption(prePushOption())
     .action(resumeRun);
-  withKeyFlags(command, ['outageLimit']);
+  withKeyFlags(command, ['follow', 'outageLimit']);
   for (const option of [...budgetOptions(), compactOption()]) command.addOption(option);
   return withReach(command, 'raft-manager runs resume plan-1226-0605 --detach --budget-usd 20');
 }
@@ -178,7 +180,7 @@ async function deleteAction(name: string, options: ReachOptions): Promise<void> 
   printResult(options, publicRun(run), () => [`run ${run.id} is deleted`, ...remainsOf(run)]);
 }
 
-function remainsOf({ branch, id, result }: RunJson): readonly string[] {
-  if (branch === null || result?.into != null) return [];
+function remainsOf({ branch, follow, id, result }: RunJson): readonly string[] {
+  if (branch === null || result?.into != null || follow?.state === 'merged') return [];
   return [`its branches and worktrees stay; to remove them: ${ownCommand()} worktrees clean --run ${id} --force`];
 }

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import { stopProject, stopRun } from '../../runs/act/stop.ts';
 import { publicRun } from '../../tasks/run/run.ts';
+import { followStateText } from '../../views/follow.ts';
 import { interruptionLine } from '../../views/interruption.ts';
 import { type ReachOptions, withReach } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
@@ -17,7 +18,8 @@ export function defineStop(command: Command): void {
       'after',
       `
 As with Ctrl-C, running tasks get 5 seconds to finish, and all work is kept.
-"runs resume" continues a stopped run; "runs cancel" ends it permanently.`,
+"runs resume" continues a stopped run; "runs cancel" ends it permanently.
+For a run whose pull request is followed, this stops following.`,
     );
   withReach(command, 'raft-manager stop', 'raft-manager stop --all').action(stop);
 }
@@ -27,7 +29,9 @@ async function stop(name: string | undefined, options: ReachOptions & { readonly
   const project = readProject(options);
   const { down, runs } = options.all ? await stopProject(project) : await stopRun(await project.runFor('stop', name));
   const lines = runs.map((run) =>
-    run.state === 'interrupted' ? interruptionLine(run, ownCommand()) : `run ${run.id}: ${run.state}`,
+    run.state === 'interrupted'
+      ? interruptionLine(run, ownCommand())
+      : `run ${run.id}: ${run.state}${run.follow === undefined ? '' : `; pull request: ${followStateText(run.follow)}`}`,
   );
   if (down) lines.push(`the background swarm is stopped; start it again with "${ownCommand()} up"`);
   printResult(options, { runs: runs.map(publicRun), down }, lines.join('\n') || 'nothing is running');

@@ -24,7 +24,13 @@ export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEn
     ['sandbox', await sandboxText(run, environment)],
     ['budget', limits.join(', ') || 'none; --budget-usd sets one'],
     targetSetting({ ...run, pr: worktrees?.pullRequest !== undefined }),
+    ...(run.settings.follow ? [['follow', followText(run)] as const] : []),
   ];
+}
+
+function followText({ settings: { followBots = [] } }: PlannedRun): string {
+  const authors = ['writers', ...followBots].join(', ');
+  return `agents repair it and reply in your name until it is merged, to feedback of ${authors}`;
 }
 
 function testerSettings({ goal }: PlannedRun): readonly Setting[] {

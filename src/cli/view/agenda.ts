@@ -1,9 +1,11 @@
 /** The start of `status`: the runs, what needs the user, and the next command. */
+
 import { clip } from '../../protocol/text.ts';
 import type { Agenda } from '../../runs/read/agenda.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { isGoalOpen } from '../../tasks/goal/goal.ts';
 import { awaitsLanding, type RunJson } from '../../tasks/run/run.ts';
+import { followNeedsUser, followSummary } from '../../views/follow.ts';
 import { goalHeadline } from '../../views/goal-report.ts';
 import { interruptionLine, resumeArguments } from '../../views/interruption.ts';
 import { checkHints } from './goal.ts';
@@ -49,10 +51,14 @@ export function agendaLines(
 }
 
 function needOf(run: RunJson, command: string): Need | undefined {
-  const { goal, id, paused, result, state } = run;
+  const { follow, goal, id, paused, result, state } = run;
   if (state === 'interrupted') return { text: interruptionLine(run, command), next: resumeArguments(run) };
   if (state === 'running' && paused !== null) {
     return { text: `run ${id} is paused: ${paused}`, next: `swarm resume --run ${id}` };
+  }
+  if (follow !== undefined && (follow.state === 'stopped' || followNeedsUser(follow))) {
+    const text = `the pull request of run ${id}: ${followSummary(follow)}`;
+    return { text, next: `runs ${follow.state === 'stopped' ? 'follow' : 'show'} ${id}` };
   }
   if (!awaitsLanding(run)) return undefined;
   if (isGoalOpen(goal)) return { text: `run ${id} did not land: ${goalHeadline(goal)}`, next: `runs show ${id}` };

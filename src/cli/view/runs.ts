@@ -8,8 +8,10 @@ import { finalStateText } from '../../runs/host/report.ts';
 import { lastPlainLine, plain } from '../../shell/plain-text.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { isGoalOpen } from '../../tasks/goal/goal.ts';
+import { isPullRequestOpen } from '../../tasks/run/follow.ts';
 import { hasEnded, type RunJson, type RunState } from '../../tasks/run/run.ts';
 import { isNothing } from '../../tasks/task/usage.ts';
+import { followStateText } from '../../views/follow.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../views/history.ts';
 import { resumeArguments, runCountsText, shownQueue } from '../../views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '../../views/queue-text.ts';
@@ -17,6 +19,7 @@ import { isResultEmpty, remainingBranch, setupLines } from '../../views/run-resu
 import { timingLines } from '../../views/timing.ts';
 import { costCell } from './costs.ts';
 import { evidenceSummaryLines } from './evidence.ts';
+import { followLines } from './follow.ts';
 import { checkSteps, goalLines } from './goal.ts';
 import { queueLines } from './queue.ts';
 import { limitsText, usageWords } from './status.ts';
@@ -69,8 +72,9 @@ function resultAndGoal(run: RunJson): string {
 }
 
 function resultText(run: RunJson): string {
-  const { branch, result, state } = run;
+  const { branch, follow, result, state } = run;
   if (result?.into != null) return `merged into ${result.into}`;
+  if (follow !== undefined) return `${followStateText(follow)}: ${follow.url}`;
   if (result?.pullRequest != null) return result.pullRequest;
   if (isResultEmpty(run)) return 'no changes';
   return branch !== null && hasEnded(state) ? 'not landed' : '-';
@@ -88,6 +92,7 @@ export function historyLines({ run, tasks, timing }: RunHistory, options: RunVie
     ...facts,
     ...setupLines(run.result),
     ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
+    ...followLines(run.follow),
     ...section('evidence', evidenceSummaryLines(tasks)),
     ...(isQueueNotable(queue) ? queueLines(queue) : []),
     ...section('critical path', timing == null ? [] : timingLines(timing)),
@@ -153,12 +158,17 @@ function taskColumns({ branch, state: runState }: RunJson): readonly Column<Task
 /** A purpose, and the arguments of the command for it. */
 type Step = readonly [string, string];
 
-function nextSteps({ budget, counts, goal, id, paused, result, state }: RunJson, hasWork: boolean): readonly Step[] {
+function nextSteps(
+  { budget, counts, follow, goal, id, paused, result, state }: RunJson,
+  hasWork: boolean,
+): readonly Step[] {
   const review: readonly Step[] = counts.parked + counts.failed === 0 ? [] : [['review', `review --run ${id}`]];
   if (state === 'running') {
     const unpause: readonly Step[] = paused === null ? [] : [['continue', `swarm resume --run ${id}`]];
-    return [...unpause, ...review, ['follow', `runs watch ${id}`], ['stop', `stop ${id}`]];
+    return [...unpause, ...review, ['watch', `runs watch ${id}`], ['stop', `stop ${id}`]];
   }
+  if (follow?.state === 'following') return [['stop following', `stop ${id}`]];
+  if (follow !== undefined) return isPullRequestOpen(follow) ? [['follow', `runs follow ${id}`]] : [];
   if (hasEnded(state)) {
     const land: Step = [isGoalOpen(goal) ? 'land anyway' : 'land', `land ${id}`];
     return hasWork && result?.into == null && result?.pullRequest == null ? [land] : [];
@@ -181,7 +191,7 @@ export function detachedLines(
 ): readonly string[] {
   const steps: readonly Step[] = [
     ['inspect', `runs show ${id}`],
-    ['follow', `runs watch ${id}`],
+    ['watch', `runs watch ${id}`],
     ['stop', `stop ${id}`],
   ];
   return [

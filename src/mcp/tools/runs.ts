@@ -116,14 +116,15 @@ export const runControlTools: readonly Tool[] = [
   }),
   defineTool({
     name: 'run_update',
-    title: 'Resume or cancel a run',
-    description: 'Resume a stopped run and retry its failed and parked tasks, or cancel a run.',
+    title: 'Resume, cancel or follow a run',
+    description:
+      'Resume a stopped run and retry its failed and parked tasks, cancel a run, or follow its pull request: repair and answer it until merged.',
     annotations: STARTS_WORK,
-    input: z.strictObject({ run: z.string(), action: z.enum(['resume', 'cancel']) }),
+    input: z.strictObject({ run: z.string(), action: z.enum(['resume', 'cancel', 'follow']) }),
     output: runOutput,
     async run({ action, run }, call) {
       const { delegated, project, warnings } = await call.session.runs();
-      const { key } = await (action === 'resume' ? delegated.resume(run) : delegated.cancel(run));
+      const { key } = await delegated[action](run);
       return showRun(project, key, { call, warnings });
     },
   }),

@@ -20,14 +20,14 @@ const MAX_LISTED = 10;
 export async function cleanRuns(
   context: ReadContext,
   repository: string,
-  { force = false, run: name }: Omit<CleanOptions, 'active' | 'resumable' | 'unfinished'>,
+  { force = false, run: name, ...options }: Omit<CleanOptions, 'active' | 'resumable' | 'unfinished'>,
 ): Promise<Cleaned> {
   const { active, resumable, runs, unfinished } = await readRuns(new Catalog(context));
   const run = name === undefined ? undefined : resolveName(name, runs, await runsWithLeftovers(repository));
   if (force && run !== name) {
     throw new SwarmError('BAD_INPUT', `--force discards unmerged work and requires the full name: --run ${run}`);
   }
-  return cleanWorktrees(repository, { active, force, resumable, run, unfinished });
+  return cleanWorktrees(repository, { ...options, active, force, resumable, run, unfinished });
 }
 
 interface RunsInLogs extends Required<Pick<CleanOptions, 'active' | 'resumable' | 'unfinished'>> {

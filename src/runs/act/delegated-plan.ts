@@ -64,7 +64,7 @@ export function sourceOf(
   const isCoding =
     tasks.some(({ run }) => run === undefined) ||
     (plan.verify ?? plan.setup ?? plan.into ?? plan.history ?? plan.batch) !== undefined ||
-    Boolean(plan.review || criteria?.length);
+    Boolean(plan.review || plan.pr || plan.follow || criteria?.length);
   const defaults = isCoding && project?.workspace !== 'worktree' ? ({ workspace: 'worktree' } as const) : {};
   const named = tasks.map((task, at) => ({ id: `task-${at + 1}`, ...task }));
   // Its errors name the task, where those of a plan would name a position in text that the model has not seen.

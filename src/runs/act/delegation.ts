@@ -11,7 +11,7 @@ import type { UsageLimits } from '../../tasks/task/usage.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import { checkGoalWithin, checkLandingWithin, checkRunWithin, checkTasksWithin } from '../config/restrictions.ts';
 import type { RunContext } from '../context.ts';
-import { detachRun, UNATTENDED } from '../host/detach.ts';
+import { detachFollower, detachRun, UNATTENDED } from '../host/detach.ts';
 import { type PlannedRun, planRun } from '../host/plan.ts';
 import { planResume } from '../host/resume.ts';
 import { settingsOf } from '../host/settings.ts';
@@ -134,6 +134,15 @@ export class DelegatedRuns {
     });
   }
 
+  /** Follows the pull request of a run, detached. The repairs share the swarm's budget. */
+  async follow(name: string): Promise<RunJson> {
+    const run = await this.#project.run(name);
+    const overview = await this.#checkSwarm();
+    checkBudgetLeft('the swarm', overview);
+    checkSharedBudget(overview);
+    return detachFollower(run, { sharesBudget: true });
+  }
+
   async cancel(name: string): Promise<RunJson> {
     return cancelRun(await this.#project.run(name), this.#delegate.names[0]);
   }
@@ -199,10 +208,12 @@ function checkGoalSettled({ goal, id, state }: RunJson): void {
 }
 
 function checkWithinProject({ goal, hardBudget, settings, tasks }: PlannedRun, budget: UsageLimits): void {
-  const { besides, defaults, roster, startKeys } = settings;
+  const { besides, defaults, roster, startKeys, worktrees } = settings;
   const { project = {} } = besides;
   const options = present({ agents: roster.nodes.length, budgetUsd: budget.maxCostMicros ?? undefined, hardBudget });
-  checkRunWithin(project, { ...defaults, ...startKeys, ...options });
+  // The option takes precedence over both files.
+  const pr = worktrees && { pr: worktrees.pullRequest !== undefined };
+  checkRunWithin(project, { ...defaults, ...startKeys, ...options, ...pr });
   checkTasksWithin(project, tasks);
   checkGoalWithin(besides, goal);
 }

@@ -15,11 +15,11 @@ export interface Stopped {
   readonly down: boolean;
 }
 
-/** Has no effect on a run that is not running. @throws SwarmError TIMEOUT; WRONG_STATE if it is hosted elsewhere. */
+/** Also stops following its pull request, and otherwise has no effect on a run that is not running. @throws SwarmError TIMEOUT; WRONG_STATE if it is hosted elsewhere. */
 export async function stopRun(run: NamedRun): Promise<Stopped> {
   await stopHost(runFolderOf(run.context.project, run.record.key));
   const record = await run.refresh();
-  if (record.state !== 'running') return { runs: [record], down: false };
+  if (record.state !== 'running' && record.follow?.state !== 'following') return { runs: [record], down: false };
   throw new SwarmError('WRONG_STATE', `run ${record.id} is still running: it was resumed, or another machine hosts it`);
 }
 

@@ -81,6 +81,10 @@ export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
     hardBudget: project.hardBudget === true && keys.hardBudget !== true,
     pr: project.pr === true && keys.pr === false,
   };
+  if (keys.followBots?.some((login) => !project.followBots?.includes(login))) {
+    const message = `the run lists \`followBots\` that ${PROJECT_FILE_NAME} does not, which only the user may do; omit the key, or ask the user to use the command line`;
+    throw new SwarmError('BAD_INPUT', message);
+  }
   rejectLoosened(rules, 'the run');
 }
 

@@ -21,7 +21,7 @@ export async function projectKeysForRun(context: RunContext): Promise<ProjectKey
   const parent = runs.find(({ run }) => run.id === parentId);
   const settings = parent && settingsOf(context.project, parent.run);
   if (settings !== undefined && repositoryOf(settings.roster.workspace) === repositoryOf(context.cwd)) {
-    const { into: _into, pr: _pr, ...keys } = settings.besides.project ?? {};
+    const { into: _into, pr: _pr, follow: _follow, ...keys } = settings.besides.project ?? {};
     return settings.besides.project && keys;
   }
   const file = await loadProjectFile(context);
@@ -46,7 +46,7 @@ export function sourcesText(
     [file.origin.name, file.topLevel],
     [PROJECT_FILE_NAME, project],
   ] as const;
-  const replaced = new Set(options.noInto ? ['into', ...(options.pr ? [] : ['pr'])] : []);
+  const replaced = new Set(options.noInto ? ['into', ...(options.pr ? [] : ['pr', 'follow'])] : []);
   const parts = layers.flatMap(([source, keys]) => {
     const names = Object.keys(writeKeys(PROJECT_KEYS, keys)).filter((name) => !replaced.has(name));
     for (const name of names) if (name !== 'env' && name !== 'envFrom') replaced.add(name);

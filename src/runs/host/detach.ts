@@ -1,4 +1,5 @@
-/** Hosts a run in a process that outlives its caller. */
+/** Hosts a run, or follows its pull request, in a process that outlives its caller. */
+
 import { closeSync } from 'node:fs';
 import { withoutSession } from '../../executors/variables.ts';
 import { asSwarmError, type ErrorCode, type ErrorKind, SwarmError } from '../../protocol/errors.ts';
@@ -10,20 +11,27 @@ import { hostLogOf, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
 import { describeExit, openLog } from '../../swarm/hosting/child.ts';
 import { RAFT_MANAGER } from '../../swarm/hosting/own-program.ts';
+import type { FollowStatus } from '../../tasks/run/follow.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import type { Decision } from '../../tasks/task/decision.ts';
 import type { RunContext } from '../context.ts';
+import type { FollowHost, FollowOptions } from '../follow/start.ts';
 import { Catalog } from '../read/catalog.ts';
+import type { NamedRun } from '../run.ts';
 import type { RunEvent } from './events.ts';
 import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
 import type { PlannedRun } from './plan.ts';
 import type { RunReport } from './report.ts';
 
-/** What the caller sends to the detached process. */
-export interface HostRequest {
-  /** The state directory. */
-  readonly dir: string;
-  readonly cwd: string;
+/** What the caller sends to the detached process. `dir` is the state directory. */
+export type HostRequest = { readonly dir: string; readonly cwd: string } & (RunJob | FollowJob);
+
+interface FollowJob {
+  readonly key: string;
+  readonly follow: FollowOptions;
+}
+
+interface RunJob {
   readonly run: PlannedRun;
   readonly options: Omit<RunOptions, 'review'>;
   readonly review?: { readonly by: string; readonly decisions: readonly (readonly [string, Decision])[] };
@@ -53,22 +61,29 @@ export async function startUnattended(
 }
 
 /** Returns the run once its tasks are in the log. @throws SwarmError the error with which the host failed until then. */
-export async function detachRun(
-  run: PlannedRun,
-  { review, ...options }: RunOptions,
-  context: RunContext,
-): Promise<RunJson> {
+export function detachRun(run: PlannedRun, { review, ...options }: RunOptions, context: RunContext): Promise<RunJson> {
+  const sent = review && { by: review.by, decisions: [...review.decisions] };
+  return detach(run.key, { run, options, ...present({ review: sent }) }, context);
+}
+
+/** Returns the run once the log says that it is followed. @throws SwarmError as `followPullRequest` until then. */
+export async function detachFollower(run: NamedRun, follow: FollowOptions): Promise<RunJson> {
+  const { runToFollow } = await import('../follow/start.ts');
+  const { key } = (await runToFollow(run)).record;
+  return detach(key, { key, follow }, run.context);
+}
+
+async function detach(key: string, job: RunJob | FollowJob, context: RunContext): Promise<RunJson> {
   const { cwd, environment, project, warn } = context;
   prepareStateFolder(project.state);
-  const logFile = hostLogOf(runFolderOf(project, run.key));
+  const logFile = hostLogOf(runFolderOf(project, key));
   const log = openLog(logFile, 'a', (reason) => warn(`the run has no log file: ${reason}`));
   const spawned = spawnOwn(await loadSpawn(), [...RAFT_MANAGER, 'run-host'], log, withoutSession(environment));
   if (log !== 'ignore') closeSync(log);
   if (spawned.kind === 'failed')
     throw new SwarmError('STOPPED', `cannot start the run: ${(await spawned.error).message}`);
   const { child } = spawned;
-  const sent = review && { by: review.by, decisions: [...review.decisions] };
-  const request: HostRequest = { dir: project.state, cwd, run, options, ...present({ review: sent }) };
+  const request: HostRequest = { dir: project.state, cwd, ...job };
   const outcome = await new Promise<Exclude<HostMessage, { type: 'warning' }>>((resolve) => {
     child.on('message', (received) => {
       const message = received as HostMessage;
@@ -85,16 +100,11 @@ export async function detachRun(
   if (child.connected) child.disconnect();
   child.unref();
   if (outcome.type === 'failed') throw new SwarmError(outcome.code, outcome.message, {}, outcome.kind);
-  return (await new Catalog(context).run(run.key)).run;
+  return (await new Catalog(context).run(key)).run;
 }
 
 /** The detached side of `detachRun`. It reports to its parent until the run has started. */
-export async function hostDetached(
-  { options, review, run }: HostRequest,
-  host: RunHost,
-  context: RunContext,
-): Promise<RunReport> {
-  const report = (message: HostMessage): void => sendToParent(message);
+export function hostDetached({ options, review, run }: RunJob, host: RunHost, context: RunContext): Promise<RunReport> {
   const onEvent = (event: RunEvent): void => {
     if (event.type === 'warning') report(event);
     if (event.type === 'started') report({ type: 'started' });
@@ -102,11 +112,25 @@ export async function hostDetached(
   };
   const reviewed = review && { by: review.by, decisions: new Map(review.decisions) };
   const detached = { ...options, isAttended: false, withPatches: false, ...present({ review: reviewed }) };
-  try {
-    return await executeRun(run, detached, { ...host, onEvent }, context);
-  } catch (error) {
-    const { code, kind, message } = asSwarmError(error, 'STOPPED');
-    report({ type: 'failed', code, kind, message });
-    throw error;
-  }
+  return executeRun(run, detached, { ...host, onEvent }, context).catch(reportFailure);
+}
+
+/** The detached side of `detachFollower`. */
+export async function followDetached(run: NamedRun, options: FollowOptions, host: FollowHost): Promise<FollowStatus> {
+  const { followPullRequest } = await import('../follow/start.ts');
+  const onStatus = (status: FollowStatus): void => {
+    report({ type: 'started' });
+    host.onStatus(status);
+  };
+  return followPullRequest(run, options, { ...host, onStatus }).catch(reportFailure);
+}
+
+function report(message: HostMessage): void {
+  sendToParent(message);
+}
+
+function reportFailure(error: unknown): never {
+  const { code, kind, message } = asSwarmError(error, 'STOPPED');
+  report({ type: 'failed', code, kind, message });
+  throw error;
 }

@@ -1,4 +1,5 @@
 /** The options of a run that its file can supply. An option that the user gives takes precedence. */
+import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
@@ -24,7 +25,7 @@ export function workerOptionsIn(
  * @throws SwarmError BAD_INPUT if the variable has an invalid value.
  */
 export function notifyTargetIn(
-  { notify }: TaskFile,
+  { notify }: Pick<TaskFile, 'notify'>,
   { environment, warn }: Pick<RunContext, 'environment' | 'warn'>,
 ): string | undefined {
   if (!notify) return undefined;
@@ -45,10 +46,12 @@ const REMEDIES: Readonly<Record<keyof StartFields, string>> = {
   budgetTokens: 'resume with --budget-tokens',
   budgetUsd: 'resume with --budget-usd',
   pr: 'resume with --pr or --no-pr',
+  follow: 'resume with --follow or --no-follow',
+  followBots: 'pass --follow-bot to "raft-manager runs follow"',
 };
 
 /** A model may edit a task file and resume its run, so an edit cannot raise the budget or change the delivery. */
 export function ignoredEdits(atStart: StartFields, file: TaskFile): readonly string[] {
-  const edited = START_KEYS.filter((key) => atStart[key] !== file[key]);
+  const edited = START_KEYS.filter((key) => !isDeepStrictEqual(atStart[key], file[key]));
   return edited.map((key) => `ignoring the change of \`${key}\` in the task file; ${REMEDIES[key]}`);
 }

@@ -1,6 +1,6 @@
-/** The lock that makes a process the only one to host or land a run. */
+/** The lock that makes a process the only one to host, land or follow a run. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { isCode } from '../../protocol/errors.ts';
+import { isCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { lockRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
@@ -15,7 +15,7 @@ const POLL_MS: Millis = 100;
 /**
  * Takes the lock of a run that is not running, once its last host has exited. Returns the function that releases it.
  *
- * @throws SwarmError ALREADY_RUNNING if another process hosts the run; DATA_LOCKED after a minute.
+ * @throws SwarmError ALREADY_RUNNING if another process hosts or follows the run; DATA_LOCKED after a minute.
  */
 export async function takeRunLock(context: ReadContext, key: string): Promise<() => void> {
   prepareStateFolder(context.project.state);
@@ -29,5 +29,9 @@ export async function takeRunLock(context: ReadContext, key: string): Promise<()
     }
     const { run } = await new Catalog(context).run(key);
     if (run.state === 'running') throw stillRunning(run);
+    if (run.follow?.state === 'following') {
+      const message = `the pull request of run ${run.id} is being followed; to stop that: raft-manager stop ${run.id}`;
+      throw new SwarmError('ALREADY_RUNNING', message);
+    }
   }
 }

@@ -27,6 +27,7 @@ import type { ReviewSpec } from '../../tasks/task/evidence.ts';
 import { secretWarning } from '../../views/secrets.ts';
 import { projectKeysForRun, sourcesText } from '../config/run-defaults.ts';
 import type { RunContext } from '../context.ts';
+import { followSettings } from '../follow/options.ts';
 import { executorFor } from '../planning/executor-choice.ts';
 import { checkReviews, checkRoles, noReviewerWarning, testerWarnings } from '../submit/review-preflight.ts';
 import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
@@ -121,6 +122,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     outageLimitMs,
     startKeys: pickFields(START_KEYS, parsed),
     ...present({ isEmbedded, merging, worktrees }),
+    ...followSettings(taskFile, given, worktrees),
   };
   await checkReviews(taskFile.tasks, settings, environment);
   const goal = parsed.runGoal && (await checkRoles(parsed.runGoal, settings, environment));

@@ -33,6 +33,8 @@ export interface RunReport {
   readonly landing?: Landing;
   /** Present for a run in worktrees, on request. */
   readonly changes?: RunChanges;
+  /** Present if the caller is to follow the pull request now, with these options. */
+  readonly toFollow?: { readonly notify?: string };
 }
 
 export interface RunChanges {
@@ -83,7 +85,16 @@ export function outcomeOf(report: RunReport): string {
 
 /** The object that `run --json` prints. */
 export function reportJson(report: RunReport): unknown {
-  const { changes: _changes, durationMs, exhausted: budgetExhausted, landing, run, tasks, ...rest } = report;
+  const {
+    changes: _changes,
+    toFollow: _toFollow,
+    durationMs,
+    exhausted: budgetExhausted,
+    landing,
+    run,
+    tasks,
+    ...rest
+  } = report;
   const { completed, failed, cancelled, blocked, parked } = countStates(tasks);
   const summary = { completed, failed, cancelled, blocked, parked };
   const priced = tasks.map((task) => ({ ...task, costUsd: task.usage === null ? null : costUsdOf(task.usage) }));
@@ -91,7 +102,7 @@ export function reportJson(report: RunReport): unknown {
   return {
     run: run.id,
     state: run.state,
-    ...present({ reason: run.reason }),
+    ...present({ reason: run.reason, follow: run.follow }),
     goal: run.goal ?? null,
     concerns: openConcerns(tasks, run.goal),
     ...rest,

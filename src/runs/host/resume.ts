@@ -19,6 +19,7 @@ import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '../../tasks/task/sandbox.ts';
 import type { RunContext } from '../context.ts';
+import { withFollow } from '../follow/options.ts';
 import { Catalog, type RunEntry } from '../read/catalog.ts';
 import { checkReviews, checkRoles } from '../submit/review-preflight.ts';
 import { checkStrict, checkStrictKept } from '../submit/strict-checks.ts';
@@ -38,7 +39,7 @@ export interface ResumeChoice {
 /** The options of a run that can change when it is resumed. */
 export type ResumeOptions = Pick<
   PlanOptions,
-  'compactEtcd' | 'outageLimitMs' | 'pr' | 'prePush' | 'review' | 'sandbox' | 'sandboxHosts' | 'tester'
+  'compactEtcd' | 'follow' | 'outageLimitMs' | 'pr' | 'prePush' | 'review' | 'sandbox' | 'sandboxHosts' | 'tester'
 >;
 
 /**
@@ -55,7 +56,8 @@ export async function planResume(
   const { environment, project } = context;
   const { log, run } = await findStopped(new Catalog(context), which, context);
   const stored = withOutageLimit(withPrePush(settingsOf(project, run), options), options);
-  const settings = options.pr ? await withPullRequest(stored, run) : withoutPullRequest(stored, options);
+  const delivered = options.pr ? await withPullRequest(stored, run) : withoutPullRequest(stored, options);
+  const settings = withFollow(delivered, options);
   const { roster } = settings;
   const retentionMs = chooseRetention(options, { ...roster, isNew: false }, environment);
   const workforce = await workforceFor(run, settings, context);
@@ -240,6 +242,7 @@ function withoutPullRequest(settings: RunSettings, { pr }: ResumeOptions): RunSe
 async function withPullRequest(settings: RunSettings, { into }: RunJson): Promise<RunSettings> {
   const { worktrees } = settings;
   if (worktrees === undefined) throw new SwarmError('BAD_INPUT', '--pr requires a run whose tasks use worktrees');
+  if (worktrees.pullRequest?.branch !== undefined) return settings;
   const pullRequest = await findPullRequestTarget(worktrees.repository, into ?? undefined);
   return { ...settings, worktrees: { ...worktrees, pullRequest } };
 }

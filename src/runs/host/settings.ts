@@ -73,6 +73,9 @@ const schema = z.object({
   revertsIn: z.exactOptional(z.string()),
   /** As in `RunPlan`. */
   sharesBudget: z.exactOptional(z.boolean()),
+  /** Its pull request is followed once it has finished. */
+  follow: z.exactOptional(z.literal(true)),
+  followBots: z.exactOptional(z.readonly(z.array(z.string()))),
   /** Present if tasks run in git worktrees. */
   worktrees: z.exactOptional(
     z.object({
@@ -86,7 +89,9 @@ const schema = z.object({
       /** The git remote through which machines share the branches. */
       remote: z.exactOptional(z.string()),
       /** Present if the result is delivered as a pull request. */
-      pullRequest: z.exactOptional(z.object({ remote: z.string(), base: z.string() })),
+      pullRequest: z.exactOptional(
+        z.object({ remote: z.string(), base: z.string(), branch: z.exactOptional(z.string()) }),
+      ),
       /** As in `RunWorktrees`. */
       prePush: z.exactOptional(z.boolean()),
       withBase: z.exactOptional(

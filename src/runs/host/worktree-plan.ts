@@ -53,8 +53,8 @@ interface WorktreeRequest {
 
 /** @throws SwarmError BAD_INPUT if an option is set that applies only to tasks in worktrees. */
 export function checkNoWorktrees(options: WorktreeOptions): void {
-  const { into, pr, remote, setup, verify, withBase } = options;
-  const flags = { pr, verify, setup, into, withBase, remote, ...mergeOptionsOf(options) };
+  const { follow, into, pr, remote, setup, verify, withBase } = options;
+  const flags = { pr, follow, verify, setup, into, withBase, remote, ...mergeOptionsOf(options) };
   const values = Object.entries({ ...flags, ...writeKeys(WORKTREE_KEYS, keyOptionsOf(options)) });
   // Tasks without worktrees have no reviewer, which is all that `--no-review` asks for.
   const [unused] = values.find(([, value]) => value !== undefined && value !== false) ?? [];

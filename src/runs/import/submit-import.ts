@@ -59,7 +59,7 @@ export interface ImportRequest extends WorkspaceChoice {
   /** Cancels or completes the tasks of items that are done or were removed at the source. */
   readonly prune?: boolean;
   /** Then waits for the tasks, and marks the items of those that complete. */
-  readonly follow?: Pick<WriteBackJob, 'onProgress' | 'signal'>;
+  readonly writeBack?: Pick<WriteBackJob, 'onProgress' | 'signal'>;
   /** Called when the tasks are in the log, before following begins. */
   onImported?(result: ImportResult): void;
 }
@@ -74,7 +74,7 @@ export async function importTasks(
   source: Source,
   request: ImportRequest,
 ): Promise<ImportResult & { readonly followed?: FollowResult }> {
-  const { dryRun, follow, run } = request;
+  const { dryRun, writeBack, run } = request;
   let isConnected = false;
   try {
     const receiver = await receivingRun(new Project(context), run);
@@ -84,8 +84,8 @@ export async function importTasks(
       const projectKeys = await projectKeysOf(target.run, context);
       const result = await importInto(target, { context, projectKeys, request, source });
       request.onImported?.(result);
-      if (follow === undefined || dryRun) return { imported: result };
-      const job = { ...follow, context, source, parsed: result.parsed, outdated: result.plan.outdated };
+      if (writeBack === undefined || dryRun) return { imported: result };
+      const job = { ...writeBack, context, source, parsed: result.parsed, outdated: result.plan.outdated };
       const { run: chosen } = target;
       // Waiting for a landing needs no connection, and the swarm may stop with the run.
       if (chosen && landsLocally(context, chosen))
@@ -97,7 +97,7 @@ export async function importTasks(
   } catch (error) {
     if (isConnected || !hasCode(error, 'NOT_RUNNING')) throw error;
     const remedy =
-      follow === undefined
+      writeBack === undefined
         ? 'To import without a swarm, add --to plan.yaml, then run "raft-manager run plan.yaml --executor claude-code"'
         : 'To mark the items of a run that has ended, add --run RUN; "raft-manager runs" lists the runs';
     if (!dryRun) throw new SwarmError('NOT_RUNNING', `${error.message}. ${remedy}`);
@@ -183,12 +183,12 @@ async function importInto(target: Target, job: Import): Promise<ImportResult> {
  * @throws SwarmError BAD_INPUT for a run of a release before runs were in the log, which takes no imports.
  */
 function isOnlyFollowed({ folder, run }: Target, { context, request }: Import, earlier: readonly TaskJson[]): boolean {
-  const { dryRun, follow } = request;
+  const { dryRun, writeBack } = request;
   if (run !== undefined) {
-    return follow !== undefined && earlier.length > 0 && (request.run === undefined || hasEnded(run.state));
+    return writeBack !== undefined && earlier.length > 0 && (request.run === undefined || hasEnded(run.state));
   }
   if (dryRun || dirname(folder.root) !== context.project.runs) return false;
-  if (follow !== undefined) return true;
+  if (writeBack !== undefined) return true;
   const message =
     'cannot import tasks into a run that an older release is executing; start a swarm with "raft-manager up"';
   throw new SwarmError('BAD_INPUT', message);

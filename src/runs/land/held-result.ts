@@ -178,7 +178,7 @@ export class HeldResult {
 
   async history(): Promise<Pick<WorktreeSpec, 'history' | 'remote'>> {
     const { remote, store } = this.#options;
-    return present({ history: (await lastMerged(store, () => true))?.worktree?.history, remote });
+    return present({ history: (await lastMerged(store))?.worktree?.history, remote });
   }
 
   /** Reports progress among the output of `verify`. */

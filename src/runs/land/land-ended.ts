@@ -20,12 +20,11 @@ import type { PlannedRun } from '../host/plan.ts';
 import { worktreesOf } from '../host/settings.ts';
 import { watchStopRequest } from '../host/stop-request.ts';
 import { findPullRequestTarget } from '../host/worktree-plan.ts';
-import { archiveLog } from '../read/archive-log.ts';
 import type { NamedRun } from '../run.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
 import { Lander, type Landing, withOutcomeFirst } from './landing.ts';
 import { hostLandingRun, planLandingRun } from './landing-run.ts';
-import { lastMerged, logStore, type RunStore, storeOf } from './run-store.ts';
+import { lastMerged, type RunStore, withStore } from './run-store.ts';
 
 export interface LandOptions {
   /** Default: the `into` of the run, else the branch that is checked out. */
@@ -109,13 +108,6 @@ async function landWithAgent(ended: NamedRun, options: LandOptions): Promise<Lan
   return { ...landed, ...present({ setup: run.result.setup }), lines: [...lines, ...setupLines(run.result)] };
 }
 
-async function withStore<T>(run: NamedRun, use: (store: RunStore) => Promise<T>): Promise<T> {
-  if (run.kind !== 'archive') return run.connect((client) => use(logStore(client, run.record.id)));
-  const archive = archiveLog(run.folder);
-  if (archive === undefined) throw new SwarmError('UNKNOWN_RUN', `the run in ${run.folder.root} was deleted`);
-  return use(storeOf(archive, run.record.id));
-}
-
 async function landOnce(context: RunContext, store: RunStore, options: LandOptions): Promise<Attempt> {
   const { onEvent = () => undefined, signal = new AbortController().signal } = options;
   const run = await store.run();
@@ -129,7 +121,7 @@ async function landOnce(context: RunContext, store: RunStore, options: LandOptio
   const into = isDeleted && !options.pr ? (run.result?.into ?? undefined) : undefined;
   const worktrees = await targetOf({ ...stored, ...present({ into, prePush, withBase }) }, options);
   // All tasks of a result are strict, or none is.
-  const merged = await lastMerged(store, () => true);
+  const merged = await lastMerged(store);
   await checkStrict(merged === undefined ? [] : [merged], { ...context, repository: stored.repository });
   const isNew = worktrees.into !== undefined && (await tipOf(worktrees, worktrees.into)) === undefined;
   const lander = new Lander({ context, hasEnded: true, onEvent, run, signal, store, worktrees });
@@ -197,9 +189,9 @@ async function hasWork(worktrees: RunWorktrees, branch: string, { bases, head, t
 async function targetOf({ pullRequest, ...worktrees }: RunWorktrees, options: LandOptions): Promise<RunWorktrees> {
   const { into = worktrees.into, pr } = options;
   if (into !== undefined) await checkBranchName(worktrees, into);
-  if (pr) return { ...worktrees, pullRequest: await findPullRequestTarget(worktrees.repository, into) };
-  const isAsPlanned = pr === undefined && options.into === undefined;
+  const isAsPlanned = options.into === undefined && (pr ? pullRequest?.branch !== undefined : pr === undefined);
   if (pullRequest !== undefined && isAsPlanned) return { ...worktrees, pullRequest };
+  if (pr) return { ...worktrees, pullRequest: await findPullRequestTarget(worktrees.repository, into) };
   const branch = into ?? (await currentBranch(worktrees));
   if (branch === resultBranch(worktrees.run)) {
     throw new SwarmError('BAD_INPUT', `${branch} is the result itself; specify the branch to land on with --into`);

@@ -113,6 +113,7 @@ export async function fateOfBase(
 
 /** The command that repeats a landing with the same target. */
 export function landCommand({ into, pullRequest, run }: RunWorktrees): string {
+  if (pullRequest?.branch !== undefined) return `raft-manager land ${run}`;
   const branch = pullRequest?.base ?? into;
   const target = branch === undefined ? '' : ` --into ${shellWord(branch)}`;
   return `raft-manager land ${run}${pullRequest === undefined ? '' : ' --pr'}${target}`;

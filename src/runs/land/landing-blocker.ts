@@ -21,6 +21,13 @@ export function isMismatch(outcome: { readonly kind: string } | undefined): outc
   return outcome?.kind === 'conflict' || outcome?.kind === 'incompatible';
 }
 
+/** Continues a sentence about the target. */
+export function mismatchText(mismatch: Mismatch): string {
+  return mismatch.kind === 'conflict'
+    ? `its new commits conflict with the result in ${filesText(mismatch.files)}`
+    : `with its new commits, ${mismatch.reason}`;
+}
+
 const MAX_NAMED_FILES = 5;
 
 /** Names the first files, and counts the others. */

@@ -5,9 +5,9 @@ import { hasCode } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { executorOf, newClusterId } from '../../swarm/data-dir/roster.ts';
 import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
-import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { hasEnded, limitsOfRun, type RunJson } from '../../tasks/run/run.ts';
 import type { RunRecord } from '../../tasks/run/run-record.ts';
-import { microsOf, tokensOf } from '../../tasks/task/usage.ts';
+import { limitsLeft } from '../../tasks/task/usage.ts';
 import { findBranchEdit } from '../../worktree/result/result-edit.ts';
 import type { RunContext } from '../context.ts';
 import { UNATTENDED } from '../host/detach.ts';
@@ -33,7 +33,7 @@ export async function planLandingRun(
   mismatch: Mismatch,
   { context, run, store }: { readonly context: RunContext; readonly run: RunJson; readonly store: RunStore },
 ): Promise<PlannedRun | string> {
-  const { roster: earlier, worktrees, ...rest } = settingsOf(context.project, run);
+  const { follow: _follow, roster: earlier, worktrees, ...rest } = settingsOf(context.project, run);
   const head = (await store.queue())?.head;
   if (worktrees === undefined || head === undefined) return 'the run has no result';
   const { pullRequest: _pullRequest, ...place } = worktrees;
@@ -69,13 +69,12 @@ export async function planLandingRun(
   return { key, name: runName('land', now), settings, tasks: [task], changed: [], base, into: mismatch.into };
 }
 
-/** At least 1 of each, because 0 means no limit. */
-function budgetLeft({ budget, usage }: RunJson): RunRecord['budget'] {
-  const { maxCostUsd, maxTokens } = budget;
+function budgetLeft(run: RunJson): RunRecord['budget'] {
+  const { maxCostMicros, maxTokens } = limitsLeft(limitsOfRun(run), run.usage);
   return present({
-    maxTokens: maxTokens === null ? undefined : Math.max(1, maxTokens - tokensOf(usage)),
-    maxCostMicros: maxCostUsd === null ? undefined : Math.max(1, microsOf(maxCostUsd) - usage.costMicros),
-    hardBudget: budget.hard,
+    maxTokens: maxTokens ?? undefined,
+    maxCostMicros: maxCostMicros ?? undefined,
+    hardBudget: run.budget.hard,
   });
 }
 

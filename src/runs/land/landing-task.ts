@@ -1,23 +1,19 @@
 /** The task with which an agent reconciles the result of a run with new commits on its target. */
 
-import { createWorkforce } from '../../executors/registry.ts';
-import { present } from '../../protocol/present.ts';
 import { asBlock } from '../../protocol/quote.ts';
 import { asPath, firstItems } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
-import { executorOf } from '../../swarm/data-dir/roster.ts';
-import { withRunChecks } from '../../task-file/checks.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { LANDING_SOURCE } from '../../tasks/goal/goal.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
-import { sandboxSpecOf } from '../../tasks/task/sandbox.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { unusedId } from '../../tasks/task/task-id.ts';
 import { lockFilesLast } from '../../worktree/conflicts/lock-tools.ts';
 import type { RunContext } from '../context.ts';
 import { settingsOf } from '../host/settings.ts';
 import type { Mismatch } from './landing-blocker.ts';
-import { lastMerged, type RunStore } from './run-store.ts';
+import { reworkSettings, whyNoPrompts } from './rework.ts';
+import { mergedSpecs, type RunStore } from './run-store.ts';
 
 /** In one run. */
 const MAX_TASKS = 3;
@@ -49,37 +45,25 @@ export async function planLandingTask(
 ): Promise<TaskSpec | string> {
   const tasks = await store.tasks();
   if (run.budget.exhausted !== null) return `the budget is exhausted (${run.budget.exhausted})`;
-  const checked =
-    mismatch.kind === 'incompatible'
-      ? mismatch.check
-      : await lastMerged(store, (one) => one.worktree?.verify !== undefined);
-  const model = await lastMerged(store, ({ prompt }) => prompt !== undefined);
-  const earlier = checked ?? model ?? (await lastMerged(store, () => true));
-  const { env = {}, envFrom, worktree } = earlier ?? {};
-  if (worktree === undefined) return 'the run has no merged task';
-  const { reverts: _reverts, ...place } = worktree;
-  const { maxCostMicros, maxTokens, maxTurns, requires = [], retries, stallMs, timeoutMs } = model ?? {};
+  const settings = reworkSettings(await mergedSpecs(store), {
+    defaults: settingsOf(context.project, run).defaults ?? {},
+    start: { run: run.id, base: mismatch.target },
+    ...(mismatch.kind === 'incompatible' && { failing: mismatch.check }),
+  });
+  if (settings === undefined) return 'the run has no merged task';
   const title =
     mismatch.kind === 'conflict'
       ? `Resolve conflicts with ${mismatch.into}`
       : `Adapt to new commits on ${mismatch.into}`;
   const spec: TaskSpec = {
+    ...settings,
     id: unusedId('land', tasks),
     title,
     source: LANDING_SOURCE,
     prompt: promptOf(mismatch, tasks),
-    requires,
     priority: 'high',
-    dependsOn: [],
-    env,
-    worktree: withRunChecks(
-      { ...place, run: run.id, base: mismatch.target },
-      settingsOf(context.project, run).defaults ?? {},
-    ),
-    ...present({ envFrom, maxCostMicros, maxTokens, maxTurns, model: model?.model, retries, stallMs, timeoutMs }),
-    ...sandboxSpecOf(earlier ?? {}),
   };
-  return (await whyRefused(spec, { context, run })) ?? spec;
+  return (await whyNoPrompts(context, run, spec)) ?? spec;
 }
 
 /** Why a running run gets no further task of this kind; undefined if it may. */
@@ -89,14 +73,6 @@ export function whyNoMoreTasks(tasks: readonly TaskJson[]): string | undefined {
   const dropped = check?.state === 'cancelled' ? check : earlier.find(({ state }) => state !== 'completed');
   if (dropped !== undefined) return `task ${dropped.id} was dropped`;
   return earlier.length < MAX_TASKS ? undefined : `agents have already updated the result ${MAX_TASKS} times`;
-}
-
-async function whyRefused(spec: TaskSpec, { context, run }: Omit<Situation, 'store'>): Promise<string | undefined> {
-  if (context.embedWorkers !== undefined) return undefined;
-  const { isEmbedded, roster } = settingsOf(context.project, run);
-  if (isEmbedded) return 'a function executes the tasks of this run';
-  const workforce = await createWorkforce(roster.nodes.map((node) => executorOf(roster, node)));
-  return workforce.refuse(spec) === undefined ? undefined : 'no worker of this run accepts prompts';
 }
 
 function promptOf(mismatch: Mismatch, tasks: readonly TaskJson[]): string {

@@ -2,7 +2,7 @@
 
 import { currentBranch, mergeCommand, tipOf } from '../../git/branches.ts';
 import { resultBranch, taskBranch } from '../../git/place.ts';
-import type { PullRequestWork } from '../../integrations/github/pull-request.ts';
+import type { Addition, PullRequest, PullRequestPlan } from '../../integrations/github/pull-request.ts';
 import { type Tool, toolNamed } from '../../integrations/import/tool.ts';
 import { waitOutOutage } from '../../node/outage-wait.ts';
 import { hasCode, ifSwarmError, isTransient, messageOf, SwarmError } from '../../protocol/errors.ts';
@@ -30,10 +30,10 @@ import { hostWaitOptions } from '../host/host-wait.ts';
 import { settingsOf } from '../host/settings.ts';
 import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
 import { fetchBase, landCommand, localBranch, type NamedCommit } from './landing-base.ts';
-import { type Blocker, filesText, isMismatch, type Mismatch } from './landing-blocker.ts';
+import { type Blocker, isMismatch, type Mismatch, mismatchText } from './landing-blocker.ts';
 import { isLandingTask, planLandingTask, whyNoMoreTasks } from './landing-task.ts';
 import { neededSetup } from './needed-setup.ts';
-import { bringUpToDate, landInto, prepareProposal } from './result-update.ts';
+import { bringUpToDate, catchUpWithPullBranch, landInto, prepareProposal, withoutAgent } from './result-update.ts';
 import { readResultWork } from './result-work.ts';
 import type { RunStore } from './run-store.ts';
 
@@ -74,6 +74,8 @@ interface LanderOptions {
   readonly signal: AbortSignal;
   readonly onEvent: RunListener;
 }
+
+type Proposal = Omit<Landing, 'into' | 'result'>;
 
 type Outcome = Blocker | { readonly kind: 'interrupted' } | undefined;
 
@@ -121,9 +123,15 @@ export class Lander {
   async update(tasks: readonly TaskJson[], signal: AbortSignal): Promise<TaskSpec | undefined> {
     const { context, store, worktrees } = this.#options;
     const { into, pullRequest } = worktrees;
-    if (into === undefined || pullRequest !== undefined || signal.aborted) return undefined;
-    if (!isFinal(tasks) || !tasks.some(({ merged }) => merged) || (await this.#isUnmoved(into))) return undefined;
+    if (signal.aborted || !isFinal(tasks) || !tasks.some(({ merged }) => merged)) return undefined;
+    const isMoving =
+      pullRequest === undefined ? into !== undefined && !(await this.#isUnmoved(into)) : pullRequest.branch;
+    if (!isMoving) return undefined;
     const outcome = await this.#attempt(signal, async (result) => {
+      if (into === undefined || pullRequest !== undefined) {
+        const update = await catchUpWithPullBranch(result, { signal, start: this.#options.run.base });
+        return update.kind === 'current' ? undefined : update;
+      }
       const commits = await this.#commits(into);
       const blocker = await bringUpToDate(result, into);
       this.#known = blocker && { commits, blocker };
@@ -189,10 +197,9 @@ export class Lander {
     const count = tasks.filter((task) => task.merged).length;
     const merged = `merged ${count} of ${tasks.filter(({ role }) => role === undefined).length} tasks`;
     const notLanded = (...lines: readonly string[]): Landing => ({ result, into: null, lines });
-    if (count > 0 && pullRequest !== undefined && (delivery === 'all' || (delivery !== 'none' && !signal.aborted))) {
-      const opened = await this.#openPullRequest(pullRequest, tasks, delivery);
-      return { ...notLanded(), ...opened, lines: [`${merged} into ${result}`, ...opened.lines] };
-    }
+    const proposal = await this.#propose(tasks, delivery);
+    if (proposal !== undefined)
+      return { ...notLanded(), ...proposal, lines: [`${merged} into ${result}`, ...proposal.lines] };
     if (count > 0 && into !== undefined && pullRequest === undefined && delivery === 'all') {
       const previousTip = await tipOf(worktrees, into);
       const isKnown = this.#known?.commits === (await this.#commits(into));
@@ -271,12 +278,20 @@ export class Lander {
     return [...this.#notices];
   }
 
-  async #openPullRequest(
-    plan: PullRequestWork['plan'],
-    tasks: readonly TaskJson[],
-    delivery: Delivery,
-  ): Promise<Omit<Landing, 'into' | 'result'>> {
-    const { onEvent, signal, store, worktrees } = this.#options;
+  /** Undefined if there is no pull request to open or add to. */
+  async #propose(tasks: readonly TaskJson[], delivery: Delivery): Promise<Proposal | undefined> {
+    const { run, signal, store, worktrees } = this.#options;
+    const { pullRequest } = worktrees;
+    if (pullRequest === undefined || delivery === 'none' || (delivery !== 'all' && signal.aborted)) return undefined;
+    if (pullRequest.branch === undefined) {
+      return tasks.some(({ merged }) => merged) ? this.#openPullRequest(pullRequest, tasks, delivery) : undefined;
+    }
+    // A task without changes may have merged the base.
+    return ((await store.queue())?.head ?? run.base) === run.base ? undefined : this.#addToPullRequest();
+  }
+
+  async #openPullRequest(plan: PullRequestPlan, tasks: readonly TaskJson[], delivery: Delivery): Promise<Proposal> {
+    const { signal, store, worktrees } = this.#options;
     let baseCommits: readonly LogEntry[] = [];
     const outcome = await this.#attempt(signal, async (held) => {
       const base = await fetchBase(worktrees, plan, signal);
@@ -284,26 +299,47 @@ export class Lander {
       baseCommits = await this.#baseLackedBy(base);
       return blocker;
     });
-    this.#outcome = outcome ?? (signal.aborted ? { kind: 'interrupted' } : undefined);
-    if (this.#outcome !== undefined) {
-      const { advice, reason, ...rest } = await this.#explain(this.#outcome);
-      const error = `failed to open a pull request: ${reason}`;
-      return { lines: [error, ...advice], record: { error }, ...rest };
-    }
+    const failure = await this.#failure('open a pull request', outcome);
+    if (failure !== undefined) return failure;
     const specs = await Promise.all(tasks.filter(({ merged }) => merged).map(({ id }) => store.spec(id)));
     const verify = [...new Set(specs.flatMap((spec) => spec?.worktree?.verify ?? []))];
     const { prePush, repository, root, run } = worktrees;
     const place = { repository, root, run, head: (await store.queue())?.head };
-    const onRetry = (text: string): void => onEvent({ type: 'warning', text });
     if (baseCommits.length > 0) this.#notices.add(`the result includes ${lackedText(baseCommits, plan.base)}`);
-    const work = { baseCommits, goal: (await store.run()).goal, place, plan, prePush, signal, tasks, verify };
-    return this.#publish(toolNamed('gh', repository, { onRetry, signal }), work);
+    const { follow, goal } = await store.run();
+    const work = { baseCommits, goal, isFollowed: follow !== undefined, place, plan, prePush, signal, tasks, verify };
+    const { openPullRequest } = await import('../../integrations/github/pull-request.ts');
+    return this.#publish((gh) => openPullRequest(gh, work));
   }
 
-  async #publish(gh: Tool, work: PullRequestWork): Promise<Pick<Landing, 'lines' | 'pullRequest' | 'record'>> {
-    const { openPullRequest } = await import('../../integrations/github/pull-request.ts');
+  async #addToPullRequest(): Promise<Proposal> {
+    const { run, signal, worktrees } = this.#options;
+    let addition: Addition | undefined;
+    const outcome = await this.#attempt(signal, async (result) => {
+      const update = await catchUpWithPullBranch(result, { signal, start: run.base });
+      if (update.kind !== 'current') return withoutAgent(update, result);
+      addition = { ...update, place: result.place, prePush: worktrees.prePush, signal };
+      return undefined;
+    });
+    const failure = await this.#failure('update the pull request', outcome);
+    const { addToPullRequest } = await import('../../integrations/github/pull-request.ts');
+    return failure ?? this.#publish((gh) => addToPullRequest(gh, addition as Addition));
+  }
+
+  /** Undefined if the result can be pushed. */
+  async #failure(action: string, outcome: Outcome): Promise<Proposal | undefined> {
+    this.#outcome = outcome ?? (this.#options.signal.aborted ? { kind: 'interrupted' } : undefined);
+    if (this.#outcome === undefined) return undefined;
+    const { advice, reason, ...rest } = await this.#explain(this.#outcome);
+    const error = `failed to ${action}: ${reason}`;
+    return { lines: [error, ...advice], record: { error }, ...rest };
+  }
+
+  async #publish(push: (gh: Tool) => Promise<PullRequest>): Promise<Proposal> {
+    const { onEvent, signal, worktrees } = this.#options;
+    const gh = toolNamed('gh', worktrees.repository, { onRetry: (text) => onEvent({ type: 'warning', text }), signal });
     try {
-      const { change, url } = await waitOutOutage(() => openPullRequest(gh, work), hostWaitOptions(this.#options));
+      const { change, url } = await waitOutOutage(() => push(gh), hostWaitOptions(this.#options));
       return { pullRequest: url, lines: [`${change} pull request ${url}`], record: { pullRequest: url } };
     } catch (error) {
       if (!(error instanceof SwarmError)) throw error;
@@ -329,10 +365,7 @@ export class Lander {
     const verified = outcome.kind === 'failing' || outcome.kind === 'incompatible' ? (false as const) : undefined;
     if (!isMismatch(outcome))
       return { reason: outcome.reason, advice: outcome.advice.split('\n'), ...present({ verified }) };
-    const reason =
-      outcome.kind === 'conflict'
-        ? `its new commits conflict with the result in ${filesText(outcome.files)}`
-        : `with its new commits, ${outcome.reason}`;
+    const reason = mismatchText(outcome);
     const agent =
       this.#whyNoAgent === undefined
         ? `to let an agent fix this: ${land}`

@@ -1,12 +1,14 @@
 /** Brings the result of a run up to date with its target, and moves the target. The caller holds the merge queue. */
+
 import { advanceBranch, mergeCommand, tipOf } from '../../git/branches.ts';
 import { operationOn } from '../../git/operation.ts';
-import { isAncestor, resultBranch } from '../../git/place.ts';
+import { isAncestor, isMergedInto, resultBranch } from '../../git/place.ts';
 import { invariant } from '../../protocol/errors.ts';
 import { divideResult, lackedText } from '../../worktree/result/base-commits.ts';
 import type { HeldResult } from './held-result.ts';
 import { hasDiscarded, localBranch, type NamedCommit } from './landing-base.ts';
-import { type Blocker, isMismatch, type Refusal } from './landing-blocker.ts';
+import { type Blocker, isMismatch, mismatchText, type Refusal } from './landing-blocker.ts';
+import { fetchPullBranch } from './pull-branch.ts';
 import { type Built, buildCandidate, type Candidate, refuseBase } from './result-candidate.ts';
 import { type FailedCheck, needsWork, pinUnreconciled, verifyAll } from './result-checks.ts';
 
@@ -77,6 +79,42 @@ export async function prepareProposal(
   return update.kind === 'ready' || update.kind === 'stale' ? undefined : update;
 }
 
+/**
+ * Makes the head contain what others have pushed to the branch of its pull request, and pass `verify`. `start`: the tip of
+ * that branch when the run started. Returns the head and the tip now, or why the result cannot be added to it.
+ */
+export async function catchUpWithPullBranch(
+  result: HeldResult,
+  { signal, start }: { readonly signal: AbortSignal; readonly start: string | null },
+): Promise<Blocker | ({ readonly kind: 'current' } & Record<'branch' | 'commit' | 'remote' | 'tip', string>)> {
+  const { place, worktrees } = result;
+  const { branch, remote } = worktrees.pullRequest ?? {};
+  invariant(branch !== undefined && remote !== undefined && start !== null, 'the run adds to a pull request');
+  const source = { branch, remote };
+  const fetch = () => fetchPullBranch(place, source, signal);
+  for (let round = 0; round < MAX_ROUNDS; round += 1) {
+    const onto = await fetch();
+    // Merging would bring back the commits that were dropped.
+    if (onto === undefined || !(await isMergedInto(place, start, onto.commit))) {
+      const reason = `${branch} was ${onto === undefined ? 'deleted' : 'rewritten'} in ${remote}`;
+      return { kind: 'obstacle', reason, advice: `the work stays on ${resultBranch(place.run)}` };
+    }
+    const update = await updateOnce(result, { onto, isStale: async () => (await fetch())?.commit !== onto.commit });
+    if (update.kind === 'ready' || update.kind === 'contained')
+      return { kind: 'current', ...source, commit: (await result.read()).head, tip: onto.commit };
+    if (update.kind !== 'stale') return update;
+  }
+  return keptMoving(result);
+}
+
+/** For a result whose agents have had their turn: no further run is started for the branch of a pull request. */
+export function withoutAgent(blocker: Blocker, { place, retryCommand }: HeldResult): Blocker {
+  if (!isMismatch(blocker)) return blocker;
+  const advice = `merge them into ${resultBranch(place.run)}, then run: ${retryCommand}`;
+  const kind = blocker.kind === 'conflict' ? 'obstacle' : 'failing';
+  return { kind, reason: `${blocker.into} has moved: ${mismatchText(blocker)}`, advice };
+}
+
 /** Names the commits that the result builds on and `branch` lacks, if one of them must not be delivered anywhere. */
 async function discardedBase(result: HeldResult, branch: NamedCommit | undefined): Promise<string | undefined> {
   if (branch === undefined || result.worktrees.withBase === true) return undefined;
@@ -93,6 +131,10 @@ async function untilStable(result: HeldResult, into: string, onReady: OnReady): 
     const outcome = (await whileBusy(result, into)) ?? (await runRound(result, into, onReady));
     if (outcome !== 'stale') return outcome;
   }
+  return keptMoving(result);
+}
+
+function keptMoving(result: HeldResult): Refusal {
   const reason = `it moved ${MAX_ROUNDS} times while the result was being verified`;
   return { kind: 'obstacle', reason, advice: `to try again: ${result.retryCommand}` };
 }

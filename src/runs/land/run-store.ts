@@ -1,17 +1,21 @@
+import { SwarmError } from '../../protocol/errors.ts';
 import { findRun } from '../../swarm/client/run-scope.ts';
 import { type TaskClient, withBareIds } from '../../swarm/client/run-view.ts';
 import type { RunResult, TaskSpec } from '../../tasks/commands/command.ts';
 import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
+import type { FollowRecord } from '../../tasks/run/follow.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { qualifiedId } from '../../tasks/task/task-id.ts';
 import { PATIENT } from '../host/start.ts';
+import { archiveLog } from '../read/archive-log.ts';
 import { type HeldQueue, liveLog, type RunLog } from '../read/run-log.ts';
+import type { NamedRun } from '../run.ts';
 
 /** A `RunLog` that is bound to one run. Task ids are bare, except in `QueueRecord`. */
 export type RunStore = ReturnType<typeof storeOf>;
 
-export function storeOf(log: RunLog, runId: string) {
+function storeOf(log: RunLog, runId: string) {
   return {
     run: async (): Promise<RunJson> => findRun(await log.runs(runId), runId),
     tasks: async (): Promise<readonly TaskJson[]> => withBareIds(runId, await log.tasks(runId)),
@@ -20,6 +24,7 @@ export function storeOf(log: RunLog, runId: string) {
     startQueue: (head: string): Promise<void> => log.startQueue(runId, head),
     hold: <T>(use: (queue: HeldQueue) => Promise<T>): Promise<T> => log.hold(runId, use),
     recordResult: (result: RunResult): Promise<void> => log.recordResult(runId, result),
+    recordFollow: (follow: FollowRecord): Promise<void> => log.recordFollow(runId, follow),
   };
 }
 
@@ -28,12 +33,29 @@ export function logStore(client: TaskClient, runId: string): RunStore {
   return storeOf(liveLog(client, PATIENT), runId);
 }
 
-/** The spec of the merged task that finished last among those that match. */
-export async function lastMerged(store: RunStore, matches: (spec: TaskSpec) => boolean): Promise<TaskSpec | undefined> {
+/** Calls `use` with the log or the archive of an ended run, whose lock the caller holds. @throws as `Run.connect` */
+export async function withStore<T>(run: NamedRun, use: (store: RunStore) => Promise<T>): Promise<T> {
+  if (run.kind !== 'archive') return run.connect((client) => use(logStore(client, run.record.id)));
+  const archive = archiveLog(run.folder);
+  if (archive === undefined) throw new SwarmError('UNKNOWN_RUN', `the run in ${run.folder.root} was deleted`);
+  return use(storeOf(archive, run.record.id));
+}
+
+/** The specs of the merged tasks, in the order in which they finished. */
+export async function mergedSpecs(store: Pick<RunStore, 'spec' | 'tasks'>): Promise<readonly TaskSpec[]> {
+  const specs: TaskSpec[] = [];
+  for (const { id } of await mergedTasks(store)) specs.push(...[(await store.spec(id)) ?? []].flat());
+  return specs;
+}
+
+/** The spec of the merged task that finished last. */
+export async function lastMerged(store: RunStore): Promise<TaskSpec | undefined> {
+  const last = (await mergedTasks(store)).at(-1);
+  return (last && (await store.spec(last.id))) ?? undefined;
+}
+
+/** In the order in which they finished. */
+export async function mergedTasks(store: Pick<RunStore, 'tasks'>): Promise<readonly TaskJson[]> {
   const merged = (await store.tasks()).filter((task) => task.merged);
-  for (const { id } of merged.toSorted((a, b) => (b.finishedIndex ?? 0) - (a.finishedIndex ?? 0))) {
-    const spec = await store.spec(id);
-    if (spec !== null && matches(spec)) return spec;
-  }
-  return undefined;
+  return merged.toSorted((a, b) => (a.finishedIndex ?? 0) - (b.finishedIndex ?? 0));
 }

@@ -6,7 +6,7 @@ import type { TaskJson } from '../../tasks/task/task.ts';
 import type { Project } from '../project.ts';
 
 export interface Agenda {
-  /** The unfinished runs and the latest that have ended, newest first. */
+  /** The unfinished and followed runs, and the latest that have ended, newest first. */
   readonly runs: readonly RunJson[];
   /** The tasks that need a decision, with full ids. */
   readonly waiting: readonly Pick<TaskJson, 'id' | 'reason' | 'role' | 'runId' | 'state'>[];
@@ -20,7 +20,13 @@ const MAX_ENDED_RUNS = 5;
  */
 export async function readAgenda(project: Project, parkedInSwarm: number): Promise<Agenda> {
   const runs = await project.runs();
-  const older = new Set(runs.filter(({ record }) => hasEnded(record.state)).slice(MAX_ENDED_RUNS));
+  const older = new Set(
+    runs
+      .filter(({ record: { follow, state } }) => hasEnded(state) && follow?.state !== 'following')
+      .slice(MAX_ENDED_RUNS),
+  );
+  // Their repairs must not push them out of view.
+  for (const run of older) if (run.record.follow?.repairRuns.includes(runs[0]?.record.id ?? '')) older.delete(run);
   const stuck = runs.filter(({ record: { counts, state } }) => !hasEnded(state) && counts.parked + counts.failed > 0);
   const defaultRuns = parkedInSwarm === 0 ? [] : project.defaultRuns().filter(({ folder }) => isUp(folder));
   const waiting: TaskJson[] = [];

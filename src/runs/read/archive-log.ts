@@ -3,7 +3,7 @@ import { present } from '../../protocol/present.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { type RunArchive, readArchive, saveArchive } from '../../swarm/data-dir/run-folder.ts';
 import { type QueueRecord, validNotices } from '../../tasks/queue/queue-record.ts';
-import { resultJson } from '../../tasks/run/run.ts';
+import { followJson, resultJson } from '../../tasks/run/run.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import { NO_USAGE } from '../../tasks/task/usage.ts';
 import type { HeadChange, RunLog } from './run-log.ts';
@@ -37,6 +37,7 @@ export function archiveLog(folder: SwarmFolder): RunLog | undefined {
         decideLanding: async () => undefined,
       }),
     recordResult: (_runId, result) => save({ ...archive, run: { ...archive.run, result: resultJson(result) } }),
+    recordFollow: (_runId, follow) => save({ ...archive, run: { ...archive.run, ...followJson(follow) } }),
   };
 }
 

@@ -4,7 +4,7 @@ import { runListText } from '../../swarm/client/run-scope.ts';
 import { awaitsLanding, hasEnded, type RunJson } from '../../tasks/run/run.ts';
 
 /** Deleting is not among them: it destroys transcripts, so it always takes a name. */
-export type RunPurpose = 'cancel' | 'land' | 'stop' | 'watch';
+export type RunPurpose = 'cancel' | 'follow' | 'land' | 'stop' | 'watch';
 
 interface Condition {
   /** Completes "the run is". */
@@ -16,19 +16,24 @@ const RUNNING: Condition = { text: 'running', holds: ({ state }) => state === 'r
 
 const CONDITIONS: Readonly<Record<RunPurpose, Condition>> = {
   cancel: { text: 'unfinished', holds: ({ state }) => !hasEnded(state) },
+  follow: { text: 'delivered as a pull request', holds: ({ result }) => result?.pullRequest != null },
   // The partial work of a cancelled run lands only by name.
   land: { text: 'finished and waiting to land', holds: awaitsLanding },
-  stop: RUNNING,
+  stop: { text: 'running', holds: ({ follow, state }) => state === 'running' || follow?.state === 'following' },
   watch: RUNNING,
 };
 
-/** The only run that qualifies. `runs`: newest first. @throws SwarmError UNKNOWN_RUN with the candidates. */
+/** The only run that qualifies, or for `follow` the latest. `runs`: newest first. @throws SwarmError UNKNOWN_RUN with the candidates. */
 export function impliedRun<Run extends { readonly record: RunJson }>(runs: readonly Run[], purpose: RunPurpose): Run {
   const { holds, text } = CONDITIONS[purpose];
-  const matches = runs.filter(({ record }) => holds(record));
+  // Stopping the follower also stops its repair.
+  const repairs = runs.flatMap(({ record: { follow } }) =>
+    purpose === 'stop' && follow?.state === 'following' ? follow.repairRuns : [],
+  );
+  const matches = runs.filter(({ record }) => holds(record) && !repairs.includes(record.id));
   // A short run may stop between `run --detach` and the command that watches it.
   const run = matches[0] ?? (purpose === 'watch' ? runs[0] : undefined);
-  if (run !== undefined && matches.length <= 1) return run;
+  if (run !== undefined && (matches.length <= 1 || purpose === 'follow')) return run;
   const candidates = (run === undefined ? runs : matches).map(({ record }) => record);
   const problem = run === undefined ? `no run is ${text}; runs:` : `several runs are ${text}; specify one of`;
   const message = runs.length === 0 ? 'this project has no runs' : `${problem} ${runListText(candidates)}`;

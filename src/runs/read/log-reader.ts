@@ -61,16 +61,19 @@ export class SwarmLog implements LogReader {
   /** The log cannot know that a host has died, but the lock in the run's directory does. */
   async runs(runId?: string): Promise<readonly RunJson[]> {
     const read = () => this.#read((log) => log.runs(runId));
-    if (this.isLive || this.kind === 'archive') return read();
+    if (this.isLive) return read();
+    if (this.kind === 'archive') {
+      return (await read()).map((run) => (hostOf(this.folder) === undefined ? withoutHost(run) : run));
+    }
     // Before and after the read, because a host may start or exit in between.
     const before = hostsOf(this.#context.project);
     const runs = await read();
     const after = hostsOf(this.#context.project);
     return runs.map((run) => {
-      if (run.state !== 'running' || before.get(run.key) === 'alive' || after.get(run.key) === 'alive') return run;
+      const isHosted = run.state === 'running' || run.follow?.state === 'following';
+      if (!isHosted || before.get(run.key) === 'alive' || after.get(run.key) === 'alive') return run;
       const isElsewhere = !after.has(run.key) && isUp(this.folder);
-      const { reason: _outdated, ...abandoned } = run;
-      return isElsewhere ? run : { ...abandoned, state: 'interrupted' };
+      return isElsewhere ? run : withoutHost(run);
     });
   }
 
@@ -159,6 +162,14 @@ export class SwarmLog implements LogReader {
     const { readStoppedLog } = await import('./stopped-log.ts');
     return readStoppedLog(this.#context.project, this.folder);
   }
+}
+
+/** The run after the death of the process that hosted it, or followed its pull request. */
+function withoutHost(run: RunJson): RunJson {
+  const { follow } = run;
+  if (follow?.state === 'following') return { ...run, follow: { ...follow, state: 'stopped', reason: '' } };
+  const { reason: _outdated, ...abandoned } = run;
+  return run.state === 'running' ? { ...abandoned, state: 'interrupted' } : run;
 }
 
 /** By key, for the runs that have a directory on this machine. */

@@ -7,6 +7,7 @@ import type { ExecuteOptions } from '../../swarm/port.ts';
 import type { RunResult, TaskCommand, TaskSpec } from '../../tasks/commands/command.ts';
 import type { QueueCommandFields, QueueFence } from '../../tasks/commands/queue-command.ts';
 import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
+import type { FollowRecord } from '../../tasks/run/follow.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../../tasks/task/task.ts';
 import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
@@ -46,6 +47,8 @@ export interface RunLog {
   /** @throws SwarmError RESERVED while a worker holds the queue. */
   hold<T>(runId: string, use: (queue: HeldQueue) => Promise<T>): Promise<T>;
   recordResult(runId: string, result: RunResult): Promise<void>;
+  /** @throws SwarmError STALE_VERSION unless the stored record has the version before that of `follow`. */
+  recordFollow(runId: string, follow: FollowRecord): Promise<void>;
 }
 
 /** The part that also works while the swarm is stopped. */
@@ -83,5 +86,6 @@ export function liveLog(client: TaskClient, options?: ExecuteOptions): RunLog {
         setup !== undefined && (await client.query({ kind: 'overview' }, options)).level >= UNATTENDED_LEVEL;
       await execute({ kind: 'land-run', runId, result: keepsSetup ? { ...result, setup } : result });
     },
+    recordFollow: (runId, follow) => execute({ kind: 'follow-run', runId, follow }),
   };
 }

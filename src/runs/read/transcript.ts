@@ -3,7 +3,7 @@
 import { ifSwarmError } from '../../protocol/errors.ts';
 import { readTranscriptFile, type TranscriptEntry } from '../../swarm/data-dir/transcript-file.ts';
 import { historyName, TranscriptFolder } from '../../swarm/data-dir/transcript-folder.ts';
-import type { AttemptJson, TaskDetail, TaskState } from '../../tasks/task/task.ts';
+import type { AttemptJson, TaskDetail, TaskJson, TaskState } from '../../tasks/task/task.ts';
 import { hasFailedVerification, lastVerifyOutput } from '../../views/failed-verification.ts';
 import type { FoundTask } from '../project.ts';
 
@@ -80,6 +80,6 @@ export function readFailedOutput(found: TaskInRun): string | undefined {
 }
 
 /** The name of a task's files in the transcript directory. */
-export function historyNameOf({ run, task }: TaskInRun): string {
+export function historyNameOf({ run, task }: Pick<TaskInRun, 'run'> & { readonly task: TaskJson }): string {
   return historyName({ key: run.record?.key, id: run.fullId(task.id), submittedAt: task.submittedAt ?? 0 });
 }

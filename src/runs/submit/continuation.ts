@@ -1,12 +1,12 @@
 /** Plans a run with one task that continues the result of an ended run. Nothing is changed, and no process is started. */
 
 import { checkExecutor, createWorkforce } from '../../executors/registry.ts';
-import { commitOf, resultBranch, resultTip } from '../../git/place.ts';
+import { commitOf, type RunPlace, resultBranch, resultTip } from '../../git/place.ts';
 import { lackingVariable } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { executorOf, newClusterId } from '../../swarm/data-dir/roster.ts';
-import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
+import { newRunKey, type RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { SubmitCommand, TaskSpec } from '../../tasks/commands/command.ts';
 import { parseCommand } from '../../tasks/commands/schema.ts';
 import { isGoalOpen } from '../../tasks/goal/goal.ts';
@@ -18,6 +18,8 @@ import type { RunContext } from '../context.ts';
 import type { PlannedRun } from '../host/plan.ts';
 import { type RunSettings, settingsOf } from '../host/settings.ts';
 import { runName } from '../host/worktree-plan.ts';
+import { fetchBase } from '../land/landing-base.ts';
+import { fetchPullBranch } from '../land/pull-branch.ts';
 import { continuedRuns } from '../land/result-work.ts';
 import { checkStrict } from './strict-checks.ts';
 
@@ -28,19 +30,17 @@ import { checkStrict } from './strict-checks.ts';
  *   repository has no commit to start from; DISK_FULL; SANDBOX_UNAVAILABLE.
  */
 export async function planContinuation(context: RunContext, spec: TaskSpec, run: RunJson): Promise<PlannedRun> {
-  const { environment, project } = context;
-  const { revertsIn: _revertsIn, roster: earlier, worktrees, ...rest } = settingsOf(project, run);
-  await checkExecutor(await createWorkforce(earlier.nodes.map((node) => executorOf(earlier, node))), environment);
-  const lacking = lackingVariable(environment, spec.envFrom ?? []);
-  if (lacking !== undefined) throw new SwarmError('BAD_INPUT', lacking);
-  await checkStrict([spec], { environment, repository: worktrees?.repository });
-  const [key, now] = [newRunKey(), new Date()];
-  const name = runName(`${spec.id}.yaml`, now);
-  const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: now.toISOString() };
-  const planned = { key, name, changed: [], settings: { ...rest, roster } };
-  if (spec.worktree === undefined) return { ...planned, tasks: validated(spec) };
-  const { pullRequest, withBase, ...place } = worktrees ?? (await newPlace(context));
-  const { base, isResult } = await baseAfter(run, { ...place, run: spec.worktree.run });
+  const name = runName(`${spec.id}.yaml`, new Date());
+  const planned = { ...(await planLaterRun(context, run, [spec])), name };
+  if (spec.worktree === undefined) return { ...planned, tasks: validated([spec]) };
+  const {
+    pullRequest: stored,
+    withBase,
+    ...place
+  } = settingsOf(context.project, run).worktrees ?? (await newPlace(context));
+  const onForge = await baseOnForge(run, { ...place, run: run.id }, stored);
+  const { base, isResult } = onForge ?? (await baseAfter(run, { ...place, run: spec.worktree.run }));
+  const pullRequest = onForge?.pullRequest ?? stored;
   await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
   const target = keepsTarget(run) ? { into: run.into ?? undefined, pullRequest } : {};
   const inherited = isResult
@@ -52,10 +52,53 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
       ...planned.settings,
       worktrees: { ...place, ...present({ ...inherited, pullRequest: target.pullRequest }) },
     },
-    tasks: validated({ ...spec, worktree: { ...spec.worktree, run: name, base } }),
+    tasks: validated([{ ...spec, worktree: { ...spec.worktree, run: name, base } }]),
     base,
     ...present({ into: target.into }),
   };
+}
+
+/**
+ * A new run with the workers and settings of `run`, but without its branches. It does not follow a pull request.
+ *
+ * @throws SwarmError BAD_INPUT if the executor or a variable of `specs` is not available; SANDBOX_UNAVAILABLE.
+ */
+export async function planLaterRun(
+  { environment, project }: RunContext,
+  run: RunJson,
+  specs: readonly TaskSpec[],
+): Promise<Pick<PlannedRun, 'changed' | 'key' | 'settings'>> {
+  const { follow: _follow, revertsIn: _revertsIn, roster: earlier, worktrees, ...rest } = settingsOf(project, run);
+  await checkExecutor(await createWorkforce(earlier.nodes.map((node) => executorOf(earlier, node))), environment);
+  const lacking = lackingVariable(
+    environment,
+    specs.flatMap(({ envFrom = [] }) => envFrom),
+  );
+  if (lacking !== undefined) throw new SwarmError('BAD_INPUT', lacking);
+  await checkStrict(specs, { environment, repository: worktrees?.repository });
+  const key = newRunKey();
+  const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: new Date().toISOString() };
+  return { key, changed: [], settings: { ...rest, roster } };
+}
+
+type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
+
+/**
+ * A followed pull request has repairs that the result lacks, so later work starts on its branch. After the merge, when the
+ * result is deleted, it starts on the base. Undefined for other runs.
+ */
+async function baseOnForge(
+  { follow, result }: RunJson,
+  place: RunPlace,
+  stored: PullRequestPlan | undefined,
+): Promise<{ readonly base: string; readonly isResult: boolean; readonly pullRequest: PullRequestPlan } | undefined> {
+  const { base, branch, remote } = follow ?? stored ?? {};
+  if (base === undefined || branch === undefined || remote === undefined) return undefined;
+  if (follow?.state === 'closed' || result?.into != null) return undefined;
+  const tip = follow?.state === 'merged' ? undefined : await fetchPullBranch(place, { branch, remote });
+  if (tip !== undefined) return { base: tip.commit, isResult: true, pullRequest: { remote, base, branch } };
+  const merged = await fetchBase(place, { base, remote }, new AbortController().signal);
+  return merged && { base: merged.commit, isResult: false, pullRequest: { remote, base } };
 }
 
 /** The new run must not deliver work that the user has cancelled or landed elsewhere, or whose goal is open. */
@@ -90,6 +133,6 @@ async function baseAfter(
 }
 
 /** An invalid task must be rejected before its run is recorded. */
-function validated(spec: TaskSpec): readonly TaskSpec[] {
-  return (parseCommand({ kind: 'submit', key: 'continuation', tasks: [spec] }) as SubmitCommand).tasks;
+export function validated(tasks: readonly TaskSpec[]): readonly TaskSpec[] {
+  return (parseCommand({ kind: 'submit', key: 'continuation', tasks }) as SubmitCommand).tasks;
 }

@@ -12,7 +12,7 @@ import { discardIsolation } from '../isolation/directory.ts';
 import { grantWorktreeAccess } from '../open/access.ts';
 import { isMergeCheckout } from '../open/merge-checkout.ts';
 import { isRegistered, readRecord, recordFile, recordsOf } from '../record.ts';
-import { hasLanded } from '../result/landed.ts';
+import { hasLanded, USER_BRANCHES } from '../result/landed.ts';
 import { removeSetupStores } from '../setup/store-directory.ts';
 import { recycleCheckout, type SpareOptions } from '../spares/create.ts';
 import { poolOf, removeSpares, runsWithSpares, STOP_WAIT_MS } from '../spares/pool.ts';
@@ -140,6 +140,8 @@ export interface CleanOptions {
   readonly run?: string | undefined;
   /** Also removes work of `run` that is not merged or not committed. */
   readonly force?: boolean;
+  /** A commit that is known to have landed. A result that it contains counts as landed too. */
+  readonly landed?: string;
   /** Runs that may continue. They keep their branches. */
   readonly unfinished?: ReadonlySet<string>;
   /** Branches of tasks that are being worked on. A claimant works in its worktree without holding a lock. */
@@ -196,7 +198,7 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
   for (const leftovers of await readLeftovers(repository, refsByRun)) {
     const { refs, run } = leftovers;
     if (!isSelected(run)) continue;
-    const entries = await describeRun(repository, leftovers);
+    const entries = await describeRun(repository, leftovers, options.landed);
     const isUnfinished = unfinished.has(run);
     all.push(await cleanRun(repository, { active, entries, force, refs, resumable, run, isUnfinished }));
   }
@@ -315,11 +317,12 @@ function isOfResult(ref: string, run: string): boolean {
 
 type Located = Omit<Found, 'state' | 'landed'>;
 
-async function describeRun(repository: string, leftovers: Leftovers): Promise<readonly Found[]> {
+async function describeRun(repository: string, leftovers: Leftovers, landed?: string): Promise<readonly Found[]> {
   const { refs, run } = leftovers;
   const results = distinct(resultRefs(run).map((ref) => refs.get(ref)));
   let isLanded = true;
-  for (const tip of results) isLanded &&= await hasLanded({ repository }, tip);
+  const targets = landed === undefined ? USER_BRANCHES : [landed, ...USER_BRANCHES];
+  for (const tip of results) isLanded &&= await hasLanded({ repository }, tip, targets);
   const entries = await locateAll(repository, leftovers);
   const { tips, uncommitted } = await readTips(repository, entries, refs);
   const states = await judgeTips({ repository, root: '', run, results }, tips);

@@ -66,6 +66,8 @@ const RESTRICTED_CALLS: readonly { name: string; callers: readonly string[]; ins
       'src/cli/commands/run.ts',
       'src/cli/commands/runs.ts',
       'src/runs/act/delegation.ts',
+      // The follower of a pull request hosts its repairs.
+      'src/runs/follow/rounds.ts',
     ],
     instead: 'Run.apply with a resume policy',
   },

@@ -1,0 +1,46 @@
+/** What happens to the branches of a pull request that is no longer open. */
+import { commitOf, type RunPlace } from '../../git/place.ts';
+import { fetchObjects, hasObjects, pushRefs } from '../../git/remote-refs.ts';
+import type { PullRequestState } from '../../integrations/forge.ts';
+import { ifSwarmError } from '../../protocol/errors.ts';
+import { hasLandedIn } from '../../worktree/result/later-base.ts';
+import { cleanRuns } from '../act/clean-branches.ts';
+import { fetchBase } from '../land/landing-base.ts';
+import { fetchPullBranch } from '../land/pull-branch.ts';
+import type { NamedRun } from '../run.ts';
+
+interface Ended {
+  readonly place: RunPlace;
+  readonly pull: PullRequestState;
+  readonly remote: string;
+  readonly signal: AbortSignal;
+}
+
+/** Whether git shows the head in the base. A merge queue of another vendor pushes the work, and then closes the pull request. */
+export async function hasLandedOnBase({ place, pull, remote, signal }: Ended): Promise<boolean> {
+  const { base, branch, head } = pull;
+  const tip = await fetchBase(place, { base: base.name, remote }, signal);
+  await fetchPullBranch(place, { branch, remote }, signal);
+  // The branch may have been deleted after a push that we have not seen.
+  if (!(await hasObjects(place, [head], { signal })))
+    await fetchObjects(place, [head], { remote, signal }).catch(ifSwarmError);
+  return tip !== undefined && (await commitOf(place, head)) !== undefined && hasLandedIn(place, head, tip.commit);
+}
+
+/** For a pull request whose head has landed. Removes only what that head contains. Returns what stays, and why. Repeatable. */
+export async function removeBranches(runs: readonly NamedRun[], ended: Ended): Promise<readonly string[]> {
+  const { place, pull, remote, signal } = ended;
+  const { branch, hasDependents, head } = pull;
+  const kept: string[] = [];
+  for (const { context, record } of runs) {
+    const { keptRuns } = await cleanRuns(context, place.repository, { run: record.id, landed: head });
+    if (keptRuns.length > 0) kept.push(`run ${record.id} keeps its branches, because it has work that was not merged`);
+  }
+  const fetch = () => fetchPullBranch(place, { branch, remote }, signal);
+  const tip = await fetch();
+  if (tip === undefined) return kept;
+  // GitHub may close the pull requests whose base is deleted.
+  if (hasDependents) return [...kept, `${tip.name} stays, because another pull request builds on it`];
+  await pushRefs(place, [{ ref: `refs/heads/${branch}`, from: head, to: undefined }], { remote, signal });
+  return (await fetch()) === undefined ? kept : [...kept, `${tip.name} stays, because it has later commits`];
+}

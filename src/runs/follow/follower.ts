@@ -1,0 +1,217 @@
+/** Follows a pull request: polls it, records what it sees, and then acts on that. `policy.ts` has the decisions. */
+import { fetchObjects, hasObjects } from '../../git/remote-refs.ts';
+import type { PullRequestState } from '../../integrations/forge.ts';
+import { hasCode, hasKind, ifSwarmError, isTransient, messageOf, SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { sleep } from '../../shell/retry.ts';
+import type { FollowStatus } from '../../tasks/run/follow.ts';
+import { fetchBase } from '../land/landing-base.ts';
+import { fetchPullBranch } from '../land/pull-branch.ts';
+import { hasLandedOnBase, removeBranches } from './clean-up.ts';
+import {
+  type Assessment,
+  assess,
+  bareFacts,
+  countRound,
+  endedStreaks,
+  type Facts,
+  hasWork,
+  isRoundDue,
+  isRunning,
+} from './policy.ts';
+import type { Poller } from './poller.ts';
+import { runsOfPullRequest } from './pull-request-runs.ts';
+import { planRepairRun } from './repair-run.ts';
+import { type RoundOptions, Rounds } from './rounds.ts';
+import { observationOf } from './status.ts';
+
+interface FollowerOptions extends RoundOptions {
+  readonly poller: Poller;
+  readonly intervalMs: Millis;
+}
+
+type Ending = Pick<FollowStatus, 'reason' | 'state'>;
+
+/** For how many poll intervals the permission of an author is remembered. Each round forgets them too. */
+const PERMISSION_INTERVALS = 120;
+
+export class PullRequestFollower {
+  readonly #options: FollowerOptions;
+  readonly #rounds: Rounds;
+  readonly #permissions = new Map<string, { readonly canWrite: boolean; readonly at: Millis }>();
+  /** The ids of the failed checks that get no further rerun. */
+  readonly #spentChecks = new Set<string>();
+  /** When the head, and any work on it, was first seen. */
+  #since: { readonly commit: string; readonly head: Millis; work?: Millis | undefined } | undefined;
+
+  constructor(options: FollowerOptions) {
+    this.#options = options;
+    this.#rounds = new Rounds(options);
+  }
+
+  /** Resolves with the last status. An outage delays; any other SwarmError stops for review. @throws as `Ledger.save` */
+  async follow(): Promise<FollowStatus> {
+    const { host, ledger, poller } = this.#options;
+    for (;;) {
+      const ending = await this.#poll().catch((error: unknown) => this.#onError(error));
+      if (ending === undefined) await sleep(poller.delayMs, host.signal);
+      if (ending === undefined && !host.signal.aborted) continue;
+      await ledger.save({ status: ending ?? { state: 'stopped', reason: '' } });
+      return ledger.status;
+    }
+  }
+
+  async #onError(error: unknown): Promise<Ending | undefined> {
+    const { host, ledger, poller, run } = this.#options;
+    const isOutage = isTransient(error) || hasKind(error, 'rate-limit');
+    if (hasCode(error, 'STALE_VERSION') || !(isOutage || error instanceof SwarmError)) throw error;
+    if (host.signal.aborted) return undefined;
+    if (!isOutage) return { state: 'needs-review', reason: messageOf(error) };
+    poller.fail();
+    const reason = `waiting: ${messageOf(error)}`;
+    await ledger.save({ status: { reason } }).catch(() => run.context.warn(reason));
+    return undefined;
+  }
+
+  async #poll(): Promise<Ending | undefined> {
+    const { forge, host, ledger, poller } = this.#options;
+    if (!(await poller.isDue())) {
+      const until = poller.pausedUntil && new Date(poller.pausedUntil).toISOString();
+      if (until)
+        await ledger.save({ status: { reason: `waiting: the rest of your API quota is spared until ${until}` } });
+      return undefined;
+    }
+    while (!host.signal.aborted) {
+      const pull = await forge.read();
+      if (pull.state !== 'open') return this.#conclude(pull);
+      if (!(await this.#act(pull))) break;
+      poller.reset();
+    }
+    return undefined;
+  }
+
+  /** Returns true after a repair run, when the pull request must be read again. */
+  async #act(pull: PullRequestState): Promise<boolean> {
+    const { ledger, poller } = this.#options;
+    if (ledger.journal.rounds.some(({ items }) => items.length > 0)) {
+      if (!(await this.#isCurrent(pull))) return false;
+      if (await this.#rounds.settle(pull)) return true;
+    }
+    const writers = await this.#writersAmong(pull);
+    const seen = { ...bareFacts(pull, ledger.journal), writers };
+    const facts = { ...seen, rerunning: await this.#rerunFailed(seen) };
+    const assessment = assess(facts);
+    await this.#record(facts, assessment);
+    poller.isBusy = hasWork(assessment.work) || assessment.checks.some(({ state }) => isRunning(state));
+    if (!isRoundDue(pull, assessment, this.#ages(pull, assessment)) || !(await this.#isCurrent(pull))) return false;
+    await this.#repair({ ...facts, journal: ledger.journal }, assessment);
+    return true;
+  }
+
+  #record(facts: Facts, assessment: Assessment): Promise<void> {
+    const journal = { streaks: endedStreaks(facts, assessment) };
+    return this.#options.ledger.save({ status: observationOf(facts.pull, assessment), journal });
+  }
+
+  /** Fetches the branch. GitHub's API may still show the head before a push. */
+  async #isCurrent({ branch, head }: PullRequestState): Promise<boolean> {
+    const { host, ledger, place, poller } = this.#options;
+    const { remote } = ledger.status;
+    const tip = await fetchPullBranch(place, { branch, remote }, host.signal);
+    if (tip?.commit === head) return true;
+    poller.fail();
+    const found =
+      tip === undefined ? `has no branch ${branch}` : `has another commit on ${branch} than the pull request`;
+    await ledger.save({ status: { reason: `waiting: ${remote} ${found}` } });
+    return false;
+  }
+
+  /** Asks only about the authors in the threads that have an open comment. */
+  async #writersAmong(pull: PullRequestState): Promise<ReadonlySet<string>> {
+    const { forge, intervalMs, ledger } = this.#options;
+    const { comments } = assess(bareFacts(pull, ledger.journal));
+    const open = comments.filter(({ state }) => state === 'waiting' || state === 'untrusted');
+    const threads = new Set(open.map(({ comment }) => comment.thread?.id));
+    const writers = new Set<string>();
+    for (const { author, thread } of pull.comments) {
+      if (author.kind !== 'user' || !threads.has(thread?.id)) continue;
+      let known = this.#permissions.get(author.login);
+      if (known === undefined || performance.now() - known.at > PERMISSION_INTERVALS * intervalMs) {
+        known = { canWrite: await forge.canWrite(author.login), at: performance.now() };
+        this.#permissions.set(author.login, known);
+      }
+      if (known.canWrite) writers.add(author.login);
+    }
+    return writers;
+  }
+
+  /** Gives failed jobs their one rerun. Returns the `rerunId`s of those that wait for it. */
+  async #rerunFailed(facts: Facts): Promise<ReadonlySet<string>> {
+    const failed = assess(facts).work.checks.filter(({ id }) => !this.#spentChecks.has(id));
+    const rerunning = new Set(failed.flatMap(({ rerunId }) => rerunId ?? []));
+    if (rerunning.size === 0) return rerunning;
+    await this.#record(facts, assess({ ...facts, rerunning }));
+    for (const rerunId of rerunning) {
+      if ((await this.#options.forge.rerun(rerunId)) === 'pending') continue;
+      rerunning.delete(rerunId);
+      for (const check of failed) if (check.rerunId === rerunId) this.#spentChecks.add(check.id);
+    }
+    return rerunning;
+  }
+
+  #ages({ head }: PullRequestState, { work }: Assessment): Parameters<typeof isRoundDue>[2] {
+    const now = performance.now();
+    if (this.#since?.commit !== head) this.#since = { commit: head, head: now };
+    this.#since.work = hasWork(work) ? (this.#since.work ?? now) : undefined;
+    const ageOf = (at = now): number => (now - at) / this.#options.intervalMs;
+    return { headAge: ageOf(this.#since.head), workAge: ageOf(this.#since.work) };
+  }
+
+  async #repair(facts: Facts, { work }: Assessment): Promise<void> {
+    const { forge, ledger, run } = this.#options;
+    const { journal, pull } = facts;
+    const streaks = countRound(journal.streaks, work);
+    if (typeof streaks === 'string') throw new SwarmError('WRONG_STATE', streaks);
+    this.#rounds.checkBudget();
+    const range = { head: pull.head, base: await this.#fetchBase(pull) };
+    const { items, planned } = await planRepairRun({ facts, forge, range, remote: ledger.status.remote, run, work });
+    const round = { runKey: planned.key, head: pull.head, items, used: { tokens: 0, costMicros: 0 } };
+    const keys = new Set(items.map(({ key }) => key));
+    const answers = Object.fromEntries(Object.entries(journal.answers).filter(([key]) => !keys.has(key)));
+    const next = { ...journal, answers, streaks, rounds: [...journal.rounds, round] };
+    await ledger.save({ journal: next, status: observationOf(pull, assess({ ...facts, journal: next })) });
+    this.#permissions.clear();
+    this.#since = undefined;
+    await this.#rounds.host(planned);
+  }
+
+  /** No remote of a fork may have the base, but GitHub serves the commits of the parent through the fork too. */
+  async #fetchBase({ base: { commit, name } }: PullRequestState): Promise<string> {
+    const { host, ledger, place } = this.#options;
+    const options = { remote: ledger.status.remote, signal: host.signal };
+    if (commit === undefined) throw new SwarmError('WRONG_STATE', `the base branch ${name} no longer exists`);
+    await fetchBase(place, { base: name, remote: options.remote }, host.signal);
+    if (!(await hasObjects(place, [commit], options))) await fetchObjects(place, [commit], options);
+    return commit;
+  }
+
+  async #conclude(pull: PullRequestState): Promise<Ending> {
+    const { host, ledger, place, run } = this.#options;
+    const journal = { ...ledger.journal, rounds: [] };
+    const writers = await this.#writersAmong(pull).catch(ifSwarmError);
+    const status = observationOf(pull, assess({ ...bareFacts(pull, journal), ...(writers && { writers }) }));
+    await ledger.save({ status });
+    const ended = { place, pull, remote: ledger.status.remote, signal: host.signal };
+    const state = pull.state === 'merged' ? 'merged' : 'closed';
+    try {
+      if (await hasLandedOnBase(ended)) {
+        const kept = await removeBranches(await runsOfPullRequest(run, ledger.journal), ended);
+        return { state: 'merged', reason: kept.join('; ') };
+      }
+      return { state, reason: `the branches stay, because git does not show the work in ${pull.base.name}` };
+    } catch (error) {
+      if (isTransient(error) || host.signal.aborted || !(error instanceof SwarmError)) throw error;
+      return { state, reason: `cannot clean up: ${error.message}` };
+    }
+  }
+}

@@ -1,0 +1,85 @@
+/** What the follower of a pull request records in the log, so that a successor continues where it has stopped. */
+
+import * as z from 'zod/mini';
+import { SwarmError } from '../../protocol/errors.ts';
+import { parseJson } from '../../protocol/stored-format.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { addUsage, NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
+
+/** A comment, a failed check, or the conflict with the base, as it was sent to a task. */
+const item = z.object({
+  /** The id of a comment, or see `checkKey` and `CONFLICT_KEY`. */
+  key: z.string(),
+  /** That of a comment; otherwise the head. */
+  revision: z.string(),
+  taskId: z.string(),
+  /** For a comment: its number in the prompt. */
+  number: z.exactOptional(z.int()),
+});
+
+/** One repair run. It is recorded before that run starts. */
+const round = z.object({
+  runKey: z.string(),
+  /** The head of the pull request at which it starts. */
+  head: z.string(),
+  /** Those whose outcome may still change. */
+  items: z.readonly(z.array(item)),
+  /** The log may forget the run before the pull request is merged. */
+  used: z.object({ tokens: z.int(), costMicros: z.int() }),
+});
+
+const answer = z.object({ revision: z.string(), outcome: z.enum(['addressed', 'answered', 'needs-decision']) });
+
+/** `rounds` have been started since the number of problems of one kind has fallen to `fewest`. */
+const streak = z.object({ fewest: z.int(), rounds: z.int() });
+
+const schema = z.object({
+  /** See `PullRequestState.id`. */
+  pullRequestId: z.string(),
+  bots: z.readonly(z.array(z.string())),
+  /** For the run and all of its repairs together. */
+  budget: z.object({
+    maxTokens: z.nullable(z.int()),
+    maxCostMicros: z.nullable(z.int()),
+    hardBudget: z.boolean(),
+  }),
+  sharesBudget: z.boolean(),
+  /** Oldest first. */
+  rounds: z.readonly(z.array(round)),
+  /** The latest outcome of each item, by its key. */
+  answers: z.record(z.string(), answer),
+  streaks: z.object({ checks: z.optional(streak), conflict: z.optional(streak), bots: z.optional(streak) }),
+});
+
+export type Journal = Readonly<z.output<typeof schema>>;
+export type Round = Readonly<z.output<typeof round>>;
+export type RoundItem = Readonly<z.output<typeof item>>;
+
+export const CONFLICT_KEY = 'conflict';
+
+export function checkKey(name: string): string {
+  return `check ${name}`;
+}
+
+export function isCommentKey(key: string): boolean {
+  return key !== CONFLICT_KEY && !key.startsWith(checkKey(''));
+}
+
+/** Of the run and these rounds together. One budget covers them. */
+export function usageWith({ usage }: RunJson, rounds: readonly Round[]): Usage {
+  const usages = rounds.map(({ used }) => ({ ...NO_USAGE, inputTokens: used.tokens, costMicros: used.costMicros }));
+  return usages.reduce(addUsage, usage);
+}
+
+export function encodeJournal(journal: Journal): string {
+  return JSON.stringify({ format: 1, ...journal });
+}
+
+/** Undefined if the run was never followed. @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote it. */
+export function journalOf({ follower, id }: RunJson): Journal | undefined {
+  if (follower === undefined) return undefined;
+  const what = `the record of the pull request of run ${id}`;
+  const { data } = schema.safeParse(parseJson(follower.journal, what));
+  if (data === undefined) throw new SwarmError('DATA_DAMAGED', `${what} is invalid; delete the run`);
+  return data;
+}

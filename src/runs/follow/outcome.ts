@@ -1,0 +1,64 @@
+/** What a task of a repair run means for the items that it was sent. Pure. */
+import type { Reply } from '../../integrations/forge.ts';
+import type { TranscriptEntry } from '../../swarm/data-dir/transcript-file.ts';
+import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
+import { hasSecret } from '../../views/secrets.ts';
+import type { RoundItem } from './journal.ts';
+import { type AgentAnswer, answersIn } from './prompt.ts';
+
+/** `isFinal`: no decision of the user can change it. */
+export interface Outcome extends Reply {
+  readonly isFinal: boolean;
+}
+
+export interface Repaired {
+  readonly task: TaskJson | undefined;
+  /** Of all its attempts, oldest first. An agent may not repeat its answers after a failed check or a review. */
+  readonly transcript: readonly TranscriptEntry[];
+  /** The pull request has all that the run has merged. */
+  readonly isDelivered: boolean;
+  readonly hasRunEnded: boolean;
+}
+
+/** Undefined while the task can still progress by itself. A check or a conflict is judged by the next reading instead. */
+export function outcomeOf({ number, revision }: RoundItem, repaired: Repaired): Outcome | undefined {
+  const { hasRunEnded, isDelivered, task } = repaired;
+  const undecided = (why: string): Outcome => ({ revision, outcome: 'needs-decision', text: why, isFinal: true });
+  if (task?.state !== 'completed' || (task.merged && !isDelivered)) {
+    if (hasRunEnded || task?.state === 'cancelled') return undecided('The work on this comment was cancelled.');
+    const isWaiting = task !== undefined && task.state !== 'completed' && isSettled(task.state);
+    return isWaiting ? { ...undecided(publishable(whyStopped(task))), isFinal: false } : undefined;
+  }
+  const { kind, text } = answerTo(number, task, repaired.transcript);
+  const commit = task.merged ? task.commit : null;
+  if (kind === 'decide') return undecided(publishable(text));
+  if (kind === 'answered') return { revision, outcome: 'answered', text: publishable(text), isFinal: true };
+  if (commit === null) return undecided('The agent reported a change, but made none.');
+  return { revision, outcome: 'addressed', commit, text: publishable(text), isFinal: true };
+}
+
+/** Without an answer, nothing shows that the commit addresses this comment. */
+function answerTo(number: number | undefined, task: TaskJson, transcript: readonly TranscriptEntry[]): AgentAnswer {
+  const messages = [...transcript.flatMap(wordsIn), task.result?.summary ?? '', task.output];
+  const changes = task.merged ? ` Its changes for this review are in ${task.commit}.` : ' It changed nothing.';
+  const missing = { kind: 'decide', text: `The agent did not answer this comment.${changes}` } as const;
+  return answersIn(messages).get(number ?? 0) ?? missing;
+}
+
+/** A structured result is the input of a tool call. */
+function wordsIn(entry: TranscriptEntry): readonly string[] {
+  if (entry.type === 'text' || entry.type === 'output') return [entry.text];
+  const { summary } = Object(entry.type === 'tool-call' ? entry.input : undefined);
+  return typeof summary === 'string' ? [summary] : [];
+}
+
+/** The reason of a task may have paths and output of this machine, so only the agent's own words are published. */
+function whyStopped({ code, result }: TaskJson): string {
+  if ((code === 'QUESTION' || code === 'BLOCKED') && result?.summary) return result.summary;
+  if (code === 'NEEDS_APPROVAL') return 'A change is ready, but it is held for approval.';
+  return 'The agent did not produce a change that passes the checks.';
+}
+
+function publishable(text: string): string {
+  return hasSecret(text) ? 'The answer was withheld, because it seems to contain a secret.' : text;
+}

@@ -1,0 +1,152 @@
+/** Decides what a pull request needs, from one reading of it and the journal. Pure. */
+import type { Author, Check, Comment, PullRequestState } from '../../integrations/forge.ts';
+import type { CheckState, CommentState } from '../../tasks/run/follow.ts';
+import { CONFLICT_KEY, checkKey, type Journal } from './journal.ts';
+
+export interface Facts {
+  readonly pull: PullRequestState;
+  readonly journal: Journal;
+  /** Of the authors of kind `user`, the logins of those with write access. */
+  readonly writers: ReadonlySet<string>;
+  /** The `rerunId`s of the jobs that wait for their rerun. */
+  readonly rerunning: ReadonlySet<string>;
+}
+
+/** The facts of a reading about which nothing else was asked: no `user` has write access, and no job waits for a rerun. */
+export function bareFacts(pull: PullRequestState, journal: Journal): Facts {
+  return { pull, journal, writers: new Set(), rerunning: new Set() };
+}
+
+export interface Assessment {
+  readonly checks: readonly { readonly check: Check; readonly state: CheckState }[];
+  readonly comments: readonly { readonly comment: Comment; readonly state: CommentState }[];
+  readonly work: Work;
+}
+
+/** What the next round would be sent. */
+export interface Work {
+  readonly checks: readonly Check[];
+  readonly comments: readonly Comment[];
+  readonly hasConflict: boolean;
+}
+
+/** GitHub allows a user 500 comments an hour. The others wait for the next round. */
+const MAX_ROUND_COMMENTS = 50;
+
+export function assess(facts: Facts): Assessment {
+  const { journal, pull } = facts;
+  const sent = new Set(journal.rounds.flatMap(({ items }) => items.map(({ key }) => key)));
+  const failingOnBase = new Set(pull.base.checks.filter(({ state }) => state === 'failed').map(({ name }) => name));
+  /** A parked repair keeps its problem, also on a later head. */
+  const repairOf = (key: string): 'repairing' | 'needs-decision' | undefined => {
+    const answer = journal.answers[key];
+    if (sent.has(key)) return answer === undefined ? 'repairing' : 'needs-decision';
+    return answer?.revision === pull.head ? 'needs-decision' : undefined;
+  };
+  const checkState = ({ name, rerunId, state }: Check): CheckState => {
+    if (state !== 'failed') return state;
+    if (failingOnBase.has(name)) return 'fails-on-base';
+    return repairOf(checkKey(name)) ?? (rerunId !== undefined && facts.rerunning.has(rerunId) ? 'rerunning' : state);
+  };
+  const checks = pull.checks.map((check) => ({ check, state: checkState(check) }));
+  const comments = pull.comments.map((comment) => ({ comment, state: commentState(comment, facts, sent) }));
+  const work = {
+    checks: checks.flatMap(({ check, state }) => (state === 'failed' ? check : [])),
+    comments: comments
+      .flatMap(({ comment, state }) => (state === 'waiting' ? comment : []))
+      .slice(0, MAX_ROUND_COMMENTS),
+    hasConflict: pull.mergeability === 'conflicting' && repairOf(CONFLICT_KEY) === undefined,
+  };
+  return { checks, comments, work };
+}
+
+function commentState(comment: Comment, facts: Facts, sent: ReadonlySet<string>): CommentState {
+  const { author, id, isResolved, reply, revision } = comment;
+  const recorded = facts.journal.answers[id];
+  // The reply counts too, in case the record was lost with its run.
+  const answer = recorded ?? reply?.answers.at(-1);
+  const outcome = answer?.revision === revision ? answer.outcome : undefined;
+  if (isResolved) return outcome === undefined || outcome === 'needs-decision' ? 'resolved' : outcome;
+  if (outcome !== undefined) return outcome;
+  if (sent.has(id)) return recorded?.outcome ?? 'repairing';
+  return isTrusted(author, facts) ? 'waiting' : 'untrusted';
+}
+
+/** Whether the words of this author may reach an agent. */
+export function isTrusted({ kind, login }: Author, { journal, writers }: Pick<Facts, 'journal' | 'writers'>): boolean {
+  if (kind === 'bot') return journal.bots.some((listed) => botName(listed) === botName(login));
+  return kind === 'viewer' || kind === 'writer' || (kind === 'user' && writers.has(login));
+}
+
+/** GitHub's pages and its REST API add a suffix that GraphQL lacks. */
+function botName(login: string): string {
+  return login.toLowerCase().replace(/\[bot\]$/, '');
+}
+
+export function hasWork({ checks, comments, hasConflict }: Work): boolean {
+  return hasConflict || checks.length + comments.length > 0;
+}
+
+/** In poll intervals: how long a new head may have no checks, and how long work waits for the checks that are running. */
+const PATIENCE = { firstCheck: 4, lastCheck: 20 } as const;
+
+/**
+ * Whether the work is sent now, or waits for more that could go with it. `headAge`, `workAge`: the poll intervals since the
+ * head, and since any work on it, was first seen.
+ */
+export function isRoundDue(
+  { base, mergeability }: PullRequestState,
+  { checks, work }: Assessment,
+  { headAge, workAge }: Readonly<Record<'headAge' | 'workAge', number>>,
+): boolean {
+  // A push would take it out of the queue.
+  if (!hasWork(work) || mergeability === 'queued') return false;
+  // A required workflow may stay pending for ever.
+  if (workAge >= PATIENCE.lastCheck) return true;
+  // No workflow starts on a pull request with conflicts.
+  if (work.hasConflict) return !checks.some(({ state }) => state === 'rerunning');
+  if (mergeability === 'unknown' || (checks.length === 0 && headAge < PATIENCE.firstCheck)) return false;
+  const pendingOnBase = new Set(base.checks.filter(({ state }) => state === 'pending').map(({ name }) => name));
+  return !work.checks.some(({ name }) => pendingOnBase.has(name)) && !checks.some(({ state }) => isRunning(state));
+}
+
+export function isRunning(state: CheckState): boolean {
+  return state === 'pending' || state === 'rerunning';
+}
+
+type Streaks = Journal['streaks'];
+
+/** Ends the streaks of the problems that are gone. */
+export function endedStreaks({ journal, pull }: Facts, { checks }: Assessment): Streaks {
+  const isOpen = (state: CheckState): boolean => !['passed', 'fails-on-base', 'needs-approval'].includes(state);
+  const arePassing = checks.length > 0 && !checks.some(({ state }) => isOpen(state));
+  const isMergeable = pull.mergeability !== 'conflicting' && pull.mergeability !== 'unknown';
+  return { ...journal.streaks, ...(arePassing && { checks: undefined }), ...(isMergeable && { conflict: undefined }) };
+}
+
+const MAX_ROUNDS_WITHOUT_PROGRESS = 3;
+
+const PROBLEMS: Readonly<Record<keyof Streaks, string>> = {
+  checks: 'the failed checks',
+  conflict: 'the conflict with the base',
+  bots: 'the comments of bots',
+};
+
+/**
+ * The streaks with a round for `work`, or why it must not start. Progress means fewer problems of a kind than ever in its
+ * streak, so two checks that break each other do not count. People bound their own comments, and renew the streak of bots.
+ */
+export function countRound(streaks: Streaks, { checks, comments, hasConflict }: Work): Streaks | string {
+  const bots = comments.filter(({ author }) => author.kind === 'bot').length;
+  const counts = { checks: checks.length, conflict: Number(hasConflict), bots };
+  const next = { ...streaks, ...(bots < comments.length && { bots: undefined }) };
+  for (const kind of ['checks', 'conflict', 'bots'] as const) {
+    if (counts[kind] === 0) continue;
+    const before = next[kind];
+    const { fewest, rounds } =
+      before !== undefined && counts[kind] >= before.fewest ? before : { fewest: counts[kind], rounds: 0 };
+    if (rounds === MAX_ROUNDS_WITHOUT_PROGRESS) return `${rounds} rounds have made no progress on ${PROBLEMS[kind]}`;
+    next[kind] = { fewest, rounds: rounds + 1 };
+  }
+  return next;
+}

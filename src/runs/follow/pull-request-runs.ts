@@ -1,0 +1,39 @@
+/** The runs whose work is in one pull request. */
+
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { isPrompt } from '../../tasks/task/task.ts';
+import { continuedRuns } from '../land/result-work.ts';
+import { mergedTasks } from '../land/run-store.ts';
+import { Project } from '../project.ts';
+import { historyNameOf } from '../read/transcript.ts';
+import type { NamedRun } from '../run.ts';
+import type { Journal } from './journal.ts';
+
+/** The run, those that it continues, its follow-ups and its repairs, as far as the history has them. Oldest first. */
+export async function runsOfPullRequest({ context, record }: NamedRun, journal: Journal): Promise<readonly NamedRun[]> {
+  const continued = await continuedRuns(context, record);
+  const urls = [record.result?.pullRequest, record.follow?.url].filter((url) => url != null);
+  const keys = [record.key, ...journal.rounds.map(({ runKey }) => runKey)];
+  const belongs = ({ record: { id, key, result } }: NamedRun): boolean =>
+    keys.includes(key) || continued.includes(id) || urls.includes(result?.pullRequest ?? '');
+  return (await new Project(context).runs()).filter(belongs).toReversed();
+}
+
+export interface MergedTask {
+  readonly spec: TaskSpec;
+  /** Names its conversation. Undefined for a command. */
+  readonly history: string | undefined;
+}
+
+/** By `RUN/TASK`, in the order of their runs and merges. */
+export async function mergedTasksOf(runs: readonly NamedRun[]): Promise<ReadonlyMap<string, MergedTask>> {
+  const merged = new Map<string, MergedTask>();
+  for (const run of runs) {
+    for (const task of await mergedTasks(run)) {
+      const spec = await run.spec(task.id);
+      if (spec === null) continue;
+      merged.set(run.fullId(task.id), { spec, history: isPrompt(spec) ? historyNameOf({ run, task }) : undefined });
+    }
+  }
+  return merged;
+}

@@ -1,0 +1,152 @@
+/** Plans the run that repairs a pull request. Nothing is changed, and no process is started. */
+import type { RunPlace } from '../../git/place.ts';
+import { isMergedInto } from '../../git/place.ts';
+import type { Comment, FailureReport, Forge, Location, PullRequestState } from '../../integrations/forge.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { DEFAULT_CHECKS, WAIVER_KEYS, withChecks } from '../../task-file/checks.ts';
+import { pickFields } from '../../task-file/fields.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { CI_SOURCE, FEEDBACK_SOURCE } from '../../tasks/run/follow.ts';
+import type { PlannedRun } from '../host/plan.ts';
+import { settingsOf } from '../host/settings.ts';
+import { runName } from '../host/worktree-plan.ts';
+import { reworkSettings, whyNoPrompts } from '../land/rework.ts';
+import type { NamedRun } from '../run.ts';
+import { planLaterRun, validated } from '../submit/continuation.ts';
+import { type CommitRange, changedByBoth, tasksBehind } from './authors.ts';
+import { CONFLICT_KEY, checkKey, type RoundItem } from './journal.ts';
+import { checkNoToken } from './options.ts';
+import { type Facts, isTrusted, type Work } from './policy.ts';
+import { MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt, repairTitle } from './prompt.ts';
+import { type MergedTask, mergedTasksOf, runsOfPullRequest } from './pull-request-runs.ts';
+
+export interface RepairRequest {
+  /** The run that is followed. */
+  readonly run: NamedRun;
+  readonly facts: Facts;
+  readonly work: Work;
+  readonly forge: Pick<Forge, 'reportOf'>;
+  readonly remote: string;
+  /** The repository has both commits. */
+  readonly range: CommitRange;
+}
+
+const MAX_EARLIER_COMMENTS = 10;
+
+/** The part of the work that one task gets. */
+interface Share extends Pick<Repair, 'checks' | 'hasConflict'> {
+  readonly author: MergedTask | undefined;
+  readonly comments: Comment[];
+}
+
+/**
+ * The run starts at the head of the pull request, and adds its result to that branch. It has no budget yet.
+ *
+ * @throws SwarmError WRONG_STATE if no agent can work for it; as `planLaterRun`, `checkNoToken` and `Forge.reportOf`.
+ */
+export async function planRepairRun(
+  request: RepairRequest,
+): Promise<{ readonly planned: PlannedRun; readonly items: readonly RoundItem[] }> {
+  const { facts, range, remote, run } = request;
+  const { context, record } = run;
+  const { journal, pull } = facts;
+  const { defaults = {}, worktrees } = settingsOf(context.project, record);
+  const runs = await runsOfPullRequest(run, journal);
+  const merged = await mergedTasksOf(runs);
+  const specs = [...merged.values()].map(({ spec }) => spec);
+  const shares = worktrees && (await divide(request, { ...worktrees, run: record.id }, merged));
+  if (worktrees === undefined || shares === undefined) throw new SwarmError('WRONG_STATE', 'the run has no worktrees');
+  const name = runName(`repair-${pull.url.split('/').at(-1)}.yaml`, new Date());
+  const mergesBase = await needsBase(request, worktrees);
+  const tasks = shares.map((share, at): TaskSpec => {
+    const isBuild = share.hasConflict || share.checks.length > 0;
+    const repair = repairOf(share, facts, { hasSiblings: shares.length > 1, mergesBase: isBuild && mergesBase });
+    const start = { run: name, base: repair.mergesBase ? range.base : range.head };
+    const settings = reworkSettings(specs, { defaults, start, ...present({ author: share.author?.spec }) });
+    if (settings === undefined) throw new SwarmError('WRONG_STATE', 'the run has no merged task');
+    const repairsCi = share.checks.length > 0;
+    return {
+      ...settings,
+      ...{ id: `repair-${at + 1}`, title: repairTitle(repair), prompt: repairPrompt(repair) },
+      source: repairsCi ? CI_SOURCE : FEEDBACK_SOURCE,
+      priority: isBuild ? 'high' : 'normal',
+      // The run's waivers were given for its plan, not for making CI pass.
+      ...(repairsCi && { worktree: withChecks(settings.worktree, pickFields(WAIVER_KEYS, DEFAULT_CHECKS)) }),
+      ...present({ continues: share.author?.history }),
+    };
+  });
+  checkNoToken(tasks);
+  for (const task of tasks) {
+    const refusal = await whyNoPrompts(context, record, task);
+    if (refusal !== undefined) throw new SwarmError('WRONG_STATE', `no agent can repair the pull request: ${refusal}`);
+  }
+  const later = await planLaterRun(context, record, tasks);
+  const { withBase: _ofFirstRun, ...place } = worktrees;
+  const delivery = {
+    pullRequest: { remote, base: pull.base.name, branch: pull.branch },
+    continues: runs.map((one) => one.record.id),
+    ...(mergesBase && { withBase: { base: range.base, target: range.head } }),
+  };
+  const settings = { ...later.settings, sharesBudget: journal.sharesBudget, worktrees: { ...place, ...delivery } };
+  return {
+    planned: { ...later, name, settings, tasks: validated(tasks), base: range.head },
+    items: shares.flatMap((share, at) => itemsOf(share, tasks[at]?.id ?? '', pull)),
+  };
+}
+
+/** CI tests the merge with the base, so a failure may need its new commits. A base that fails would only add failures. */
+async function needsBase({ facts, range, work }: RepairRequest, place: Pick<RunPlace, 'repository'>): Promise<boolean> {
+  const helpsChecks = work.checks.length > 0 && !facts.pull.base.checks.some(({ state }) => state === 'failed');
+  return (work.hasConflict || helpsChecks) && !(await isMergedInto(place, range.base, range.head));
+}
+
+/** One share for each conversation. The checks and the conflict stay together, because they tend to have one cause. */
+async function divide(
+  { forge, range, run, work }: RepairRequest,
+  place: RunPlace,
+  merged: ReadonlyMap<string, MergedTask>,
+): Promise<readonly Share[]> {
+  const ofRun = [...merged].filter(([id]) => id.startsWith(run.fullId('')));
+  const authorOf = async (locations: readonly Location[]): Promise<MergedTask | undefined> =>
+    (await tasksBehind(place, range, locations)).flatMap((id) => merged.get(id) ?? [])[0] ??
+    (ofRun.length === 1 ? ofRun[0]?.[1] : undefined);
+  const shares: Share[] = [];
+  if (work.hasConflict || work.checks.length > 0) {
+    const reports: FailureReport[] = [];
+    for (const check of work.checks.slice(0, MAX_REPORTS)) reports.push(await forge.reportOf(check));
+    const checks = work.checks.map(({ name }, at) => ({ name, report: reports[at]?.text }));
+    const conflicts = work.hasConflict ? await changedByBoth(place, range) : [];
+    const locations = [...conflicts, ...reports.flatMap((report) => report.locations)];
+    shares.push({ author: await authorOf(locations), checks, hasConflict: work.hasConflict, comments: [] });
+  }
+  for (const comment of work.comments) {
+    const author = await authorOf(comment.thread === undefined ? [] : [comment.thread]);
+    const share = shares.find((one) => one.author === author && one.comments.length < MAX_TASK_COMMENTS);
+    if (share === undefined) shares.push({ author, checks: [], hasConflict: false, comments: [comment] });
+    else share.comments.push(comment);
+  }
+  return shares;
+}
+
+function repairOf(share: Share, facts: Facts, situation: Pick<Repair, 'hasSiblings' | 'mergesBase'>): Repair {
+  const { base, comments } = facts.pull;
+  const earlierThan = (comment: Comment): readonly Comment[] =>
+    comments
+      .slice(0, comments.indexOf(comment))
+      .filter((one) => one.thread?.id === comment.thread?.id && !share.comments.includes(one))
+      .filter(({ author }) => isTrusted(author, facts))
+      .slice(-MAX_EARLIER_COMMENTS);
+  return {
+    ...{ ...share, ...situation, base: base.name, earlierPrompt: share.author?.spec.prompt },
+    comments: share.comments.map((comment) => ({ comment, earlier: earlierThan(comment) })),
+  };
+}
+
+function itemsOf({ checks, comments, hasConflict }: Share, taskId: string, { head }: PullRequestState): RoundItem[] {
+  const keys = new Set([...(hasConflict ? [CONFLICT_KEY] : []), ...checks.map(({ name }) => checkKey(name))]);
+  return [
+    ...[...keys].map((key) => ({ key, revision: head, taskId })),
+    ...comments.map(({ id, revision }, at) => ({ key: id, revision, taskId, number: at + 1 })),
+  ];
+}

@@ -1,0 +1,195 @@
+/** Starts to follow the pull request of a run in this process. */
+
+import { openGitHub } from '../../integrations/github/forge.ts';
+import { pushRemoteOf } from '../../integrations/github/pull-request.ts';
+import { toolNamed } from '../../integrations/import/tool.ts';
+import { openNotifier } from '../../integrations/notifications/notify.ts';
+import { ifSwarmError, invariant, SwarmError } from '../../protocol/errors.ts';
+import { rmSync } from '../../shell/files.ts';
+import { hostLogOf, removeIfOnlyLock, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { type FollowStatus, isPullRequestOpen } from '../../tasks/run/follow.ts';
+import { hasEnded, limitsOfRun, type RunJson } from '../../tasks/run/run.ts';
+import { hardBudgetError, limitsOf, type UsageLimits } from '../../tasks/task/usage.ts';
+import { checkOutsideRun } from '../act/own-work.ts';
+import { loadProjectFile } from '../config/project-file.ts';
+import type { RunContext } from '../context.ts';
+import { notifyTargetIn } from '../host/file-options.ts';
+import type { RunHost } from '../host/lifecycle.ts';
+import { takeRunLock } from '../host/lock.ts';
+import { type RunSettings, settingsOf } from '../host/settings.ts';
+import { watchStopRequest } from '../host/stop-request.ts';
+import { Project } from '../project.ts';
+import type { NamedRun } from '../run.ts';
+import { checkUnattendedKeys } from '../unattended-keys.ts';
+import { PullRequestFollower } from './follower.ts';
+import { isCommentKey, type Journal, journalOf } from './journal.ts';
+import { Ledger } from './ledger.ts';
+import { pollIntervalOf } from './options.ts';
+import { assess, bareFacts } from './policy.ts';
+import { Poller } from './poller.ts';
+import { observationOf } from './status.ts';
+
+/** Plain data, so that it can be passed to a detached process. */
+export interface FollowOptions {
+  /** For the run and all of its repairs together. An absent limit keeps its value. */
+  readonly budget?: UsageLimits;
+  /** Replaces the bots whose comments reach an agent. */
+  readonly followBots?: readonly string[];
+  /** `desktop` or a URL. Default: `notify` of the project file. */
+  readonly notify?: string;
+  /** The repairs also count against the budget of the swarm. Default: if the run did. */
+  readonly sharesBudget?: true;
+}
+
+/** The program that follows. `signal` stops following, and interrupts a repair run. `onEvent` gets the events of those runs. */
+export interface FollowHost extends RunHost {
+  /** Called with each new status, once the log has it. */
+  onStatus(status: FollowStatus): void;
+}
+
+/** GitHub asks for this much between two writes. */
+const WRITE_PAUSE_MS = 1_000;
+
+/**
+ * The run that keeps the record of the pull request of `run`: an earlier one, if `run` is a repair or a follow-up of a run that
+ * has been followed.
+ *
+ * @throws SwarmError WRONG_STATE unless it has ended with a pull request; OWN_WORK inside one of its tasks.
+ */
+export async function runToFollow(run: NamedRun): Promise<NamedRun> {
+  const { context, record } = run;
+  const { id, result, state } = record;
+  checkOutsideRun('land', id, context.environment);
+  const url = record.follow?.url ?? result?.pullRequest;
+  const runs = record.follow === undefined ? await new Project(context).runs() : [];
+  const followed = runs.find(
+    ({ record: { follow, result: delivered } }) =>
+      follow?.repairRuns.includes(id) ||
+      (follow !== undefined && url != null && [follow.url, delivered?.pullRequest].includes(url)),
+  );
+  if (followed !== undefined) return followed;
+  if (!hasEnded(state)) {
+    const remedy =
+      state === 'running' ? 'wait for it' : `resume it with "raft-manager runs resume ${id} --pr --follow"`;
+    throw new SwarmError(
+      'WRONG_STATE',
+      `run ${id} has unfinished tasks, which still add to its pull request; ${remedy}`,
+    );
+  }
+  if (url != null) return run;
+  throw new SwarmError('WRONG_STATE', `run ${id} has no pull request; open one with "raft-manager land ${id} --pr"`);
+}
+
+/**
+ * Follows the pull request until it is merged or closed, following must stop for review, or it is stopped. Returns the last
+ * status. After a stop for review, this counts as the user's decision to try again.
+ *
+ * @throws SwarmError as `runToFollow`; ALREADY_RUNNING; LEVEL_TOO_LOW; as `runGh` if the first reading fails; STALE_VERSION if
+ *   another machine has taken over.
+ */
+export async function followPullRequest(
+  named: NamedRun,
+  options: FollowOptions,
+  host: FollowHost,
+): Promise<FollowStatus> {
+  const { context, record } = await runToFollow(named);
+  const unlock = await takeRunLock(context, record.key);
+  const folder = runFolderOf(context.project, record.key);
+  const stop = watchStopRequest(folder, host.signal);
+  const notify = options.notify ?? (await projectNotifyTarget(context));
+  const notifier = notify === undefined ? undefined : openNotifier(notify, { run: record.id, warn: context.warn });
+  let poller: Poller | undefined;
+  try {
+    // Again, because the last holder of the lock may have written.
+    const run = await new Project(context).run(record.key);
+    const onStatus = (status: FollowStatus): void => {
+      notifier?.onPullRequest(status);
+      host.onStatus(status);
+    };
+    const opened = await recordStart(run, options, { onStatus, signal: stop.signal });
+    const { forge, intervalMs, ledger } = opened;
+    const id = ledger.journal.pullRequestId;
+    poller = new Poller({ folder, forge, id, intervalMs, now: Date.now, project: context.project });
+    const pauseMs = Math.min(intervalMs, WRITE_PAUSE_MS);
+    const follower = new PullRequestFollower({
+      ...opened,
+      host: { ...host, signal: stop.signal },
+      pauseMs,
+      poller,
+      run,
+    });
+    const last = await follower.follow();
+    if (!isPullRequestOpen(last)) rmSync(hostLogOf(folder), { force: true });
+    return last;
+  } finally {
+    await notifier?.close();
+    poller?.close();
+    stop.close();
+    unlock();
+    removeIfOnlyLock(folder);
+  }
+}
+
+async function projectNotifyTarget(context: RunContext): Promise<string | undefined> {
+  return loadProjectFile(context)
+    .then((file) => file && notifyTargetIn(file.keys, context))
+    .catch(ifSwarmError);
+}
+
+/** Reads the pull request, and records that it is followed. */
+async function recordStart(
+  run: NamedRun,
+  options: FollowOptions,
+  { onStatus, signal }: Pick<FollowHost, 'onStatus' | 'signal'>,
+) {
+  const { context, record } = run;
+  const settings = settingsOf(context.project, record);
+  const url = record.follow?.url ?? record.result?.pullRequest;
+  invariant(settings.worktrees !== undefined && url != null, 'a run with a pull request has worktrees');
+  const { pullRequest, repository, root } = settings.worktrees;
+  const intervalMs = pollIntervalOf(context.environment);
+  const earlier = journalOf(record);
+  const gh = toolNamed('gh', repository, { onRetry: context.warn, signal });
+  const forge = await openGitHub(gh, { url, id: earlier?.pullRequestId });
+  const pull = await forge.read();
+  const journal = journalAtStart({ earlier, options, pullRequestId: pull.id, run: record, settings });
+  const status: FollowStatus = {
+    ...(record.follow ?? observationOf(pull, { ...assess(bareFacts(pull, journal)), comments: [] })),
+    state: 'following',
+    reason: '',
+    remote: record.follow?.remote ?? pullRequest?.remote ?? (await pushRemoteOf(repository)),
+    repairRuns: record.follow?.repairRuns ?? [],
+  };
+  const ledger = new Ledger(run, { journal, status }, onStatus);
+  if (run.kind === 'archive') await ledger.save({});
+  else await run.connect((client) => checkUnattendedKeys(client, [{ follow: true }]).then(() => ledger.save({})));
+  return { forge, intervalMs, ledger, place: { repository, root, run: record.id } };
+}
+
+interface JournalSources {
+  readonly earlier: Journal | undefined;
+  readonly options: FollowOptions;
+  readonly pullRequestId: string;
+  readonly run: RunJson;
+  readonly settings: RunSettings;
+}
+
+/** @throws SwarmError BAD_INPUT for a hard budget without a limit. */
+function journalAtStart({ earlier, options, pullRequestId, run, settings }: JournalSources): Journal {
+  const budget = { ...(earlier?.budget ?? limitsOfRun(run)), ...limitsOf(options.budget ?? {}) };
+  const error = hardBudgetError(budget);
+  if (error !== undefined) throw new SwarmError('BAD_INPUT', error);
+  const { answers = {}, rounds = [], streaks = {} } = earlier ?? {};
+  const isRetry = run.follow?.state === 'needs-review';
+  const open = new Set(rounds.flatMap(({ items }) => items.map(({ key }) => key)));
+  const kept = Object.entries(answers).filter(([key]) => !isRetry || isCommentKey(key) || open.has(key));
+  return {
+    pullRequestId,
+    bots: options.followBots ?? earlier?.bots ?? settings.followBots ?? [],
+    budget,
+    sharesBudget: options.sharesBudget ?? earlier?.sharesBudget ?? settings.sharesBudget ?? false,
+    rounds,
+    answers: Object.fromEntries(kept),
+    streaks: isRetry ? {} : streaks,
+  };
+}

@@ -1,0 +1,53 @@
+/** Condenses a reading of a pull request into what the log keeps and the surfaces show. Pure. */
+import type { Comment, PullRequestState } from '../../integrations/forge.ts';
+import { MAX_FOLLOW_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { shortened } from '../../protocol/text.ts';
+import { plain } from '../../shell/plain-text.ts';
+import {
+  CHECK_STATES,
+  COMMENT_STATES,
+  type FollowItem,
+  type FollowItems,
+  type FollowStatus,
+} from '../../tasks/run/follow.ts';
+import type { Assessment } from './policy.ts';
+
+const MAX_NAME_CHARS = 200;
+
+export function observationOf(
+  { base, branch, head, mergeability, reason, url }: PullRequestState,
+  { checks, comments }: Assessment,
+): Omit<FollowStatus, 'remote' | 'repairRuns' | 'state'> {
+  return {
+    ...{ reason: shortened(plain(reason), MAX_LINE_CHARS), url, branch, base: base.name, head, mergeability },
+    checks: listed(
+      CHECK_STATES,
+      checks.map(({ check, state }) => ({ name: check.name, state, url: check.url })),
+    ),
+    comments: listed(
+      COMMENT_STATES,
+      comments.map(({ comment, state }) => ({ name: nameOf(comment), state, url: comment.url })),
+    ),
+  };
+}
+
+/** `ann on src/parse.ts:12` */
+export function nameOf({ author, thread }: Comment): string {
+  if (thread === undefined) return author.login;
+  return `${author.login} on ${thread.path}${thread.line === undefined ? '' : `:${thread.line}`}`;
+}
+
+function listed<State extends string>(order: readonly State[], all: readonly FollowItem<State>[]): FollowItems<State> {
+  const groups = order.map((state) => [state, all.filter((item) => item.state === state)] as const);
+  const counts = groups.flatMap(([state, { length }]) => (length === 0 ? [] : [[state, length]]));
+  const items = groups.flatMap(([, group]) => group).slice(0, MAX_FOLLOW_ITEMS);
+  return {
+    counts: Object.fromEntries(counts),
+    items: items.map(({ name, state, url }) => ({
+      name: shortened(plain(name), MAX_NAME_CHARS),
+      state,
+      // Any service can set the link of its check.
+      url: url.length <= MAX_LINE_CHARS && /^https?:\/\/[!-~]+$/.test(url) ? url : '',
+    })),
+  };
+}

@@ -1,0 +1,23 @@
+/** Waits for the follower of a pull request, wherever that runs. */
+import { invariant } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { sleep } from '../../shell/retry.ts';
+import { hostOf, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import type { FollowStatus } from '../../tasks/run/follow.ts';
+import type { RunContext } from '../context.ts';
+import { Project } from '../project.ts';
+
+const POLL_MS: Millis = 500;
+
+/** Returns the last status of the followed run `key`. @throws the abort reason of `signal`; SwarmError UNKNOWN_RUN. */
+export async function awaitFollower(context: RunContext, key: string, signal?: AbortSignal): Promise<FollowStatus> {
+  const folder = runFolderOf(context.project, key);
+  for (; ; await sleep(POLL_MS, signal)) {
+    signal?.throwIfAborted();
+    // Reading a stopped log takes much longer than checking the lock.
+    if (hostOf(folder) !== undefined) continue;
+    const { follow } = (await new Project(context).run(key)).record;
+    invariant(follow !== undefined, 'a follower records its start');
+    if (follow.state !== 'following') return follow;
+  }
+}

@@ -1,0 +1,59 @@
+/** What a task inherits that changes the merged work of others: to reconcile it with a target, or to repair a pull request. */
+import { createWorkforce } from '../../executors/registry.ts';
+import { present } from '../../protocol/present.ts';
+import { executorOf } from '../../swarm/data-dir/roster.ts';
+import { withRunChecks } from '../../task-file/checks.ts';
+import type { TaskDefaults } from '../../task-file/fields.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { sandboxSpecOf } from '../../tasks/task/sandbox.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
+import type { RunContext } from '../context.ts';
+import { settingsOf } from '../host/settings.ts';
+
+interface Rework {
+  /** The task that wrote the code. It takes precedence, as far as it has a `verify` or a prompt. */
+  readonly author?: TaskSpec;
+  /** A task whose `verify` fails. It takes precedence for the commands. */
+  readonly failing?: TaskSpec;
+  /** Those of the run. */
+  readonly defaults: TaskDefaults;
+  readonly start: Pick<WorktreeSpec, 'base' | 'run'>;
+}
+
+type Settings = Omit<TaskSpec, 'id' | 'priority' | 'title'> & { readonly worktree: WorktreeSpec };
+
+/**
+ * The commands, variables and sandbox of the last task with a `verify`, and the model and limits of the last prompt. `merged`:
+ * oldest first. Undefined if there is no task in a worktree.
+ */
+export function reworkSettings(
+  merged: readonly TaskSpec[],
+  { author, defaults, failing, start }: Rework,
+): Settings | undefined {
+  const candidates = [...merged, ...(author === undefined ? [] : [author])];
+  const prompted = candidates.findLast(({ prompt }) => prompt !== undefined);
+  const checked =
+    failing ?? candidates.findLast(({ worktree }) => worktree?.verify !== undefined) ?? prompted ?? candidates.at(-1);
+  if (checked?.worktree === undefined) return undefined;
+  const { reverts: _reverts, ...place } = checked.worktree;
+  const { maxCostMicros, maxTokens, maxTurns, requires = [], retries, stallMs, timeoutMs } = prompted ?? {};
+  return {
+    requires,
+    dependsOn: [],
+    env: checked.env,
+    worktree: withRunChecks({ ...place, ...start }, defaults),
+    ...present({ envFrom: checked.envFrom, maxCostMicros, maxTokens, maxTurns, model: prompted?.model }),
+    ...present({ retries, stallMs, timeoutMs }),
+    ...sandboxSpecOf(checked),
+  };
+}
+
+/** Why the workers of `run` would not take this task; undefined if they would. */
+export async function whyNoPrompts(context: RunContext, run: RunJson, spec: TaskSpec): Promise<string | undefined> {
+  if (context.embedWorkers !== undefined) return undefined;
+  const { isEmbedded, roster } = settingsOf(context.project, run);
+  if (isEmbedded) return 'a function executes the tasks of this run';
+  const workforce = await createWorkforce(roster.nodes.map((node) => executorOf(roster, node)));
+  return workforce.refuse(spec) === undefined ? undefined : 'no worker of this run accepts prompts';
+}
