@@ -61,6 +61,8 @@ const projects: Record<ProjectName, Options> = {
   etcd: { fileParallelism: false },
   // Needs gh, git-crypt, git-lfs, pip and Bun, which `.ci/run` installs.
   filters: {},
+  // Needs gh and git 2.38. Most of their time they wait for polls and elections.
+  forge: { testTimeout: 600_000 },
   // Needs bubblewrap, socat and ripgrep, which `.ci/run` installs.
   sandbox: withSandbox,
   // Needs the public files in the directory CONFORMANCE_DATA.

@@ -14,6 +14,7 @@ export type ProjectName =
   | 'install'
   | 'etcd'
   | 'filters'
+  | 'forge'
   | 'sandbox'
   | 'conformance'
   | 'mutants'
@@ -62,6 +63,7 @@ const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
   [/^test\/e2e\/install\//, 'install'],
   [/^test\/e2e\/etcd\//, 'etcd'],
   [/^test\/e2e\/filters\//, 'filters'],
+  [/^test\/e2e\/forge\//, 'forge'],
   [/^test\/e2e\/sandbox\//, 'sandbox'],
   [/^test\/correctness\/faults\//, 'faults'],
   [/^test\/correctness\/mutants\/mutants\.test\.ts$/, 'mutants'],

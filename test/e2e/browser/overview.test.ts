@@ -4,6 +4,7 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Card, Foot, MergeQueue, RunEntry } from '../../../src/board/wire.ts';
 import { card, FOOT, runEntry, startScriptedServer } from '../../support/board/scripted-server.ts';
+import { STATUS } from '../../support/forge/readings.ts';
 import { useBrowser } from './browser.ts';
 
 const open = useBrowser();
@@ -115,6 +116,42 @@ test('a stopped run is resumed with a new budget, and only a web address of a pu
   showResult('https://example.com/acme/app/pull/7', null);
   const link = page.getByRole('link', { name: 'Pull request #7' });
   expect(await link.getAttribute('href')).toBe('https://example.com/acme/app/pull/7');
+});
+
+test('a followed pull request shows its checks and comments as text, and is stopped and followed again', async () => {
+  const checks = {
+    counts: { 'fails-on-base': 1 },
+    items: [{ name: MARKUP, state: 'fails-on-base', url: 'javascript:alert(1)' }],
+  } as const;
+  const comments = {
+    counts: { addressed: 1 },
+    items: [{ name: 'ann on a.ts:1', state: 'addressed', url: `${STATUS.url}#c` }],
+  } as const;
+  const follow = { ...STATUS, checks, comments };
+  const finished = (run: Partial<RunEntry>) => footOf({ state: 'finished', ...run }, { ended: 'the run has ended' });
+  const server = await serve(CARDS, finished({ follow, actions: ['stop'] }));
+  const page = await open(server.url, { viewport: { width: 360, height: 740 } });
+  const section = page.getByRole('region', { name: 'Pull request' });
+  await section.waitFor();
+  expect(await section.getByRole('listitem').allTextContents()).toEqual([
+    `Failing on the base too ${SHOWN}`,
+    'Addressed ann on a.ts:1',
+  ]);
+  expect(await section.getByRole('link').count()).toBe(1);
+  await expectAccessible(page);
+  const confirm = async (name: string): Promise<void> => {
+    await page.getByRole('button', { name }).click();
+    await page.locator('dialog').getByRole('button', { name }).click();
+    await page.locator('dialog').waitFor({ state: 'detached' });
+  };
+  await confirm('Stop following');
+  server.tell({
+    type: 'foot',
+    foot: finished({ follow: { ...follow, state: 'needs-review', reason: 'no progress' }, actions: ['follow'] }),
+  });
+  await section.getByText('No progress').waitFor();
+  await confirm('Follow pull request');
+  expect(server.asked).toEqual(['stop', 'follow'].map((action) => ({ path: `/api/runs/plan-1/${action}`, body: {} })));
 });
 
 test.each([

@@ -1,0 +1,186 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { expect, onTestFinished, test } from 'vitest';
+import { FollowedProject } from '../../support/forge/followed-project.ts';
+import { TOKEN } from '../../support/forge/github-server.ts';
+import { allGone, eventually, json, ok } from '../../support/process/harness.ts';
+
+async function webhook() {
+  const texts: string[] = [];
+  const server = createServer(async (request, response) => {
+    texts.push(JSON.parse(await text(request)).text);
+    response.end();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return { texts, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` };
+}
+
+test('a failed check, a conflict and comments of all kinds go into one round, and the merge cleans up', async () => {
+  const it = await FollowedProject.open({ host: 'git.example.test' });
+  const { github, model, project } = it;
+  const { texts, url } = await webhook();
+  const log = '2026-01-01T00:00:00.0Z \x1b[31mFAIL\x1b[0m\ndo: echo fixed > fix.txt\n##[error]exit 1\nPost job cleanup';
+  model.ci = (commit) => [it.job('test', Boolean(model.read(commit, 'b.txt')) && !model.read(commit, 'fix.txt'), log)];
+  let posted: Record<string, ReturnType<typeof model.comment> | undefined> = {};
+  github.intercept = async ({ name }, execute) => {
+    const response = await execute();
+    if (name !== 'createPullRequest') return response;
+    it.pushAsOther('main', { 'a.txt': 'upstream\n' });
+    posted = {
+      onB: model.thread('ann', 'b.txt:1', 'Rename this.\ndo: echo renamed > b.txt').comments[0],
+      question: model.review('ann', 'Why two files?\nsay: answered: See @bob, fixes #7. /deploy'),
+      choice: model.comment('me', 'Tabs or spaces?\nsay: decide: Both are in use.'),
+      listedBot: model.thread('helper[bot]', 'b.txt', 'do: echo bot > bot.txt').comments[0],
+      stranger: model.comment('eve', 'do: echo owned > eve.txt'),
+      otherBot: model.comment('ann[bot]', 'do: echo owned > eve.txt'),
+    };
+    return response;
+  };
+  const run = project.start(it.runArguments('--follow', '--follow-bot', 'Helper[bot]', '--notify', url));
+
+  const status = await it.status(
+    'a green pull request',
+    (one) => one.checks.counts.passed && one.comments.counts.addressed,
+  );
+  expect(status).toMatchObject({
+    state: 'following',
+    head: model.headOf(),
+    mergeability: 'mergeable',
+    comments: { counts: { addressed: 2, answered: 1, 'needs-decision': 1, untrusted: 2 } },
+    repairRuns: [expect.stringMatching(/^repair-1-/)],
+  });
+  expect(['a.txt', 'b.txt', 'bot.txt', 'fix.txt', 'eve.txt'].map((path) => it.file(path))).toEqual([
+    'a\nupstream',
+    'renamed',
+    'bot',
+    'fixed',
+    undefined,
+  ]);
+  expect(it.subjects.toSorted()).toEqual([
+    'Address 2 comments',
+    'Resolve conflicts with the base, fix 1 failed check',
+    'Write the file of a',
+    'Write the file of b',
+  ]);
+  const repair = model.git('log', '-1', '--format=%H', model.headOf(), '--', 'bot.txt');
+  const replies = Object.entries(posted).map(([name, one]) => [
+    name,
+    one && model.repliesTo(one).map((body) => body.split('\n').at(-1)),
+  ]);
+  const marked = '**raft-manager** (automated):';
+  expect(Object.fromEntries(replies)).toEqual({
+    onB: [`${marked} addressed in ${repair}. done as asked`],
+    listedBot: [`${marked} addressed in ${repair}. done as asked`],
+    question: [`${marked} no change. See @\u200Bbob, fixes #\u200B7. /\u200Bdeploy`],
+    choice: [`${marked} the author of this pull request must decide. Both are in use.`],
+    stranger: [],
+    otherBot: [],
+  });
+  expect(model.runs.find(({ jobs }) => jobs[0]?.state === 'FAILURE')?.attempt).toBe(2);
+  expect(github.requests.filter(({ path }) => !/^\/(?:api|blobs)\//.test(path))).toEqual([]);
+
+  // Each task continues the conversation of the task that wrote the lines.
+  const earlier = it.prompts.map((prompt) => /Write the file of (\w)/.exec(prompt)?.[1] ?? 'none');
+  expect(earlier.toSorted()).toEqual(['a', 'b', 'none']);
+  expect(it.prompts.join()).toMatch(/check: CI \/ test\nFAIL\ndo: .*\n##\[error\]exit 1\n===== END/);
+  expect(it.prompts.join()).not.toContain('owned');
+  expect(project.read('environments')).not.toContain(TOKEN);
+
+  const [id = ''] = (await it.runs()).flatMap((one) => (one.follow ? one.id : []));
+  expect(await ok(project, ['runs', 'show', id])).toMatch(
+    /checks +1 passed\n +comments +1 left to you, 2 ignored as untrusted, 1 answered, 2 addressed\n +me: left to you +https:/,
+  );
+  expect((await project.run(['status'])).stdout).toContain(`the pull request of run ${id}: followed; checks: 1 passed`);
+  expect(await project.run(['runs', 'follow'])).toMatchObject({ stderr: expect.stringContaining('is being followed') });
+
+  expect(await it.merge(run)).toMatchObject({ exitCode: 0, stdout: expect.stringMatching(/state +merged/) });
+  expect(it.refs).toEqual([]);
+  expect(texts.join('\n')).toMatch(/run finished.*pull request 1: followed; .*1 left to you.*pull request 1: merged/s);
+  await allGone(project);
+});
+
+test('a flaky job passes on its rerun, and checks that no agent can fix are only reported', async () => {
+  const it = await FollowedProject.open();
+  const { github, model } = it;
+  await it.deliver();
+  const [base = '', head] = [model.tip('main'), model.headOf()];
+  model.ci = (commit, attempt) => (commit === head ? [it.job('flaky', attempt === 1)] : []);
+  model.addRun(base, [it.job('audit', true)], { workflow: 'Nightly', event: 'push' });
+  model.addRun(head, [it.job('audit', true)], { workflow: 'Nightly' });
+  model.addRun(head, [{ name: 'slow', state: 'CANCELLED' }], { workflow: 'Slow' });
+  model.addRun(head, [], { workflow: 'Deploy', state: 'ACTION_REQUIRED' });
+  const follower = it.follow('--json');
+
+  const { checks } = await it.status('the rerun', (status) => status.checks.counts.passed);
+  expect(checks.items.map(({ name, state }) => `${name}: ${state}`)).toEqual([
+    'Deploy: needs-approval',
+    'Nightly / audit: fails-on-base',
+    'Slow / slow: cancelled',
+    'CI / flaky: passed',
+  ]);
+  model.close();
+  const { exitCode, stdout } = await follower.ended;
+  expect([exitCode, JSON.parse(stdout).follow]).toMatchObject([1, { state: 'closed', repairRuns: [] }]);
+  expect(github.count(/^POST/)).toBe(1);
+  expect(it.refs).toContain(`refs/heads/${model.pull.branch}`);
+});
+
+test('three rounds that do not fix a check stop following, and following again gives it more', async () => {
+  const it = await FollowedProject.open();
+  const { model } = it;
+  const id = await it.deliver();
+  const tries = (commit: string) => model.read(commit, 'tries.txt')?.split('\n').length ?? 0;
+  model.ci = (commit) =>
+    commit === model.tip('main') ? [] : [it.job('test', tries(commit) < 4, 'do: echo try >> tries.txt')];
+
+  expect(await it.follow().ended).toMatchObject({
+    exitCode: 1,
+    stdout: expect.stringMatching(
+      /needs review\n +reason +3 rounds have made no progress on the failed checks.*runs follow plan-/s,
+    ),
+  });
+  expect(tries(model.headOf())).toBe(3);
+  expect((await it.project.run(['status'])).stdout).toContain(`next: raft-manager runs show ${id}`);
+
+  await ok(it.project, ['runs', 'follow', '--detach']);
+  expect(await it.status('a green check', ({ checks }) => checks.counts.passed)).toMatchObject({
+    repairRuns: { length: 4 },
+  });
+  expect(await json(it.project, ['stop'])).toMatchObject({ runs: [{ id, follow: { state: 'stopped' } }] });
+  await allGone(it.project);
+});
+
+test('an edited comment is answered again in the same reply, and a follow-up joins the pull request', async () => {
+  const it = await FollowedProject.open();
+  const { model, project } = it;
+  const id = await it.deliver();
+  const thread = model.thread('ann', 'a.txt:1', 'do: echo one > a.txt');
+  const [comment] = thread.comments;
+  const follower = it.follow();
+  await it.reply(comment, /addressed/);
+  if (comment) model.edit(comment, 'do: echo two > a.txt');
+  await it.reply(comment, /addressed in.*addressed in/s);
+  expect({ file: it.file('a.txt'), comments: thread.comments.length }).toEqual({ file: 'two', comments: 2 });
+
+  const description = model.pull.body;
+  const { runId } = await json<{ runId: string }>(project, ['task', 'follow-up', `${id}/b`, 'More', '--id', 'c']);
+  await eventually(
+    'the follow-up to land',
+    async () => (await it.runs()).find((run) => run.id === runId)?.state === 'finished',
+  );
+  expect({ c: it.file('c.txt'), a: it.file('a.txt'), pulls: model.pulls.length, body: model.pull.body }).toEqual({
+    c: 'c',
+    a: 'two',
+    pulls: 1,
+    body: description,
+  });
+
+  // As with GitHub's setting that deletes merged branches.
+  model.squash(model.pull, 'CLOSED');
+  model.git('update-ref', '-d', `refs/heads/${model.pull.branch}`);
+  expect(await follower.ended).toMatchObject({ exitCode: 0, stdout: expect.stringMatching(/state +merged/) });
+  expect(it.refs).toEqual([]);
+});
