@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
-import { detachFollower, followDetached, type HostRequest, hostDetached } from '../../runs/host/detach.ts';
+import { detachFollower, type FollowJob, followDetached } from '../../runs/follow/detach.ts';
+import { type HostRequest, hostDetached, type RunJob } from '../../runs/host/detach.ts';
 import { Project } from '../../runs/project.ts';
 import { followInTerminal } from '../follow-in-terminal.ts';
 import { ownCommand } from '../own-package.ts';
@@ -17,7 +18,7 @@ export function defineRunHost(command: Command): void {
     // A full disk must not stop the run.
     for (const stream of [process.stdout, process.stderr])
       stream.removeAllListeners('error').on('error', () => undefined);
-    const [request] = (await once(process, 'message')) as [HostRequest];
+    const [request] = (await once(process, 'message')) as [HostRequest<RunJob | FollowJob>];
     const context = { ...(await runContext({ dir: request.dir })), cwd: request.cwd };
     if ('follow' in request) {
       const run = await new Project(context).run(request.key);

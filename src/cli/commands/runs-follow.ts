@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { present } from '../../protocol/present.ts';
-import { detachFollower } from '../../runs/host/detach.ts';
+import { detachFollower } from '../../runs/follow/detach.ts';
 import { Project } from '../../runs/project.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { publicRun } from '../../tasks/run/run.ts';

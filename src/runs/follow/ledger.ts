@@ -4,7 +4,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { clip } from '../../protocol/text.ts';
 import type { FollowRecord, FollowStatus } from '../../tasks/run/follow.ts';
-import { withStore } from '../land/run-store.ts';
+import { withStore } from '../land/ended-store.ts';
 import type { NamedRun } from '../run.ts';
 import { encodeJournal, type Journal } from './journal.ts';
 

@@ -114,7 +114,7 @@ const ANSWER =
 
 /** The answers in the messages of an agent, by number. The last one counts. */
 export function answersIn(messages: readonly string[]): ReadonlyMap<number, AgentAnswer> {
-  const matches = messages.flatMap((message) => [...message.matchAll(ANSWER)]);
+  const matches = messages.flatMap((text) => [...text.matchAll(ANSWER)]);
   return new Map(
     matches.map(([, number, kind = '', text = '']) => [
       Number(number),

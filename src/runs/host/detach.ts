@@ -1,4 +1,4 @@
-/** Hosts a run, or follows its pull request, in a process that outlives its caller. */
+/** Hosts a run in a process that outlives its caller. */
 
 import { closeSync } from 'node:fs';
 import { withoutSession } from '../../executors/variables.ts';
@@ -11,27 +11,19 @@ import { hostLogOf, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
 import { describeExit, openLog } from '../../swarm/hosting/child.ts';
 import { RAFT_MANAGER } from '../../swarm/hosting/own-program.ts';
-import type { FollowStatus } from '../../tasks/run/follow.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
 import type { Decision } from '../../tasks/task/decision.ts';
 import type { RunContext } from '../context.ts';
-import type { FollowHost, FollowOptions } from '../follow/start.ts';
 import { Catalog } from '../read/catalog.ts';
-import type { NamedRun } from '../run.ts';
 import type { RunEvent } from './events.ts';
 import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
 import type { PlannedRun } from './plan.ts';
 import type { RunReport } from './report.ts';
 
 /** What the caller sends to the detached process. `dir` is the state directory. */
-export type HostRequest = { readonly dir: string; readonly cwd: string } & (RunJob | FollowJob);
+export type HostRequest<Job = object> = { readonly dir: string; readonly cwd: string } & Job;
 
-interface FollowJob {
-  readonly key: string;
-  readonly follow: FollowOptions;
-}
-
-interface RunJob {
+export interface RunJob {
   readonly run: PlannedRun;
   readonly options: Omit<RunOptions, 'review'>;
   readonly review?: { readonly by: string; readonly decisions: readonly (readonly [string, Decision])[] };
@@ -63,17 +55,11 @@ export async function startUnattended(
 /** Returns the run once its tasks are in the log. @throws SwarmError the error with which the host failed until then. */
 export function detachRun(run: PlannedRun, { review, ...options }: RunOptions, context: RunContext): Promise<RunJson> {
   const sent = review && { by: review.by, decisions: [...review.decisions] };
-  return detach(run.key, { run, options, ...present({ review: sent }) }, context);
+  return detach(run.key, { run, options, ...present({ review: sent }) } satisfies RunJob, context);
 }
 
-/** Returns the run once the log says that it is followed. @throws SwarmError as `followPullRequest` until then. */
-export async function detachFollower(run: NamedRun, follow: FollowOptions): Promise<RunJson> {
-  const { runToFollow } = await import('../follow/start.ts');
-  const { key } = (await runToFollow(run)).record;
-  return detach(key, { key, follow }, run.context);
-}
-
-async function detach(key: string, job: RunJob | FollowJob, context: RunContext): Promise<RunJson> {
+/** Sends `job` to a new `run-host` for the run `key`. Returns that run after `reportStart`. @throws the error of `reportFailure`. */
+export async function detach(key: string, job: object, context: RunContext): Promise<RunJson> {
   const { cwd, environment, project, warn } = context;
   prepareStateFolder(project.state);
   const logFile = hostLogOf(runFolderOf(project, key));
@@ -107,7 +93,7 @@ async function detach(key: string, job: RunJob | FollowJob, context: RunContext)
 export function hostDetached({ options, review, run }: RunJob, host: RunHost, context: RunContext): Promise<RunReport> {
   const onEvent = (event: RunEvent): void => {
     if (event.type === 'warning') report(event);
-    if (event.type === 'started') report({ type: 'started' });
+    if (event.type === 'started') reportStart();
     host.onEvent(event);
   };
   const reviewed = review && { by: review.by, decisions: new Map(review.decisions) };
@@ -115,21 +101,16 @@ export function hostDetached({ options, review, run }: RunJob, host: RunHost, co
   return executeRun(run, detached, { ...host, onEvent }, context).catch(reportFailure);
 }
 
-/** The detached side of `detachFollower`. */
-export async function followDetached(run: NamedRun, options: FollowOptions, host: FollowHost): Promise<FollowStatus> {
-  const { followPullRequest } = await import('../follow/start.ts');
-  const onStatus = (status: FollowStatus): void => {
-    report({ type: 'started' });
-    host.onStatus(status);
-  };
-  return followPullRequest(run, options, { ...host, onStatus }).catch(reportFailure);
-}
-
 function report(message: HostMessage): void {
   sendToParent(message);
 }
 
-function reportFailure(error: unknown): never {
+export function reportStart(): void {
+  report({ type: 'started' });
+}
+
+/** Throws `error` again. */
+export function reportFailure(error: unknown): never {
   const { code, kind, message } = asSwarmError(error, 'STOPPED');
   report({ type: 'failed', code, kind, message });
   throw error;

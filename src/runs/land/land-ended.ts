@@ -22,9 +22,10 @@ import { watchStopRequest } from '../host/stop-request.ts';
 import { findPullRequestTarget } from '../host/worktree-plan.ts';
 import type { NamedRun } from '../run.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
+import { withStore } from './ended-store.ts';
 import { Lander, type Landing, withOutcomeFirst } from './landing.ts';
 import { hostLandingRun, planLandingRun } from './landing-run.ts';
-import { lastMerged, type RunStore, withStore } from './run-store.ts';
+import { lastMerged, type RunStore } from './run-store.ts';
 
 export interface LandOptions {
   /** Default: the `into` of the run, else the branch that is checked out. */

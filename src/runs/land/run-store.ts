@@ -1,4 +1,3 @@
-import { SwarmError } from '../../protocol/errors.ts';
 import { findRun } from '../../swarm/client/run-scope.ts';
 import { type TaskClient, withBareIds } from '../../swarm/client/run-view.ts';
 import type { RunResult, TaskSpec } from '../../tasks/commands/command.ts';
@@ -8,14 +7,12 @@ import type { RunJson } from '../../tasks/run/run.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { qualifiedId } from '../../tasks/task/task-id.ts';
 import { PATIENT } from '../host/start.ts';
-import { archiveLog } from '../read/archive-log.ts';
 import { type HeldQueue, liveLog, type RunLog } from '../read/run-log.ts';
-import type { NamedRun } from '../run.ts';
 
 /** A `RunLog` that is bound to one run. Task ids are bare, except in `QueueRecord`. */
 export type RunStore = ReturnType<typeof storeOf>;
 
-function storeOf(log: RunLog, runId: string) {
+export function storeOf(log: RunLog, runId: string) {
   return {
     run: async (): Promise<RunJson> => findRun(await log.runs(runId), runId),
     tasks: async (): Promise<readonly TaskJson[]> => withBareIds(runId, await log.tasks(runId)),
@@ -31,14 +28,6 @@ function storeOf(log: RunLog, runId: string) {
 /** For a swarm that may just have started. */
 export function logStore(client: TaskClient, runId: string): RunStore {
   return storeOf(liveLog(client, PATIENT), runId);
-}
-
-/** Calls `use` with the log or the archive of an ended run, whose lock the caller holds. @throws as `Run.connect` */
-export async function withStore<T>(run: NamedRun, use: (store: RunStore) => Promise<T>): Promise<T> {
-  if (run.kind !== 'archive') return run.connect((client) => use(logStore(client, run.record.id)));
-  const archive = archiveLog(run.folder);
-  if (archive === undefined) throw new SwarmError('UNKNOWN_RUN', `the run in ${run.folder.root} was deleted`);
-  return use(storeOf(archive, run.record.id));
 }
 
 /** The specs of the merged tasks, in the order in which they finished. */

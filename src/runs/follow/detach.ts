@@ -1,0 +1,29 @@
+/** Follows a pull request in a process that outlives its caller. */
+import type { FollowStatus } from '../../tasks/run/follow.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { detach, reportFailure, reportStart } from '../host/detach.ts';
+import type { NamedRun } from '../run.ts';
+import type { FollowHost, FollowOptions } from './start.ts';
+
+export interface FollowJob {
+  /** Of the run. */
+  readonly key: string;
+  readonly follow: FollowOptions;
+}
+
+/** Returns the run once the log says that it is followed. @throws SwarmError as `followPullRequest` until then. */
+export async function detachFollower(run: NamedRun, follow: FollowOptions): Promise<RunJson> {
+  const { runToFollow } = await import('./start.ts');
+  const { key } = (await runToFollow(run)).record;
+  return detach(key, { key, follow } satisfies FollowJob, run.context);
+}
+
+/** The detached side of `detachFollower`. */
+export async function followDetached(run: NamedRun, options: FollowOptions, host: FollowHost): Promise<FollowStatus> {
+  const { followPullRequest } = await import('./start.ts');
+  const onStatus = (status: FollowStatus): void => {
+    reportStart();
+    host.onStatus(status);
+  };
+  return followPullRequest(run, options, { ...host, onStatus }).catch(reportFailure);
+}
