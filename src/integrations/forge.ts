@@ -57,8 +57,17 @@ export interface Comment {
   readonly thread?: Thread;
   /** Its thread is resolved, its review is dismissed, or it is hidden. */
   readonly isResolved: boolean;
-  /** Our reply to it, with its answers from the oldest to the latest. */
-  readonly reply?: { readonly id: string; readonly body: string; readonly answers: readonly Answer[] };
+  readonly reply?: OwnReply;
+}
+
+/** Our reply to a comment. */
+export interface OwnReply {
+  readonly id: string;
+  readonly body: string;
+  /** Oldest first. */
+  readonly answers: readonly Answer[];
+  /** The user has commented since, in the same thread or in the conversation. */
+  readonly hasResponse: boolean;
 }
 
 /** One complete reading. */
@@ -80,6 +89,8 @@ export interface PullRequestState {
   readonly checks: readonly Check[];
   /** Oldest first, without drafts and our replies. */
   readonly comments: readonly Comment[];
+  /** The user has started a review. A new reply in a thread would become part of it, and be invisible to others. */
+  readonly hasDraftReview: boolean;
 }
 
 export interface Poll {

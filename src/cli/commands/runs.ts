@@ -30,7 +30,7 @@ export function defineRuns(runs: Command): void {
   const commands = [
     withReach(new Command('show'), 'raft-manager runs show plan-1226-0605')
       .description("show a run with each task's summary, changes, commit, cost and verify result")
-      .argument('[run]', `${RUN} (default: the latest run)`)
+      .argument('[run]', `${RUN} (default: the latest run, or the run that it repairs)`)
       .action(showRun),
     withReach(new Command('watch'), 'raft-manager runs watch')
       .description('show the progress of a run until it stops (exit code 1 unless all tasks completed)')
@@ -113,7 +113,8 @@ async function listRuns(options: ListOptions): Promise<void> {
 
 async function showRun(name: string | undefined, options: ReachOptions): Promise<void> {
   const project = readProject(options);
-  const run = name === undefined ? (await project.runs())[0] : await project.run(name);
+  const runs = name === undefined ? await project.runs() : [await project.run(name)];
+  const run = runs.find(({ record }) => record.follow?.repairRuns.includes(runs[0]?.record.id ?? '')) ?? runs[0];
   if (run === undefined) {
     throw new SwarmError('UNKNOWN_RUN', `this project has no runs; start one with "${ownCommand()} run FILE"`);
   }

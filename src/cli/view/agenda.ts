@@ -34,9 +34,11 @@ export function agendaLines(
     return [`${id} (${state}): ${clip(plain(reason), MAX_REASON_CHARS)}`, ...details.map((line) => `  ${line}`)];
   });
   if (waiting.length > MAX_TASKS) decisions.push(`… and ${waiting.length - MAX_TASKS} more`);
+  // Following again resumes them.
+  const repairs = runs.flatMap(({ follow }) => (follow?.state === 'stopped' ? follow.repairRuns : []));
   const needs = [
     ...decisions.map((text) => ({ text, next: 'review' })),
-    ...runs.flatMap((run) => needOf(run, command) ?? []),
+    ...runs.flatMap((run) => (repairs.includes(run.id) ? [] : (needOf(run, command) ?? []))),
   ];
   const running = runs.find(({ state }) => state === 'running');
   const start = hasNewPlan ? 'run' : 'plan "GOAL"';

@@ -158,21 +158,21 @@ function taskColumns({ branch, state: runState }: RunJson): readonly Column<Task
 /** A purpose, and the arguments of the command for it. */
 type Step = readonly [string, string];
 
-function nextSteps(
-  { budget, counts, follow, goal, id, paused, result, state }: RunJson,
-  hasWork: boolean,
-): readonly Step[] {
+function deliverySteps({ follow, goal, id, result }: RunJson, hasWork: boolean): readonly Step[] {
+  if (follow?.state === 'following') return [['stop following', `stop ${id}`]];
+  if (result?.into != null || (follow !== undefined && !isPullRequestOpen(follow))) return [];
+  if ((follow ?? result?.pullRequest) != null) return [['follow', `runs follow ${id}`]];
+  return hasWork ? [[isGoalOpen(goal) ? 'land anyway' : 'land', `land ${id}`]] : [];
+}
+
+function nextSteps(run: RunJson, hasWork: boolean): readonly Step[] {
+  const { budget, counts, id, paused, state } = run;
   const review: readonly Step[] = counts.parked + counts.failed === 0 ? [] : [['review', `review --run ${id}`]];
   if (state === 'running') {
     const unpause: readonly Step[] = paused === null ? [] : [['continue', `swarm resume --run ${id}`]];
     return [...unpause, ...review, ['watch', `runs watch ${id}`], ['stop', `stop ${id}`]];
   }
-  if (follow?.state === 'following') return [['stop following', `stop ${id}`]];
-  if (follow !== undefined) return isPullRequestOpen(follow) ? [['follow', `runs follow ${id}`]] : [];
-  if (hasEnded(state)) {
-    const land: Step = [isGoalOpen(goal) ? 'land anyway' : 'land', `land ${id}`];
-    return hasWork && result?.into == null && result?.pullRequest == null ? [land] : [];
-  }
+  if (hasEnded(state)) return deliverySteps(run, hasWork);
   return [...review, ['resume', resumeArguments({ budget, id })], ['cancel', `runs cancel ${id}`]];
 }
 

@@ -49,6 +49,9 @@ const LIST = `query($owner: String!, $name: String!, $base: String, $head: Strin
 const BODY = `query($owner: String!, $name: String!, $number: Int!) {
   repository(owner: $owner, name: $name) { pullRequest(number: $number) { body } }
 }`;
+const QUEUE_ENTRY = `query QueueEntry($owner: String!, $name: String!, $number: Int!) {
+  repository(owner: $owner, name: $name) { pullRequest(number: $number) { mergeQueueEntry { state } } }
+}`;
 const REPOSITORY_ID = 'query($owner: String!, $name: String!) { repository(owner: $owner, name: $name) { id } }';
 const CREATE = 'mutation($input: CreatePullRequestInput!) { createPullRequest(input: $input) { pullRequest { url } } }';
 const UPDATE = 'mutation($input: UpdatePullRequestInput!) { updatePullRequest(input: $input) { clientMutationId } }';
@@ -81,6 +84,17 @@ export class PullRequests {
   async find(head: string): Promise<OpenPullRequest | undefined> {
     for await (const one of this.list(head)) if (one.headRefName === head) return one;
     return undefined;
+  }
+
+  /** Whether it is in GitHub's merge queue. */
+  async isQueued({ number }: OpenPullRequest): Promise<boolean> {
+    const pullRequest = z.object({ mergeQueueEntry: z.object({}).nullable() });
+    const { repository } = await this.#query(
+      QUEUE_ENTRY,
+      { number },
+      z.object({ repository: z.object({ pullRequest }) }),
+    );
+    return repository.pullRequest.mergeQueueEntry !== null;
   }
 
   /** Replaces the description with what `change` makes of the current one. */

@@ -1,7 +1,7 @@
 /** Interprets the three kinds of feedback on GitHub, and writes and recognizes our replies. */
 import { present } from '../../protocol/present.ts';
 import { shortened } from '../../protocol/text.ts';
-import type { Answer, Author, Comment, Reply, Thread } from '../forge.ts';
+import type { Answer, Author, Comment, OwnReply, Reply, Thread } from '../forge.ts';
 import type { CommentNode } from './queries.ts';
 import { markdownText, replyText } from './text.ts';
 
@@ -23,25 +23,30 @@ function isReply({ body }: Posted): boolean {
 
 /** The feedback, oldest first. Anyone can write a marker, so only the user's own replies count as answers. */
 export function commentsOf(posted: readonly Posted[]): readonly Comment[] {
-  const replies = new Map<string, Comment['reply']>();
-  for (const { body, id } of posted.filter((one) => isReply(one) && one.viewerDidAuthor)) {
+  const feedback = posted
+    .filter((one) => !isReply(one) && one.state !== 'PENDING' && one.body.trim() !== '')
+    .toSorted((a, b) => Date.parse(a.createdAt) - Date.parse(b.createdAt));
+  const usersLatest = new Map(feedback.filter((one) => one.viewerDidAuthor).map((one) => [one.thread?.id, one]));
+  const replies = new Map<string, OwnReply>();
+  for (const reply of posted.filter((one) => isReply(one) && one.viewerDidAuthor)) {
+    const { body, createdAt, id, lastEditedAt, thread } = reply;
     const markers = [...body.matchAll(MARKER)];
     const answers = markers.map(([, , revision, outcome]) => ({ revision, outcome }) as Answer);
-    replies.set(markers[0]?.[1] ?? '', { id, body, answers });
+    const hasResponse =
+      Date.parse(usersLatest.get(thread?.id)?.createdAt ?? '') > Date.parse(lastEditedAt ?? createdAt);
+    replies.set(markers[0]?.[1] ?? '', { id, body, answers, hasResponse });
   }
-  const writers = new Set(posted.filter((one) => one.authorCanPushToRepository).map(({ author }) => author?.login));
-  return posted
-    .filter((one) => !isReply(one) && one.state !== 'PENDING' && one.body.trim() !== '')
-    .toSorted((a, b) => Date.parse(a.createdAt) - Date.parse(b.createdAt))
-    .map((one) => ({
-      id: one.id,
-      revision: one.lastEditedAt ?? one.createdAt,
-      author: authorOf(one, writers),
-      body: one.body.replace(/\r\n/g, '\n'),
-      url: one.url,
-      isResolved: one.isResolved === true || one.isMinimized || one.state === 'DISMISSED',
-      ...present({ thread: one.thread, reply: replies.get(one.id) }),
-    }));
+  const byWriters = posted.filter((one) => one.authorCanPushToRepository && one.author?.__typename === 'User');
+  const writers = new Set(byWriters.map(({ author }) => author?.login));
+  return feedback.map((one) => ({
+    id: one.id,
+    revision: one.lastEditedAt ?? one.createdAt,
+    author: authorOf(one, writers),
+    body: one.body.replace(/\r\n/g, '\n'),
+    url: one.url,
+    isResolved: one.isResolved === true || one.isMinimized || one.state === 'DISMISSED',
+    ...present({ thread: one.thread, reply: replies.get(one.id) }),
+  }));
 }
 
 /** An app and a user may have the same login. */

@@ -37,6 +37,8 @@ class GitHubForge implements Forge {
   readonly #id: string;
   /** As of the latest reading. */
   #repository: Repository;
+  /** The attempts that have succeeded, although a job of theirs was reported as failed. */
+  readonly #succeeded = new Set<string>();
 
   constructor(gh: Tool, repository: Repository, id: string) {
     this.host = repository.host;
@@ -68,6 +70,7 @@ class GitHubForge implements Forge {
     // Directly after a push, the list of commits may still end with the one before.
     const commit = node.commits.nodes.find((one) => one.commit.oid === head)?.commit;
     const mergeability = mergeabilityOf(node);
+    const posted = await this.#posted(node);
     return {
       ...{ branch, head, id, mergeability, url },
       state: isOpen ? 'open' : node.state === 'MERGED' ? 'merged' : 'closed',
@@ -75,7 +78,8 @@ class GitHubForge implements Forge {
       base: { name: node.baseRefName, commit: baseRef?.target.oid, checks: await this.#checks(baseRef?.target) },
       reason: (mergeability === 'dequeued' && node.timelineItems.nodes[0]?.reason) || '',
       checks: await this.#checks(commit),
-      comments: commentsOf(await this.#posted(node)),
+      comments: commentsOf(posted),
+      hasDraftReview: posted.some(({ state, viewerDidAuthor }) => viewerDidAuthor && state === 'PENDING'),
     };
   }
 
@@ -134,7 +138,13 @@ class GitHubForge implements Forge {
     // A run that waits for a person may never finish.
     if (run === undefined || run.status === 'waiting') return 'spent';
     if (run.status !== 'completed') return 'pending';
-    if (run.run_attempt > 1) return run.conclusion === 'success' ? 'pending' : 'spent';
+    if (run.run_attempt > 1) {
+      // Either the reading is older than the success, or the job has `continue-on-error` and stays failed.
+      const attempt = `${rerunId}/${run.run_attempt}`;
+      if (run.conclusion !== 'success' || this.#succeeded.has(attempt)) return 'spent';
+      this.#succeeded.add(attempt);
+      return 'pending';
+    }
     const findEarlier = async () => (((await readRun())?.run_attempt ?? 1) > 1 ? '' : undefined);
     const { exitCode } = await this.#rest(`${path}/rerun-failed-jobs`, ['--method=POST'], { findEarlier });
     return exitCode === 0 || (await findEarlier()) !== undefined ? 'pending' : 'spent';

@@ -121,9 +121,18 @@ export async function addToPullRequest(gh: Tool, { branch, place, tip, ...push }
     const repository = await findGithubRepository(gh);
     const fork = await forkOwner(gh, { place, remote: push.remote, repository });
     // A reviewer may have changed the base.
-    const open = await new PullRequests(gh, { repository, base: undefined, fork }).find(branch);
-    if (open === undefined) throw new SwarmError('WRONG_STATE', 'it is no longer open');
+    const pulls = new PullRequests(gh, { repository, base: undefined, fork });
+    const open = await pulls.find(branch);
+    if (open === undefined) {
+      throw new SwarmError(
+        'WRONG_STATE',
+        `it is no longer open; open another with "raft-manager land ${place.run} --pr"`,
+      );
+    }
     if (tip !== push.commit && (await isMergedInto(place, tip, push.commit))) {
+      if (await pulls.isQueued(open)) {
+        throw new SwarmError('WRONG_STATE', 'a push would remove it from the merge queue', {}, 'contention');
+      }
       await publish(place, { ...push, expected: tip, ref: `refs/heads/${branch}` });
     }
     return { url: open.url, change: 'updated' };

@@ -3,10 +3,8 @@ import { commitOf, type RunPlace } from '../../git/place.ts';
 import { fetchObjects, hasObjects, pushRefs } from '../../git/remote-refs.ts';
 import type { PullRequestState } from '../../integrations/forge.ts';
 import { ifSwarmError } from '../../protocol/errors.ts';
-import { hasLandedIn } from '../../worktree/result/later-base.ts';
 import { cleanRuns } from '../act/clean-branches.ts';
-import { fetchBase } from '../land/landing-base.ts';
-import { fetchPullBranch } from '../land/pull-branch.ts';
+import { fetchPullBase, fetchPullBranch, firstWithWork } from '../land/pull-branch.ts';
 import type { NamedRun } from '../run.ts';
 
 interface Ended {
@@ -19,12 +17,14 @@ interface Ended {
 /** Whether git shows the head in the base. A merge queue of another vendor pushes the work, and then closes the pull request. */
 export async function hasLandedOnBase({ place, pull, remote, signal }: Ended): Promise<boolean> {
   const { base, branch, head } = pull;
-  const tip = await fetchBase(place, { base: base.name, remote }, signal);
+  const tip = await fetchPullBase(place, base, { remote, signal });
   await fetchPullBranch(place, { branch, remote }, signal);
   // The branch may have been deleted after a push that we have not seen.
   if (!(await hasObjects(place, [head], { signal })))
     await fetchObjects(place, [head], { remote, signal }).catch(ifSwarmError);
-  return tip !== undefined && (await commitOf(place, head)) !== undefined && hasLandedIn(place, head, tip.commit);
+  return (
+    (await commitOf(place, head)) !== undefined && (await firstWithWork(place, head, [tip, base.commit])) !== undefined
+  );
 }
 
 /** For a pull request whose head has landed. Removes only what that head contains. Returns what stays, and why. Repeatable. */

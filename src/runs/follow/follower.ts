@@ -1,12 +1,10 @@
 /** Follows a pull request: polls it, records what it sees, and then acts on that. `policy.ts` has the decisions. */
-import { fetchObjects, hasObjects } from '../../git/remote-refs.ts';
 import type { PullRequestState } from '../../integrations/forge.ts';
 import { hasCode, hasKind, ifSwarmError, isTransient, messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { sleep } from '../../shell/retry.ts';
 import type { FollowStatus } from '../../tasks/run/follow.ts';
-import { fetchBase } from '../land/landing-base.ts';
-import { fetchPullBranch } from '../land/pull-branch.ts';
+import { fetchPullBase, fetchPullBranch } from '../land/pull-branch.ts';
 import { hasLandedOnBase, removeBranches } from './clean-up.ts';
 import {
   type Assessment,
@@ -35,12 +33,21 @@ type Ending = Pick<FollowStatus, 'reason' | 'state'>;
 /** For how many poll intervals the permission of an author is remembered. Each round forgets them too. */
 const PERMISSION_INTERVALS = 120;
 
+/** How many readings in a row may differ from the remote. */
+const MAX_OUTDATED_READINGS = 10;
+
+/** Whether following waits for the end of this error. */
+export function isOutage(error: unknown): boolean {
+  return isTransient(error) || hasKind(error, 'killed', 'rate-limit', 'swarm');
+}
+
 export class PullRequestFollower {
   readonly #options: FollowerOptions;
   readonly #rounds: Rounds;
   readonly #permissions = new Map<string, { readonly canWrite: boolean; readonly at: Millis }>();
   /** The ids of the failed checks that get no further rerun. */
   readonly #spentChecks = new Set<string>();
+  #outdatedReadings = 0;
   /** When the head, and any work on it, was first seen. */
   #since: { readonly commit: string; readonly head: Millis; work?: Millis | undefined } | undefined;
 
@@ -63,10 +70,9 @@ export class PullRequestFollower {
 
   async #onError(error: unknown): Promise<Ending | undefined> {
     const { host, ledger, poller, run } = this.#options;
-    const isOutage = isTransient(error) || hasKind(error, 'rate-limit');
-    if (hasCode(error, 'STALE_VERSION') || !(isOutage || error instanceof SwarmError)) throw error;
+    if (hasCode(error, 'STALE_VERSION') || !(isOutage(error) || error instanceof SwarmError)) throw error;
     if (host.signal.aborted) return undefined;
-    if (!isOutage) return { state: 'needs-review', reason: messageOf(error) };
+    if (!isOutage(error)) return { state: 'needs-review', reason: messageOf(error) };
     poller.fail();
     const reason = `waiting: ${messageOf(error)}`;
     await ledger.save({ status: { reason } }).catch(() => run.context.warn(reason));
@@ -110,7 +116,8 @@ export class PullRequestFollower {
 
   #record(facts: Facts, assessment: Assessment): Promise<void> {
     const journal = { streaks: endedStreaks(facts, assessment) };
-    return this.#options.ledger.save({ status: observationOf(facts.pull, assessment), journal });
+    const seen = observationOf(facts.pull, assessment);
+    return this.#options.ledger.save({ status: { ...seen, reason: seen.reason || this.#rounds.obstacles }, journal });
   }
 
   /** Fetches the branch. GitHub's API may still show the head before a push. */
@@ -118,10 +125,14 @@ export class PullRequestFollower {
     const { host, ledger, place, poller } = this.#options;
     const { remote } = ledger.status;
     const tip = await fetchPullBranch(place, { branch, remote }, host.signal);
-    if (tip?.commit === head) return true;
-    poller.fail();
+    this.#outdatedReadings = tip?.commit === head ? 0 : this.#outdatedReadings + 1;
+    if (this.#outdatedReadings === 0) return true;
     const found =
       tip === undefined ? `has no branch ${branch}` : `has another commit on ${branch} than the pull request`;
+    if (this.#outdatedReadings === MAX_OUTDATED_READINGS) {
+      throw new SwarmError('WRONG_STATE', `${remote} ${found}; it must fetch from the repository that it pushes to`);
+    }
+    poller.fail();
     await ledger.save({ status: { reason: `waiting: ${remote} ${found}` } });
     return false;
   }
@@ -168,13 +179,17 @@ export class PullRequestFollower {
   }
 
   async #repair(facts: Facts, { work }: Assessment): Promise<void> {
-    const { forge, ledger, run } = this.#options;
+    const { forge, host, ledger, place, run } = this.#options;
     const { journal, pull } = facts;
     const streaks = countRound(journal.streaks, work);
     if (typeof streaks === 'string') throw new SwarmError('WRONG_STATE', streaks);
     this.#rounds.checkBudget();
-    const range = { head: pull.head, base: await this.#fetchBase(pull) };
-    const { items, planned } = await planRepairRun({ facts, forge, range, remote: ledger.status.remote, run, work });
+    const { commit: base, name } = pull.base;
+    if (base === undefined) throw new SwarmError('WRONG_STATE', `the base branch ${name} no longer exists`);
+    const { remote } = ledger.status;
+    await fetchPullBase(place, pull.base, { remote, signal: host.signal });
+    const range = { head: pull.head, base };
+    const { items, planned } = await planRepairRun({ facts, forge, range, remote, run, work });
     const round = { runKey: planned.key, head: pull.head, items, used: { tokens: 0, costMicros: 0 } };
     const keys = new Set(items.map(({ key }) => key));
     const answers = Object.fromEntries(Object.entries(journal.answers).filter(([key]) => !keys.has(key)));
@@ -183,16 +198,6 @@ export class PullRequestFollower {
     this.#permissions.clear();
     this.#since = undefined;
     await this.#rounds.host(planned);
-  }
-
-  /** No remote of a fork may have the base, but GitHub serves the commits of the parent through the fork too. */
-  async #fetchBase({ base: { commit, name } }: PullRequestState): Promise<string> {
-    const { host, ledger, place } = this.#options;
-    const options = { remote: ledger.status.remote, signal: host.signal };
-    if (commit === undefined) throw new SwarmError('WRONG_STATE', `the base branch ${name} no longer exists`);
-    await fetchBase(place, { base: name, remote: options.remote }, host.signal);
-    if (!(await hasObjects(place, [commit], options))) await fetchObjects(place, [commit], options);
-    return commit;
   }
 
   async #conclude(pull: PullRequestState): Promise<Ending> {
@@ -205,12 +210,13 @@ export class PullRequestFollower {
     const state = pull.state === 'merged' ? 'merged' : 'closed';
     try {
       if (await hasLandedOnBase(ended)) {
+        await this.#rounds.cancel();
         const kept = await removeBranches(await runsOfPullRequest(run, ledger.journal), ended);
         return { state: 'merged', reason: kept.join('; ') };
       }
       return { state, reason: `the branches stay, because git does not show the work in ${pull.base.name}` };
     } catch (error) {
-      if (isTransient(error) || host.signal.aborted || !(error instanceof SwarmError)) throw error;
+      if (isOutage(error) || host.signal.aborted || !(error instanceof SwarmError)) throw error;
       return { state, reason: `cannot clean up: ${error.message}` };
     }
   }

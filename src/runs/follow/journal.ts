@@ -30,8 +30,8 @@ const round = z.object({
 
 const answer = z.object({ revision: z.string(), outcome: z.enum(['addressed', 'answered', 'needs-decision']) });
 
-/** `rounds` have been started since the number of problems of one kind has fallen to `fewest`. */
-const streak = z.object({ fewest: z.int(), rounds: z.int() });
+/** `rounds` have been started since the number of problems of one kind has fallen to `fewest`. `names`: of failed checks. */
+const streak = z.object({ fewest: z.int(), rounds: z.int(), names: z.readonly(z.array(z.string())) });
 
 const schema = z.object({
   /** See `PullRequestState.id`. */

@@ -1,6 +1,8 @@
 /** What a task of a repair run means for the items that it was sent. Pure. */
+
 import type { Reply } from '../../integrations/forge.ts';
 import type { TranscriptEntry } from '../../swarm/data-dir/transcript-file.ts';
+import { hasEnded, type RunState } from '../../tasks/run/run.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import { hasSecret } from '../../views/secrets.ts';
 import type { RoundItem } from './journal.ts';
@@ -17,16 +19,17 @@ export interface Repaired {
   readonly transcript: readonly TranscriptEntry[];
   /** The pull request has all that the run has merged. */
   readonly isDelivered: boolean;
-  readonly hasRunEnded: boolean;
+  readonly runState: RunState;
 }
 
 /** Undefined while the task can still progress by itself. A check or a conflict is judged by the next reading instead. */
 export function outcomeOf({ number, revision }: RoundItem, repaired: Repaired): Outcome | undefined {
-  const { hasRunEnded, isDelivered, task } = repaired;
+  const { isDelivered, runState, task } = repaired;
   const undecided = (why: string): Outcome => ({ revision, outcome: 'needs-decision', text: why, isFinal: true });
   if (task?.state !== 'completed' || (task.merged && !isDelivered)) {
-    if (hasRunEnded || task?.state === 'cancelled') return undecided('The work on this comment was cancelled.');
-    const isWaiting = task !== undefined && task.state !== 'completed' && isSettled(task.state);
+    if (hasEnded(runState) || task?.state === 'cancelled') return undecided('The work on this comment was cancelled.');
+    const isWaiting =
+      task !== undefined && (task.state === 'completed' ? runState === 'needs-review' : isSettled(task.state));
     return isWaiting ? { ...undecided(publishable(whyStopped(task))), isFinal: false } : undefined;
   }
   const { kind, text } = answerTo(number, task, repaired.transcript);
@@ -53,7 +56,8 @@ function wordsIn(entry: TranscriptEntry): readonly string[] {
 }
 
 /** The reason of a task may have paths and output of this machine, so only the agent's own words are published. */
-function whyStopped({ code, result }: TaskJson): string {
+function whyStopped({ code, result, state }: TaskJson): string {
+  if (state === 'completed') return 'A change is ready, but it could not be added to the pull request.';
   if ((code === 'QUESTION' || code === 'BLOCKED') && result?.summary) return result.summary;
   if (code === 'NEEDS_APPROVAL') return 'A change is ready, but it is held for approval.';
   return 'The agent did not produce a change that passes the checks.';

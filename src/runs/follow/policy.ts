@@ -67,6 +67,7 @@ function commentState(comment: Comment, facts: Facts, sent: ReadonlySet<string>)
   const answer = recorded ?? reply?.answers.at(-1);
   const outcome = answer?.revision === revision ? answer.outcome : undefined;
   if (isResolved) return outcome === undefined || outcome === 'needs-decision' ? 'resolved' : outcome;
+  if (outcome === 'needs-decision' && reply?.hasResponse && !sent.has(id)) return 'resolved';
   if (outcome !== undefined) return outcome;
   if (sent.has(id)) return recorded?.outcome ?? 'repairing';
   return isTrusted(author, facts) ? 'waiting' : 'untrusted';
@@ -119,12 +120,15 @@ type Streaks = Journal['streaks'];
 /** Ends the streaks of the problems that are gone. */
 export function endedStreaks({ journal, pull }: Facts, { checks }: Assessment): Streaks {
   const isOpen = (state: CheckState): boolean => !['passed', 'fails-on-base', 'needs-approval'].includes(state);
-  const arePassing = checks.length > 0 && !checks.some(({ state }) => isOpen(state));
+  // A quick check may pass before the one that keeps failing has appeared.
+  const haveAppeared = journal.streaks.checks?.names.every((name) => checks.some(({ check }) => check.name === name));
+  const arePassing = haveAppeared === true && !checks.some(({ state }) => isOpen(state));
   const isMergeable = pull.mergeability !== 'conflicting' && pull.mergeability !== 'unknown';
   return { ...journal.streaks, ...(arePassing && { checks: undefined }), ...(isMergeable && { conflict: undefined }) };
 }
 
 const MAX_ROUNDS_WITHOUT_PROGRESS = 3;
+const MAX_STREAK_NAMES = 20;
 
 const PROBLEMS: Readonly<Record<keyof Streaks, string>> = {
   checks: 'the failed checks',
@@ -146,7 +150,8 @@ export function countRound(streaks: Streaks, { checks, comments, hasConflict }: 
     const { fewest, rounds } =
       before !== undefined && counts[kind] >= before.fewest ? before : { fewest: counts[kind], rounds: 0 };
     if (rounds === MAX_ROUNDS_WITHOUT_PROGRESS) return `${rounds} rounds have made no progress on ${PROBLEMS[kind]}`;
-    next[kind] = { fewest, rounds: rounds + 1 };
+    const names = new Set(kind === 'checks' ? [...(before?.names ?? []), ...checks.map(({ name }) => name)] : []);
+    next[kind] = { fewest, rounds: rounds + 1, names: [...names].slice(0, MAX_STREAK_NAMES) };
   }
   return next;
 }

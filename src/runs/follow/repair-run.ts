@@ -135,7 +135,7 @@ function repairOf(share: Share, facts: Facts, situation: Pick<Repair, 'hasSiblin
     comments
       .slice(0, comments.indexOf(comment))
       .filter((one) => one.thread?.id === comment.thread?.id && !share.comments.includes(one))
-      .filter(({ author }) => isTrusted(author, facts))
+      .filter(({ author, isResolved }) => !isResolved && isTrusted(author, facts))
       .slice(-MAX_EARLIER_COMMENTS);
   return {
     ...{ ...share, ...situation, base: base.name, earlierPrompt: share.author?.spec.prompt },

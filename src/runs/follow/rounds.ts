@@ -1,11 +1,13 @@
 /** Takes the repair runs of a pull request from their start to their replies. Each step can be repeated after a crash. */
+import { isDeepStrictEqual } from 'node:util';
 import { isAncestor, type RunPlace } from '../../git/place.ts';
-import type { Forge, PullRequestState } from '../../integrations/forge.ts';
+import type { Answer, Comment, Forge, PullRequestState, Reply } from '../../integrations/forge.ts';
 import { ifCode, ifSwarmError, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { sleep } from '../../shell/retry.ts';
-import { hasEnded } from '../../tasks/run/run.ts';
-import { exhaustion, limitsLeft, tokensOf } from '../../tasks/task/usage.ts';
+import { hasEnded, limitsOfRun } from '../../tasks/run/run.ts';
+import { exhaustion, limitsLeft, tokensOf, type UsageLimits } from '../../tasks/task/usage.ts';
+import { cancelRun } from '../act/cancel.ts';
 import { UNATTENDED } from '../host/detach.ts';
 import type { RunEvent } from '../host/events.ts';
 import { executeRun, type RunHost } from '../host/lifecycle.ts';
@@ -35,19 +37,28 @@ export class Rounds {
   readonly #options: RoundOptions;
   /** The keys of the runs that this process has hosted, and of those that it has tried to deliver again. */
   readonly #tried = { hosting: new Set<string>(), delivery: new Set<string>() };
+  /** By the key of the run, as of the latest `settle`. */
+  readonly #obstacles = new Map<string, string>();
 
   constructor(options: RoundOptions) {
     this.#options = options;
   }
 
+  /** What the open rounds need from the user. Empty if nothing. */
+  get obstacles(): string {
+    return [...new Set(this.#open.flatMap(({ runKey }) => this.#obstacles.get(runKey) ?? []))].join('; ');
+  }
+
+  get #open(): readonly Round[] {
+    return this.#options.ledger.journal.rounds.filter(({ items }) => items.length > 0);
+  }
+
   /** Hosts the run of a round that the journal has, until it stops. */
   async host(planned: PlannedRun): Promise<void> {
-    const { host, ledger, run } = this.#options;
-    const { budget, rounds } = ledger.journal;
-    const others = rounds.filter(({ runKey }) => runKey !== planned.key);
+    const { host, run } = this.#options;
     // A resumed run keeps its parked tasks as they are.
     const review = { by: run.context.identity.name, decisions: new Map() };
-    const options = { ...UNATTENDED, budget: limitsLeft(budget, usageWith(run.record, others)), review };
+    const options = { ...UNATTENDED, budget: this.#limitsOf(planned.key), review };
     const recording: Promise<unknown>[] = [];
     const onEvent = (event: RunEvent): void => {
       // Only for display: `settle` records it too.
@@ -56,6 +67,13 @@ export class Rounds {
     };
     await executeRun(planned, options, { ...host, onEvent }, run.context).finally(() => Promise.all(recording));
     this.#tried.hosting.add(planned.key);
+  }
+
+  /** What the other runs have left of the budget. */
+  #limitsOf(key: string): UsageLimits {
+    const { ledger, run } = this.#options;
+    const others = ledger.journal.rounds.filter(({ runKey }) => runKey !== key);
+    return limitsLeft(ledger.journal.budget, usageWith(run.record, others));
   }
 
   #recordId(id: string): Promise<void> {
@@ -74,30 +92,54 @@ export class Rounds {
    * Returns true if it has continued one, so that `pull` is outdated.
    */
   async settle(pull: PullRequestState): Promise<boolean> {
-    const { ledger, run } = this.#options;
-    for (const round of ledger.journal.rounds.filter(({ items }) => items.length > 0)) {
-      const repair = await new Project(run.context).run(round.runKey).catch(ifCode('UNKNOWN_RUN'));
-      // It was never started, or the user has deleted it. Its items are sent again.
-      if (repair === undefined) await this.#update(round, { items: [] });
-      else if (repair.record.state !== 'running' && (await this.#settle(round, repair, pull))) return true;
+    this.#obstacles.clear();
+    // Latest first, so that the budget of a parked run allows for what the later ones have used.
+    for (const round of this.#open.toReversed()) {
+      const repair = await this.#runOf(round);
+      // It was never started, or the user has deleted it.
+      if (repair === undefined) await this.#drop(round);
+      else if (repair.record.state === 'running') await this.#update(round, { used: usedBy(repair) });
+      else if (await this.#settle(round, repair, pull)) return true;
     }
     return false;
   }
 
+  /** Cancels the runs that are unfinished. Their branches stay. */
+  async cancel(rounds = this.#open): Promise<void> {
+    for (const round of rounds) {
+      const repair = await this.#runOf(round);
+      if (repair !== undefined && !hasEnded(repair.record.state)) await cancelRun(repair, 'raft-manager');
+    }
+  }
+
+  #runOf({ runKey }: Round): Promise<NamedRun | undefined> {
+    return new Project(this.#options.run.context).run(runKey).catch(ifCode('UNKNOWN_RUN'));
+  }
+
+  /** Its items are sent again, even those whose reply has asked for a decision. */
+  async #drop(round: Round, used = round.used): Promise<void> {
+    await this.cancel([round]);
+    const outdated = round.items.map(({ key }) => [key, { revision: '', outcome: 'needs-decision' }] as const);
+    const { answers } = this.#options.ledger.journal;
+    await this.#update(round, { items: [], used }, { ...answers, ...Object.fromEntries(outdated) });
+  }
+
   async #settle(round: Round, repair: NamedRun, pull: PullRequestState): Promise<boolean> {
-    const { id, queue, result, state, usage } = repair.record;
+    const { id, key, queue, result, state } = repair.record;
     const { place } = this.#options;
-    const used = { tokens: tokensOf(usage), costMicros: usage.costMicros };
+    const used = usedBy(repair);
     const head = queue?.head ?? round.head;
-    const isRecorded = hasEnded(state) && result?.pullRequest != null;
+    const isRecorded = state === 'finished' && result?.pullRequest != null;
     const isDelivered = isRecorded || head === round.head || (await isAncestor(place, head, pull.head));
     await this.#recordId(id);
     if (!isRecorded && !(await isAncestor(place, round.head, pull.head))) {
       repair.context.warn(`${pull.branch} was rewritten, so the work of run ${id} is done again on its new commits`);
-      await this.#update(round, { items: [], used });
+      await this.#drop(round, used);
       return false;
     }
-    const awaitsDelivery = !isDelivered && (state === 'finished' || state === 'needs-review');
+    const isParked = state === 'needs-review';
+    if (isParked) await this.#leaveToUser(repair);
+    const awaitsDelivery = !isDelivered && (state === 'finished' || (isParked && !this.#tried.delivery.has(key)));
     const { answers, items } = awaitsDelivery
       ? { items: round.items }
       : await this.#answer(round, repair, { isDelivered, pull });
@@ -107,32 +149,50 @@ export class Rounds {
     return state === 'interrupted' || awaitsDelivery;
   }
 
+  /** The user's decision resumes the run without this process. */
+  async #leaveToUser(repair: NamedRun): Promise<void> {
+    const { id, key } = repair.record;
+    this.#obstacles.set(key, `run ${id} needs a decision; see "raft-manager review --run ${id}"`);
+    const limits = this.#limitsOf(key);
+    if (!isDeepStrictEqual(limits, limitsOfRun(repair.record))) await repair.execute({ kind: 'configure', ...limits });
+  }
+
   /** Returns the new answers, and the items whose outcome may still change. */
   async #answer(
     round: Round,
     repair: NamedRun,
     { isDelivered, pull }: { readonly isDelivered: boolean; readonly pull: PullRequestState },
   ): Promise<{ readonly answers?: Journal['answers']; readonly items: readonly RoundItem[] }> {
-    const { forge, host, ledger, pauseMs } = this.#options;
-    const answers = { ...ledger.journal.answers };
+    const answers = { ...this.#options.ledger.journal.answers };
     const items: RoundItem[] = [];
     for (const item of round.items) {
       const task = (await repair.task(item.taskId)) ?? undefined;
       const comment = isCommentKey(item.key) ? pull.comments.find(({ id }) => id === item.key) : undefined;
       const attempts = comment && task?.state === 'completed' ? readTranscript({ run: repair, task }).attempts : [];
       const transcript = attempts.flatMap(({ entries }) => entries);
-      const reply = outcomeOf(item, { task, transcript, isDelivered, hasRunEnded: hasEnded(repair.record.state) });
-      if (reply?.isFinal !== true) items.push(item);
-      if (reply === undefined) continue;
-      const { outcome, revision } = reply;
-      const isSent = answers[item.key]?.revision === revision && answers[item.key]?.outcome === outcome;
-      if (comment !== undefined && !isSent) {
-        await forge.reply(comment, reply);
-        await sleep(pauseMs, host.signal);
-      }
-      answers[item.key] = { revision, outcome };
+      const reply = outcomeOf(item, { task, transcript, isDelivered, runState: repair.record.state });
+      const isSent = isDeepStrictEqual(answers[item.key], reply && answerOf(reply));
+      const isDone =
+        reply !== undefined && (!comment || isSent || (await this.#reply(round, comment, { pull, reply })));
+      if (isDone) answers[item.key] = answerOf(reply);
+      if (!isDone || !reply.isFinal) items.push(item);
     }
     return { answers, items };
+  }
+
+  /** Returns false if the reply must wait. */
+  async #reply(
+    { runKey }: Round,
+    comment: Comment,
+    { pull, reply }: { readonly pull: PullRequestState; readonly reply: Reply },
+  ): Promise<boolean> {
+    const { forge, host, pauseMs } = this.#options;
+    const wouldBeDraft = pull.hasDraftReview && comment.thread !== undefined && comment.reply === undefined;
+    if (wouldBeDraft) this.#obstacles.set(runKey, 'replies in threads wait until you submit or discard your review');
+    if (wouldBeDraft || host.signal.aborted) return false;
+    await forge.reply(comment, reply);
+    await sleep(pauseMs, host.signal);
+    return true;
   }
 
   /** After a crash or a stop. A run that was interrupted under this process has met a limit, or the user has stopped it. */
@@ -163,4 +223,12 @@ export class Rounds {
     const rounds = ledger.journal.rounds.map((round) => (round.runKey === runKey ? { ...round, ...change } : round));
     return ledger.save({ journal: { rounds, ...(answers && { answers }) } });
   }
+}
+
+function usedBy({ record: { usage } }: NamedRun): Round['used'] {
+  return { tokens: tokensOf(usage), costMicros: usage.costMicros };
+}
+
+function answerOf({ outcome, revision }: Reply): Answer {
+  return { revision, outcome };
 }

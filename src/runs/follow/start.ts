@@ -4,7 +4,8 @@ import { openGitHub } from '../../integrations/github/forge.ts';
 import { pushRemoteOf } from '../../integrations/github/pull-request.ts';
 import { toolNamed } from '../../integrations/import/tool.ts';
 import { openNotifier } from '../../integrations/notifications/notify.ts';
-import { ifSwarmError, invariant, SwarmError } from '../../protocol/errors.ts';
+import { waitOutOutage } from '../../node/outage-wait.ts';
+import { hasCode, ifSwarmError, invariant, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { rmSync } from '../../shell/files.ts';
 import { hostLogOf, removeIfOnlyLock, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import { type FollowStatus, isPullRequestOpen } from '../../tasks/run/follow.ts';
@@ -18,13 +19,14 @@ import type { RunHost } from '../host/lifecycle.ts';
 import { takeRunLock } from '../host/lock.ts';
 import { type RunSettings, settingsOf } from '../host/settings.ts';
 import { watchStopRequest } from '../host/stop-request.ts';
+import { mergedSpecs } from '../land/run-store.ts';
 import { Project } from '../project.ts';
 import type { NamedRun } from '../run.ts';
 import { checkUnattendedKeys } from '../unattended-keys.ts';
-import { PullRequestFollower } from './follower.ts';
+import { isOutage, PullRequestFollower } from './follower.ts';
 import { isCommentKey, type Journal, journalOf } from './journal.ts';
 import { Ledger } from './ledger.ts';
-import { pollIntervalOf } from './options.ts';
+import { checkNoToken, pollIntervalOf } from './options.ts';
 import { assess, bareFacts } from './policy.ts';
 import { Poller } from './poller.ts';
 import { observationOf } from './status.ts';
@@ -39,6 +41,8 @@ export interface FollowOptions {
   readonly notify?: string;
   /** The repairs also count against the budget of the swarm. Default: if the run did. */
   readonly sharesBudget?: true;
+  /** An outage delays the start, instead of failing it. */
+  readonly isUnattended?: true;
 }
 
 /** The program that follows. `signal` stops following, and interrupts a repair run. `onEvent` gets the events of those runs. */
@@ -99,14 +103,19 @@ export async function followPullRequest(
   const notify = options.notify ?? (await projectNotifyTarget(context));
   const notifier = notify === undefined ? undefined : openNotifier(notify, { run: record.id, warn: context.warn });
   let poller: Poller | undefined;
+  // The directory shows that a follower whose end is not in the log was here, and not on another machine.
+  let keepsFolder = false;
   try {
-    // Again, because the last holder of the lock may have written.
-    const run = await new Project(context).run(record.key);
     const onStatus = (status: FollowStatus): void => {
       notifier?.onPullRequest(status);
       host.onStatus(status);
     };
-    const opened = await recordStart(run, options, { onStatus, signal: stop.signal });
+    const opened = await waitOutOutage(
+      // The run is read again, because the last holder of the lock may have written.
+      async () => recordStart(await new Project(context).run(record.key), options, { onStatus, signal: stop.signal }),
+      { show: (reason) => reason && context.warn(reason), signal: stop.signal },
+      (error) => (options.isUnattended && isOutage(error) ? { cause: 'network', detail: messageOf(error) } : undefined),
+    );
     const { forge, intervalMs, ledger } = opened;
     const id = ledger.journal.pullRequestId;
     poller = new Poller({ folder, forge, id, intervalMs, now: Date.now, project: context.project });
@@ -116,9 +125,11 @@ export async function followPullRequest(
       host: { ...host, signal: stop.signal },
       pauseMs,
       poller,
-      run,
     });
-    const last = await follower.follow();
+    const last = await follower.follow().catch((error: unknown) => {
+      keepsFolder = !hasCode(error, 'STALE_VERSION');
+      throw error;
+    });
     if (!isPullRequestOpen(last)) rmSync(hostLogOf(folder), { force: true });
     return last;
   } finally {
@@ -126,7 +137,7 @@ export async function followPullRequest(
     poller?.close();
     stop.close();
     unlock();
-    removeIfOnlyLock(folder);
+    if (!keepsFolder) removeIfOnlyLock(folder);
   }
 }
 
@@ -153,6 +164,7 @@ async function recordStart(
   const forge = await openGitHub(gh, { url, id: earlier?.pullRequestId });
   const pull = await forge.read();
   const journal = journalAtStart({ earlier, options, pullRequestId: pull.id, run: record, settings });
+  checkNoToken(await mergedSpecs(run));
   const status: FollowStatus = {
     ...(record.follow ?? observationOf(pull, { ...assess(bareFacts(pull, journal)), comments: [] })),
     state: 'following',
@@ -163,7 +175,7 @@ async function recordStart(
   const ledger = new Ledger(run, { journal, status }, onStatus);
   if (run.kind === 'archive') await ledger.save({});
   else await run.connect((client) => checkUnattendedKeys(client, [{ follow: true }]).then(() => ledger.save({})));
-  return { forge, intervalMs, ledger, place: { repository, root, run: record.id } };
+  return { forge, intervalMs, ledger, place: { repository, root, run: record.id }, run };
 }
 
 interface JournalSources {

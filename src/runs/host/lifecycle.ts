@@ -128,7 +128,7 @@ export async function executeRun(
     // A user who interrupts a run needs no notification of its end.
     await notifier?.end(stop.signal.aborted ? undefined : endOf(report));
     if (!run.settings.follow || report.landing?.pullRequest === undefined || stop.signal.aborted) return report;
-    if (report.run.state === 'finished') return { ...report, toFollow: present({ notify }) };
+    if (report.run.state === 'finished') return { ...report, toFollow: { isUnattended: true, ...present({ notify }) } };
     context.warn('the pull request is followed once the run has finished');
     return report;
   } catch (error) {

@@ -34,7 +34,7 @@ export interface RunReport {
   /** Present for a run in worktrees, on request. */
   readonly changes?: RunChanges;
   /** Present if the caller is to follow the pull request now, with these options. */
-  readonly toFollow?: { readonly notify?: string };
+  readonly toFollow?: { readonly isUnattended: true; readonly notify?: string };
 }
 
 export interface RunChanges {

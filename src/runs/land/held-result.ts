@@ -125,6 +125,7 @@ export class HeldResult {
   readonly worktrees: RunWorktrees;
   readonly retryCommand: string;
   readonly checkedCommits: Set<string>;
+  readonly base: string;
   readonly #options: ResultOptions;
   readonly #queue: HeldQueue;
   #edit: BranchEdit | undefined;
@@ -135,6 +136,7 @@ export class HeldResult {
     this.worktrees = options.worktrees;
     this.retryCommand = options.retryCommand;
     this.checkedCommits = options.checkedCommits;
+    this.base = options.base;
     this.#options = options;
     this.#queue = queue;
   }

@@ -190,8 +190,7 @@ async function hasWork(worktrees: RunWorktrees, branch: string, { bases, head, t
 async function targetOf({ pullRequest, ...worktrees }: RunWorktrees, options: LandOptions): Promise<RunWorktrees> {
   const { into = worktrees.into, pr } = options;
   if (into !== undefined) await checkBranchName(worktrees, into);
-  const isAsPlanned = options.into === undefined && (pr ? pullRequest?.branch !== undefined : pr === undefined);
-  if (pullRequest !== undefined && isAsPlanned) return { ...worktrees, pullRequest };
+  if (pullRequest !== undefined && options.into === undefined && pr === undefined) return { ...worktrees, pullRequest };
   if (pr) return { ...worktrees, pullRequest: await findPullRequestTarget(worktrees.repository, into) };
   const branch = into ?? (await currentBranch(worktrees));
   if (branch === resultBranch(worktrees.run)) {

@@ -68,7 +68,9 @@ async function startOf(result: HeldResult): Promise<string | undefined> {
 
 /** The tasks' work on the commit at which the run started. Undefined if it cannot be reconstructed. */
 async function resultBeforeUpdates(result: HeldResult): Promise<string | undefined> {
-  const { place } = result;
+  const { base, place, worktrees } = result;
+  // An addition to a pull request is itself the update. It must not break a check that the pull request has passed.
+  if (worktrees.pullRequest?.branch !== undefined) return commitOf(place, base);
   const work = await result.work();
   const head = work.isReconciled ? await commitOf(place, unreconciledRef(work)) : (await result.read()).head;
   const start = await startOf(result);

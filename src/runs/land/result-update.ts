@@ -97,7 +97,8 @@ export async function catchUpWithPullBranch(
     // Merging would bring back the commits that were dropped.
     if (onto === undefined || !(await isMergedInto(place, start, onto.commit))) {
       const reason = `${branch} was ${onto === undefined ? 'deleted' : 'rewritten'} in ${remote}`;
-      return { kind: 'obstacle', reason, advice: `the work stays on ${resultBranch(place.run)}` };
+      const advice = `the work stays on ${resultBranch(place.run)}\nto open another pull request: raft-manager land ${place.run} --pr`;
+      return { kind: 'obstacle', reason, advice };
     }
     const update = await updateOnce(result, { onto, isStale: async () => (await fetch())?.commit !== onto.commit });
     if (update.kind === 'ready' || update.kind === 'contained')

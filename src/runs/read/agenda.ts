@@ -26,7 +26,8 @@ export async function readAgenda(project: Project, parkedInSwarm: number): Promi
       .slice(MAX_ENDED_RUNS),
   );
   // Their repairs must not push them out of view.
-  for (const run of older) if (run.record.follow?.repairRuns.includes(runs[0]?.record.id ?? '')) older.delete(run);
+  const shown = new Set(runs.filter((run) => !older.has(run)).map(({ record }) => record.id));
+  for (const run of older) if (run.record.follow?.repairRuns.some((id) => shown.has(id))) older.delete(run);
   const stuck = runs.filter(({ record: { counts, state } }) => !hasEnded(state) && counts.parked + counts.failed > 0);
   const defaultRuns = parkedInSwarm === 0 ? [] : project.defaultRuns().filter(({ folder }) => isUp(folder));
   const waiting: TaskJson[] = [];

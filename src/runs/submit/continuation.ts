@@ -19,7 +19,7 @@ import type { PlannedRun } from '../host/plan.ts';
 import { type RunSettings, settingsOf } from '../host/settings.ts';
 import { runName } from '../host/worktree-plan.ts';
 import { fetchBase } from '../land/landing-base.ts';
-import { fetchPullBranch } from '../land/pull-branch.ts';
+import { fetchPullBranch, firstWithWork } from '../land/pull-branch.ts';
 import { continuedRuns } from '../land/result-work.ts';
 import { checkStrict } from './strict-checks.ts';
 
@@ -88,7 +88,7 @@ type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
  * result is deleted, it starts on the base. Undefined for other runs.
  */
 async function baseOnForge(
-  { follow, result }: RunJson,
+  { follow, id, queue, result }: RunJson,
   place: RunPlace,
   stored: PullRequestPlan | undefined,
 ): Promise<{ readonly base: string; readonly isResult: boolean; readonly pullRequest: PullRequestPlan } | undefined> {
@@ -96,9 +96,15 @@ async function baseOnForge(
   if (base === undefined || branch === undefined || remote === undefined) return undefined;
   if (follow?.state === 'closed' || result?.into != null) return undefined;
   const tip = follow?.state === 'merged' ? undefined : await fetchPullBranch(place, { branch, remote });
+  const onRemote = await fetchBase(place, { base, remote }, new AbortController().signal);
+  // The base in a fork may lag behind that of the pull request.
+  const bases = [onRemote?.commit, tip === undefined ? await commitOf(place, 'HEAD') : undefined];
+  const head = await commitOf(place, tip?.commit ?? follow?.head ?? queue?.head ?? 'HEAD');
+  const merged = head === undefined ? onRemote?.commit : await firstWithWork(place, head, bases);
+  if (merged !== undefined) return { base: merged, isResult: false, pullRequest: { remote, base } };
   if (tip !== undefined) return { base: tip.commit, isResult: true, pullRequest: { remote, base, branch } };
-  const merged = await fetchBase(place, { base, remote }, new AbortController().signal);
-  return merged && { base: merged.commit, isResult: false, pullRequest: { remote, base } };
+  const cause = `neither ${remote}/${base} nor HEAD has the work of its pull request`;
+  throw new SwarmError('WRONG_STATE', `cannot continue run ${id}: ${cause}; check out a commit that has it`);
 }
 
 /** The new run must not deliver work that the user has cancelled or landed elsewhere, or whose goal is open. */

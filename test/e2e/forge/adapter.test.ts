@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { Reply } from '../../../src/integrations/forge.ts';
+import type { Comment, Reply } from '../../../src/integrations/forge.ts';
 import { openGitHub } from '../../../src/integrations/github/forge.ts';
 import { toolNamed } from '../../../src/integrations/import/tool.ts';
 import { MAX_PULL_REQUEST_ITEMS } from '../../../src/protocol/limits.ts';
@@ -91,6 +91,28 @@ describe('reading', () => {
       ['resolved', 'user', true, 1],
       ['outdated', 'bot', false, undefined],
     ]);
+    expect((await forge.read()).hasDraftReview).toBe(true);
+  });
+
+  test('gives no user the access of an app with the same name', async () => {
+    const { forge, model } = await open();
+    model.permissions['eve[bot]'] = 'write';
+    model.review('eve[bot]', 'the app');
+    model.comment('eve', 'the user');
+    expect((await forge.read()).comments.map(({ author }) => author.kind)).toEqual(['bot', 'user']);
+  });
+
+  test('knows whether the user has responded to a reply', async () => {
+    const { forge, model } = await open();
+    const { comments } = model.thread('ann', 'b.txt:1', 'Which?');
+    model.post(comments, 'me', 'Before the reply');
+    const first = async () => (await forge.read()).comments[0] as Comment;
+    await forge.reply(await first(), { revision: 'r', outcome: 'needs-decision', text: '' });
+    model.post(comments, 'ann', 'By another');
+    model.comment('me', 'Elsewhere');
+    expect((await first()).reply?.hasResponse).toBe(false);
+    model.post(comments, 'me', 'This one');
+    expect((await first()).reply?.hasResponse).toBe(true);
   });
 
   const removal = { nodes: [{ __typename: 'RemovedFromMergeQueueEvent', reason: 'failed_checks' }] };
@@ -153,6 +175,12 @@ describe('failed jobs', () => {
       return name.startsWith('POST') ? undefined : response;
     };
     expect([await rerun(), await rerun(), run.attempt]).toEqual(['pending', 'spent', 2]);
+  });
+
+  test('go to an agent if they stay failed in a workflow that succeeds', async () => {
+    const { forge, head, model } = await open();
+    const { id } = model.addRun(head, [{ name: 'test', state: 'FAILURE' }], { attempt: 2, state: 'SUCCESS' });
+    expect([await forge.rerun(String(id)), await forge.rerun(String(id))]).toEqual(['pending', 'spent']);
   });
 
   test('go to an agent if the user may not rerun them', async () => {

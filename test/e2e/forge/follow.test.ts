@@ -183,4 +183,9 @@ test('an edited comment is answered again in the same reply, and a follow-up joi
   model.git('update-ref', '-d', `refs/heads/${model.pull.branch}`);
   expect(await follower.ended).toMatchObject({ exitCode: 0, stdout: expect.stringMatching(/state +merged/) });
   expect(it.refs).toEqual([]);
+
+  await ok(project, ['task', 'follow-up', `${id}/b`, 'After the merge', '--id', 'd']);
+  const second = await eventually('a second pull request', () => model.pulls[1]);
+  expect(model.git('diff', '--name-only', 'main', model.headOf(second))).toBe('d.txt');
+  await allGone(project);
 });

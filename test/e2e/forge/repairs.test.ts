@@ -47,7 +47,7 @@ test('a repair that weakens CI waits for the user while other feedback continues
 
   const later = model.comment('ann', 'do: echo later > later.txt');
   await it.reply(later, /addressed/);
-  const { repairRuns } = await it.status(
+  const { reason, repairRuns } = await it.status(
     'the held check',
     ({ checks, head }) => head === model.headOf() && checks.counts['needs-decision'],
   );
@@ -56,6 +56,7 @@ test('a repair that weakens CI waits for the user while other feedback continues
     workflow: files[workflow].trim(),
   });
   const [held] = repairRuns;
+  expect(reason).toContain(`raft-manager review --run ${held}`);
   expect(await json(project, ['task', 'show', `${held}/repair-1`])).toMatchObject({
     code: 'NEEDS_APPROVAL',
     reason: expect.stringContaining(`${workflow}:1: the definition of CI is changed`),
@@ -76,6 +77,49 @@ test('a repair that weakens CI waits for the user while other feedback continues
     /run repair-\S+ keeps its branches.*another pull request builds on it/,
   );
   expect(model.tip(model.pull.branch)).toBeDefined();
+});
+
+test('a repair that breaks the verify of another task is not pushed', async () => {
+  const tasks = [
+    { id: 'a', prompt: 'Write a', verify: 'grep -qx a a.txt' },
+    { id: 'b', prompt: 'Write b', verify: 'test -e b.txt' },
+  ];
+  const it = await FollowedProject.open({ plan: { tasks, retries: 0 } });
+  const { model } = it;
+  await it.deliver();
+  const head = model.headOf();
+  const [breaking] = model.thread('ann', 'b.txt:1', 'do: echo broken > a.txt').comments;
+  const follower = it.follow();
+  expect(await it.reply(breaking)).toContain('must decide. A change is ready, but it could not be added');
+  expect(model.headOf()).toBe(head);
+
+  await it.reply(model.comment('ann', 'do: echo later > later.txt'), /addressed/);
+  expect([it.file('a.txt'), it.file('later.txt')]).toEqual(['a', 'later']);
+  expect(await it.merge(follower)).toMatchObject({ exitCode: 0 });
+  expect((await it.runs()).map(({ state }) => state)).toEqual(['finished', 'cancelled', 'finished']);
+});
+
+test('a push waits for the merge queue, and a reply for the draft of the user', async () => {
+  const it = await FollowedProject.open();
+  const { github, model } = it;
+  await it.deliver();
+  const head = model.headOf();
+  const [comment] = model.thread('ann', 'a.txt:1', 'do: echo new > a.txt').comments;
+  const draft = model.review('me', '', 'PENDING');
+  const follower = it.follow();
+  const release = await it.holdRepair();
+  model.pull.fields = { mergeQueueEntry: { state: 'QUEUED' } };
+  const before = github.count(/^QueueEntry/);
+  release();
+  await eventually('a second look at the queue', () => github.count(/^QueueEntry/) > before + 1);
+  expect(model.headOf()).toBe(head);
+
+  model.pull.fields = {};
+  await it.status('the held reply', ({ reason }) => reason.includes('submit or discard your review'));
+  expect([it.file('a.txt'), comment && model.repliesTo(comment)]).toEqual(['new', []]);
+  draft.state = 'COMMENTED';
+  await it.reply(comment, /addressed/);
+  await it.merge(follower);
 });
 
 test('nothing is pushed or claimed past the pre-push hook, or after the merge', async () => {
@@ -117,6 +161,8 @@ test('a repair continues the conversation of its task, within one budget for the
     writes('second'),
     says('[1] changed: Added it.\n\nDONE'),
     says('[1] answered: Yes.\n\nNO CHANGES: a question'),
+    says('QUESTION: Which one?'),
+    says('[1] answered: No.\n\nNO CHANGES: a question'),
   ]);
   const it = await FollowedProject.open({ plan: { tasks: [{ id: 'a', prompt: 'Write the first file' }] } });
   const { model, project } = it;
@@ -132,8 +178,16 @@ test('a repair continues the conversation of its task, within one budget for the
     exitCode: 1,
     stdout: expect.stringContaining('the budget is exhausted: 60 of 50 tokens'),
   });
-  await ok(project, ['runs', 'follow', '--detach', '--budget-tokens', '100']);
+  await ok(project, ['runs', 'follow', '--detach', '--budget-tokens', '200']);
   expect(await it.reply(question)).toMatch(/no change\. Yes\.$/);
+
+  await it.reply(model.comment('ann', 'Rename it'), /must decide/);
+  await it.reply(model.comment('ann', 'Anything else?'));
+  const parked = async () => (await it.runs()).find(({ state }) => state === 'needs-review');
+  await eventually(
+    'the parked run to lose what the later one used',
+    async () => (await parked())?.budget.maxTokens === 110,
+  );
   await ok(project, ['stop', '--all']);
   await eventually('the follower to stop', async () =>
     (await it.runs()).some(({ follow }) => follow?.state === 'stopped'),

@@ -8,7 +8,7 @@ const URL = 'https://github.com/acme/app/pull/7';
 export const PULL: PullRequestState = {
   ...{ id: 'PR', url: URL, state: 'open', branch: 'raft/r/result', head: HEAD, hasDependents: false },
   base: { name: 'main', commit: 'b'.repeat(40), checks: [] },
-  ...{ mergeability: 'mergeable', reason: '', checks: [], comments: [] },
+  ...{ mergeability: 'mergeable', reason: '', checks: [], comments: [], hasDraftReview: false },
 };
 
 export const STATUS: FollowStatus = {

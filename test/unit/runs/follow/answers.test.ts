@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { MAX_WORK_CHARS } from '../../../../src/protocol/limits.ts';
 import { splitBlocks } from '../../../../src/protocol/quote.ts';
-import { outcomeOf } from '../../../../src/runs/follow/outcome.ts';
+import { outcomeOf, type Repaired } from '../../../../src/runs/follow/outcome.ts';
 import {
   answersIn,
   MAX_REPORTS,
@@ -9,7 +9,6 @@ import {
   type Repair,
   repairPrompt,
 } from '../../../../src/runs/follow/prompt.ts';
-import type { TaskJson } from '../../../../src/tasks/task/task.ts';
 import { comment } from '../../../support/forge/readings.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
@@ -115,13 +114,20 @@ test.each([
     why: 'work of a cancelled run',
     task: MERGED,
     isDelivered: false,
-    hasRunEnded: true,
+    runState: 'cancelled',
     expected: decide('cancelled'),
+  },
+  {
+    why: 'work that a parked task holds back',
+    task: MERGED,
+    isDelivered: false,
+    runState: 'needs-review',
+    expected: decide('could not be added', false),
   },
   { why: 'work that is not pushed yet', task: MERGED, isDelivered: false, expected: 'none' },
   { why: 'a task that has not run', task: { ...UNCHANGED, state: 'queued' }, expected: 'none' },
 ])('the reply after $why', ({ expected, task, ...more }) => {
-  const repaired = { transcript: [], isDelivered: true, hasRunEnded: false, ...more, task: task as TaskJson };
+  const repaired = { transcript: [], isDelivered: true, runState: 'interrupted', ...more, task } as Repaired;
   const outcome = outcomeOf({ key: 'C', revision: 'r1', taskId: 't', number: 1 }, repaired) ?? 'none';
   expect({ outcome }).toMatchObject({ outcome: expected });
 });

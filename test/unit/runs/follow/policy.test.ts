@@ -47,7 +47,7 @@ test.each([
 });
 
 const by = (login: string, kind: Author['kind']) => ({ author: { login, kind } });
-const reply = { id: 'R', body: '', answers: [{ revision: 'r1', outcome: 'addressed' }] } as const;
+const reply = { id: 'R', body: '', answers: [{ revision: 'r1', outcome: 'addressed' }], hasResponse: true } as const;
 
 test.each([
   { why: 'the user wrote it', fields: by('me', 'viewer'), state: 'waiting' },
@@ -59,6 +59,14 @@ test.each([
   { why: 'an imported account has that name', fields: by('bob', 'other'), state: 'untrusted' },
   { why: 'its thread is resolved', fields: { isResolved: true }, state: 'resolved' },
   { why: 'the user has settled it', fields: { isResolved: true }, journal: answered('C', 'r1'), state: 'resolved' },
+  { why: 'the user has responded', fields: { reply }, journal: answered('C', 'r1'), state: 'resolved' },
+  {
+    why: 'its task is still parked',
+    fields: { reply },
+    journal: { ...sent('C'), ...answered('C', 'r1') },
+    state: 'needs-decision',
+  },
+  { why: 'its round was dropped', fields: { reply }, journal: answered('C', ''), state: 'waiting' },
   { why: 'its reply was deleted', journal: answered('C', 'r1', 'answered'), state: 'answered' },
   { why: 'only its reply is left', fields: { reply }, state: 'addressed' },
   { why: 'it was edited since', fields: { reply, revision: 'r2' }, state: 'waiting' },
@@ -105,13 +113,14 @@ describe('a round', () => {
     expect(isRoundDue(facts.pull, assess(facts), { headAge: 0, workAge: 0, ...ages })).toBe(isDue);
   });
 
-  /** Each reading is a word: a digit counts failed checks, `x` is a conflict, `b` a bot's comment and `p` a person's. */
+  /** Each reading is a word: a digit counts failed checks, `q` has only a quick check, `x` is a conflict, `b` a bot's comment and `p` a person's. */
   test.each([
     { why: 'the same failure', readings: '1 1 1 1', stopsAt: 3 },
     { why: 'fewer failures', readings: '3 3 2 2 2 1 1 1 1', stopsAt: 8 },
     { why: 'checks that break each other', readings: '1 2 1 2', stopsAt: 3 },
     { why: 'a green head in between', readings: '1 1 1 0 1 1 1', stopsAt: undefined },
     { why: 'a head without checks in between', readings: '1 1 1 - 1', stopsAt: 4 },
+    { why: 'a quick check passes first', readings: '1 q 1 q 1 q 1', stopsAt: 6 },
     { why: 'people do not excuse a check', readings: '1p 1p 1p 1p', stopsAt: 3 },
     { why: 'people bound themselves', readings: '0p 0p 0p 0p 0p', stopsAt: undefined },
     { why: 'a bot that reviews every push', readings: '0b 0 0b 0 0b 0 0b', stopsAt: 6 },
@@ -121,10 +130,10 @@ describe('a round', () => {
   ])('is bounded: $why', ({ readings, stopsAt }) => {
     let streaks: Journal['streaks'] = {};
     const stops = readings.split(' ').map((word) => {
-      const failures = Array.from({ length: Number.parseInt(word, 10) || 0 }, (_, at) => check(`${at}`, 'failed'));
+      const slow = [0, 1, 2].map((at) => check(`${at}`, at < Number.parseInt(word, 10) ? 'failed' : 'passed'));
       const facts = factsOf(
         {
-          checks: /\d/.test(word) ? [passed, ...failures] : [],
+          checks: /\d/.test(word) ? [passed, ...slow] : word === 'q' ? [passed] : [],
           comments: [...word.matchAll(/[bp]/g)].map(([kind]) => comment(kind === 'b' ? by('helper', 'bot') : {})),
           mergeability: word === 'x' ? 'conflicting' : 'mergeable',
         },
