@@ -26,8 +26,11 @@ test('keys with a unit are read into their fields, and written back', () => {
 
 test.each([
   { surface: 'planner', keys: 'id title prompt acceptance dependsOn files priority' },
-  { surface: 'mcpRun', keys: 'goal workspace setup verify review sandbox into history batch outageLimit hardBudget' },
-  { surface: 'board', keys: 'retries workspace setup verify review into hardBudget' },
+  {
+    surface: 'mcpRun',
+    keys: 'goal workspace setup verify review sandbox into history batch outageLimit pr follow hardBudget',
+  },
+  { surface: 'board', keys: 'retries workspace setup verify review into pr follow followBots hardBudget' },
   { surface: 'boardPlan', keys: 'setup verify sandbox into' },
 ] as const)('$surface accepts only $keys', ({ keys, surface }) => {
   expect(keysOf(surface)).toEqual(keys.split(' '));
