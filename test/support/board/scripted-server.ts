@@ -115,7 +115,7 @@ export async function startScriptedServer(cards: readonly Card[], rests: Readonl
       tell({ type: 'foot', foot: { ...foot, paused: paused ? 'paused by you' : null } });
       return foot;
     }
-    if (path === '/api/resume') return { warnings: [] };
+    if (['/api/resume', '/api/follow', '/api/stop'].includes(path)) return { warnings: [] };
     if (path === '/api/tasks') {
       const { title, priority } = body as NewTask;
       return {
