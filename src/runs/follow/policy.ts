@@ -89,7 +89,7 @@ export function hasWork({ checks, comments, hasConflict }: Work): boolean {
 }
 
 /** In poll intervals: how long a new head may have no checks, and how long work waits for the checks that are running. */
-const PATIENCE = { firstCheck: 4, lastCheck: 20 } as const;
+const TIMEOUTS = { firstCheck: 4, lastCheck: 20 } as const;
 
 /**
  * Whether the work is sent now, or waits for more that could go with it. `headAge`, `workAge`: the poll intervals since the
@@ -103,10 +103,10 @@ export function isRoundDue(
   // A push would take it out of the queue.
   if (!hasWork(work) || mergeability === 'queued') return false;
   // A required workflow may stay pending for ever.
-  if (workAge >= PATIENCE.lastCheck) return true;
+  if (workAge >= TIMEOUTS.lastCheck) return true;
   // No workflow starts on a pull request with conflicts.
   if (work.hasConflict) return !checks.some(({ state }) => state === 'rerunning');
-  if (mergeability === 'unknown' || (checks.length === 0 && headAge < PATIENCE.firstCheck)) return false;
+  if (mergeability === 'unknown' || (checks.length === 0 && headAge < TIMEOUTS.firstCheck)) return false;
   const pendingOnBase = new Set(base.checks.filter(({ state }) => state === 'pending').map(({ name }) => name));
   return !work.checks.some(({ name }) => pendingOnBase.has(name)) && !checks.some(({ state }) => isRunning(state));
 }

@@ -11,7 +11,7 @@ import { readIfThere, writeWhole } from '../../swarm/data-dir/files.ts';
 import { hostOf } from '../../swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 
-/** `poll.json` in the directory of a followed run: its part of the latest poll, whoever has sent that. Times are wall clock in ms. */
+/** `poll.json` in the directory of a followed run: its part of the latest poll by any follower. Times are wall clock in ms. */
 const sharedPoll = z.object({
   host: z.string(),
   id: z.string(),
