@@ -1,4 +1,5 @@
 import { Packr } from 'msgpackr/pack';
+import type { Sharing } from '../run/sharing.ts';
 import { GRANT_SCOPES, type Ungrantable } from '../task/denial.ts';
 import { SANDBOX_MODES } from '../task/sandbox.ts';
 import type { Usage } from '../task/usage.ts';
@@ -130,9 +131,19 @@ const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), 
 
 const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive), hardBudget: truth };
 const runFence = { runId: text, fence: positive };
+const sharing = record<Sharing>({ host: text, helpers: oneOf('joined', 'all') });
 const runPlan = record<command.RunPlan>(
   { settings: text },
-  { file: text, base: text, into: text, leaseMs: positive, sharesBudget: truth, goal: runGoal, attachments: text },
+  {
+    file: text,
+    base: text,
+    into: text,
+    leaseMs: positive,
+    sharesBudget: truth,
+    goal: runGoal,
+    attachments: text,
+    sharing,
+  },
 );
 const runResult = record<command.RunResult>({}, { into: text, pullRequest: text, error: text, setup: text });
 
@@ -196,7 +207,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   expire: [{ ...fenced, renewedAt: positive }],
   register: [
     { instanceId: text, agent: text, capabilities: texts, capacity: natural, life: text },
-    { account: text, runKey: text, steering: isTrue },
+    { account: text, runKey: text, steering: isTrue, machine: text, isJoined: isTrue, declined: list(positive) },
   ],
   unregister: [{ instanceId: text, life: text, cause: oneOf('stopped', 'lost') }],
   pause: [{ reason: text }, { runId: text }],
@@ -225,6 +236,8 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'close-run': [runFence],
   'stop-run': [runFence],
   'report-run': [{ ...runFence, reason: text }],
+  'renew-run': [runFence],
+  'expire-run': [{ ...runFence, renewedAt: positive }],
   'finish-run': [runFence],
   'cancel-run': [{ runId: text, reason: text }],
   'land-run': [{ runId: text, result: runResult }],

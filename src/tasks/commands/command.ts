@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../protocol/errors.ts';
 import type { RunGoal, TaskRole } from '../goal/goal.ts';
 import type { FollowRecord } from '../run/follow.ts';
+import type { Sharing, WorkerRole } from '../run/sharing.ts';
 import type { GrantScope, Ungrantable } from '../task/denial.ts';
 import type { AgentResult } from '../task/evidence.ts';
 import type { MessageDelivery } from '../task/note.ts';
@@ -133,6 +134,8 @@ export interface RunPlan {
   readonly goal?: RunGoal;
   /** Quoted files that follow every prompt of the run. A later start without them keeps them. From log level 7. */
   readonly attachments?: string;
+  /** Present if members on other machines work for it. From log level 7. */
+  readonly sharing?: Sharing;
   /** How its workers are started, as JSON that only `runs/host/settings.ts` reads. */
   readonly settings: string;
 }
@@ -275,9 +278,9 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
     readonly account?: string;
     /** Its executor passes users' messages to the model during a turn. */
     readonly steering?: true;
-    /** It takes only the tasks of the run with this key. Absent: only tasks without a run. */
-    readonly runKey?: string;
-  };
+    /** The name of its machine. From log level 7, as are `isJoined` and `declined`. */
+    readonly machine?: string;
+  } & WorkerRole;
   readonly unregister: {
     readonly instanceId: string;
     readonly life: string;
@@ -345,6 +348,10 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
   readonly 'stop-run': RunFence;
   /** Why the host waits, or is about to stop the run; empty if it does neither. */
   readonly 'report-run': RunFence & { readonly reason: string };
+  /** The host of a shared run is alive. */
+  readonly 'renew-run': RunFence;
+  /** Proposed by the coordinator when that host has not renewed in time. The run's tasks continue. */
+  readonly 'expire-run': RunFence & { readonly renewedAt: number };
   readonly 'finish-run': RunFence;
   readonly 'cancel-run': { readonly runId: string; readonly reason: string };
   /** Records an attempt to land. */
@@ -454,6 +461,8 @@ export interface ResultValues extends QueueResultValues, ReviewResultValues {
   readonly 'close-run': { readonly runId: string; readonly phase: 'landing' | 'stopped' };
   readonly 'stop-run': { readonly runId: string };
   readonly 'report-run': { readonly runId: string };
+  readonly 'renew-run': { readonly runId: string };
+  readonly 'expire-run': { readonly runId: string };
   readonly 'finish-run': { readonly runId: string };
   readonly 'cancel-run': { readonly runId: string };
   readonly 'land-run': { readonly runId: string };

@@ -40,6 +40,8 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'close-run': RUN_LEVEL,
   'stop-run': RUN_LEVEL,
   'report-run': UNATTENDED_LEVEL,
+  'renew-run': UNATTENDED_LEVEL,
+  'expire-run': UNATTENDED_LEVEL,
   'finish-run': RUN_LEVEL,
   'cancel-run': RUN_LEVEL,
   'land-run': RUN_LEVEL,
@@ -119,7 +121,9 @@ function usesUnattendedFields(command: TaskCommand): boolean {
     case 'configure':
       return 'hardBudget' in command;
     case 'start-run':
-      return 'hardBudget' in command || 'goal' in command.plan || 'attachments' in command.plan;
+      return 'hardBudget' in command || ['goal', 'attachments', 'sharing'].some((field) => field in command.plan);
+    case 'register':
+      return ['machine', 'isJoined', 'declined'].some((field) => field in command);
     case 'record-review':
       return command.review?.concerns !== undefined;
     case 'report-phase':

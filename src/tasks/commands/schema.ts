@@ -189,6 +189,7 @@ const runPlan = z.strictObject({
   sharesBudget: z.boolean().exactOptional(),
   goal: runGoal.exactOptional(),
   attachments: work.exactOptional(),
+  sharing: z.strictObject({ host: line.min(1), helpers: z.enum(['joined', 'all']) }).exactOptional(),
   settings: z.string().max(limits.MAX_RUN_SETTINGS_CHARS),
 });
 const runResult = z.strictObject({
@@ -398,6 +399,9 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     account: key.exactOptional(),
     steering: z.literal(true).exactOptional(),
     runKey: id.exactOptional(),
+    machine: line.min(1).exactOptional(),
+    isJoined: z.literal(true).exactOptional(),
+    declined: z.array(index).max(limits.MAX_UNFINISHED_RUNS).exactOptional(),
   }),
   z.strictObject({
     kind: z.literal('unregister'),
@@ -451,6 +455,8 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('close-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('stop-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('report-run'), ...fencedRun, reason: line }),
+  z.strictObject({ kind: z.literal('renew-run'), ...fencedRun }),
+  z.strictObject({ kind: z.literal('expire-run'), ...fencedRun, renewedAt: index }),
   z.strictObject({ kind: z.literal('finish-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
   z.strictObject({ kind: z.literal('land-run'), runId: id, result: runResult }),

@@ -51,6 +51,7 @@ function putMember({ state, hash, events }: Change, member: Member, change: 'enr
 export function register(change: Change, command: CommandOf<'register'>): TaskResult<'register'> {
   const { state, index } = change;
   const { instanceId, agent, capabilities, capacity, life, account, runKey, steering } = command;
+  const { declined, isJoined, machine } = command;
   const known = state.instances.get(instanceId);
   if (known === undefined && state.instances.size >= MAX_INSTANCES) {
     return refuse('LIMIT_EXCEEDED', `${MAX_INSTANCES} instances are registered, which is the most there may be`);
@@ -61,7 +62,7 @@ export function register(change: Change, command: CommandOf<'register'>): TaskRe
     : [];
   const registeredIndex = known === undefined || isNewLife ? index : known.registeredIndex;
   const instance = { id: instanceId, agent, capabilities, capacity, life, registeredIndex };
-  putInstance(change, { ...instance, ...present({ account, runKey, steering }) });
+  putInstance(change, { ...instance, ...present({ account, runKey, steering, machine, isJoined, declined }) });
   return accept({ instanceId, returned });
 }
 

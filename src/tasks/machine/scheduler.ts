@@ -3,8 +3,9 @@ import type { CommandOf, NextTask, Refusal, ResultValues, TaskFence, TaskResult 
 import { grantCapacity } from '../queue/capacity.ts';
 import { isInQueue } from '../queue/queue-record.ts';
 import { RUN_LEVEL } from '../run/run.ts';
+import { worksFor } from '../run/sharing.ts';
 import { grantLease } from '../task/lease.ts';
-import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord, usesWorkerModel } from '../task/task.ts';
+import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord, usesWorkerModel, WORKTREE_WORK } from '../task/task.ts';
 import { accept, type Change, type Held, refuse, unknownTask } from './change.ts';
 import { exhaustionOf, nextRoomAt, roomOf, whyHeldBack } from './controls.ts';
 import { BusyFiles, type Candidate, Candidates, isPreferred } from './file-preference.ts';
@@ -34,7 +35,7 @@ export function hasWork(state: MachineState): boolean {
   const willStart = (requires: readonly string[], runId: string | undefined): boolean =>
     whyHeldBack(state, runId) === undefined &&
     [...instances.values()].some(
-      (one) => one.capacity > 0 && worksFor(state, one, runId) && isCapable(one.capabilities, requires),
+      (one) => one.capacity > 0 && mayTake(state, one, { requires, runId }) && isCapable(one.capabilities, requires),
     );
   const delayed = [...index.delayed].flatMap(({ id }) => tasks.get(id) ?? []);
   const requests = [...index.merges.queues()].flatMap((name) => [...index.merges.requestsIn(name)]);
@@ -79,9 +80,19 @@ function isCapable(capabilities: readonly string[], requires: readonly string[])
   return requires.every((capability) => capabilities.includes(capability));
 }
 
-/** An instance takes the tasks of one run, or those without a run. */
-function worksFor({ runs }: MachineState, { runKey }: Pick<Instance, 'runKey'>, runId: string | undefined): boolean {
-  return runKey === (runId === undefined ? undefined : runs.get(runId)?.key);
+interface Demand {
+  readonly runId: string | undefined;
+  readonly requires: readonly string[];
+}
+
+function demandOf({ runId, spec }: TaskRecord): Demand {
+  return { runId, requires: needsOf(spec) };
+}
+
+/** A task without a worktree works in the host's checkout, which no helper has. */
+function mayTake({ runs }: MachineState, instance: Instance, { requires, runId }: Demand): boolean {
+  const run = runId === undefined ? undefined : runs.get(runId);
+  return instance.runKey === run?.key || (worksFor(instance, run) && requires.includes(WORKTREE_WORK));
 }
 
 function leaseMsOf({ runs, settings }: MachineState, { runId }: TaskRecord): number {
@@ -154,7 +165,7 @@ function openQueues(state: MachineState, at: number, absent: ReadonlySet<string>
   for (const { requires, runId, slots } of state.index.ready.values()) {
     if (whyHeldBack(state, runId) !== undefined) continue;
     const able = open.filter(
-      ({ instance }) => worksFor(state, instance, runId) && isCapable(instance.capabilities, requires),
+      ({ instance }) => mayTake(state, instance, { requires, runId }) && isCapable(instance.capabilities, requires),
     );
     if (able.length === 0) continue;
     const busy = busyByRun.get(runId) ?? new BusyFiles(state, runId);
@@ -211,7 +222,7 @@ function assignOne(change: Change, taskId: string, instanceId: string): string |
   if (instance === undefined) return `there is no instance ${instanceId}`;
   const notReady = whyNotReady(state, record, at);
   if (notReady !== undefined) return notReady;
-  if (!worksFor(state, instance, record.runId)) return `${instanceId} works for another run`;
+  if (!mayTake(state, instance, demandOf(record))) return `${instanceId} works for another run`;
   if (!isCapable(instance.capabilities, needsOf(record.spec))) return lacking(instanceId, record);
   if (!hasRoom(state, instance)) return `${instanceId} works on ${instance.capacity} already`;
   if (usesWorkerModel(record.spec) && roomOf(state, instance.account, at) === 0) {
@@ -273,23 +284,20 @@ export function grantNext(
 }
 
 function wouldAssign({ at, state }: Change, record: TaskRecord, instance: Instance): boolean {
-  if (!worksFor(state, instance, record.runId) || !hasRoom(state, instance)) return false;
+  if (!mayTake(state, instance, demandOf(record)) || !hasRoom(state, instance)) return false;
   if (hasFreerInstance(state, record, instance)) return false;
   return !usesWorkerModel(record.spec) || roomOf(state, instance.account, at) !== 0;
 }
 
 /** True if another capable instance uses a smaller share of its capacity. */
-function hasFreerInstance(
-  { index, instances }: MachineState,
-  { spec }: TaskRecord,
-  { capacity, id, runKey }: Instance,
-): boolean {
+function hasFreerInstance(state: MachineState, record: TaskRecord, { capacity, id }: Instance): boolean {
+  const { index, instances } = state;
   const load = index.merges.loadOf(id);
   if (load === 0) return false;
-  const needs = needsOf(spec);
+  const demand = demandOf(record);
   for (const other of instances.values()) {
     const isFreer = index.merges.loadOf(other.id) * capacity < load * other.capacity;
-    if (isFreer && other.runKey === runKey && isCapable(other.capabilities, needs)) return true;
+    if (isFreer && mayTake(state, other, demand) && isCapable(other.capabilities, demand.requires)) return true;
   }
   return false;
 }

@@ -2,6 +2,7 @@ import { DEFAULT_ATTEMPTS, DEFAULT_LEASE_MS, MAX_LIVE_TASKS, MAX_REMEMBERED } fr
 import type { AccountHold, ResultValues, TaskResult } from '../commands/command.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import type { RunRecord } from '../run/run-record.ts';
+import type { WorkerRole } from '../run/sharing.ts';
 import type { TaskRecord } from '../task/task.ts';
 import type { Usage } from '../task/usage.ts';
 import { TaskIndex } from './task-index.ts';
@@ -9,7 +10,7 @@ import { TaskIndex } from './task-index.ts';
 export type Settings = ResultValues['configure'];
 
 /** A registered process that accepts assignments. */
-export interface Instance {
+export interface Instance extends WorkerRole {
   readonly id: string;
   readonly agent: string;
   readonly capabilities: readonly string[];
@@ -19,8 +20,8 @@ export interface Instance {
   readonly account?: string;
   /** Its executor passes users' messages to the model during a turn. */
   readonly steering?: true;
-  /** The key of the run whose tasks it takes. Absent: it takes the tasks without a run. */
-  readonly runKey?: string;
+  /** The name of its machine. */
+  readonly machine?: string;
 }
 
 export interface Reservation {

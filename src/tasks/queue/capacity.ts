@@ -25,7 +25,7 @@ export function reportCapacity(change: Change, command: CommandOf<'report-capaci
 
 /**
  * Lets attempts continue that wait for an agent, as far as capacity is free. Runs after every command, so no new task is
- * assigned first. The conversation stays on its instance, even if the capacity is that of an idle one.
+ * assigned first. The conversation stays on its instance, even if the capacity is that of an idle one on its machine.
  */
 export function grantCapacity(change: Change): void {
   const { index, tasks } = change.state;
@@ -63,5 +63,6 @@ function freeSlotFor({ index, instances }: MachineState, holder: string): string
   const hasRoom = ({ capacity, id }: Instance): boolean => index.merges.loadOf(id) < capacity;
   // A claimant decides by itself how much it does concurrently.
   if (own === undefined || own.capacity === 0 || hasRoom(own)) return holder;
-  return [...instances.values()].find((other) => other.runKey === own.runKey && hasRoom(other))?.id;
+  const isPeer = ({ machine, runKey }: Instance): boolean => runKey === own.runKey && machine === own.machine;
+  return [...instances.values()].find((other) => isPeer(other) && hasRoom(other))?.id;
 }

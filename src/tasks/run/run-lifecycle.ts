@@ -33,11 +33,12 @@ export function startRun(change: Change, command: CommandOf<'start-run'>): TaskR
   if (error !== undefined) return refuse('BAD_INPUT', error);
   const created = known ?? createRun(change, command);
   if ('ok' in created) return created;
-  const { paused: _resumed, ...run } = created;
+  const { paused: _resumed, renewedAt: _ofFormerHost, ...run } = created;
   const budget = limitsAfter(run.budget, command);
   const { paused } = command;
   const plan = { ...present({ attachments: run.plan.attachments }), ...command.plan };
-  enter(change, { ...run, plan, fence: change.index, budget, ...present({ paused }) }, 'running');
+  const renewedAt = plan.sharing && change.index;
+  enter(change, { ...run, plan, fence: change.index, budget, ...present({ paused, renewedAt }) }, 'running');
   if (known === undefined && command.adopt === true) adoptTasks(change, run.id);
   releaseQueueOfRun(change, run.id);
   endHolds(change);
@@ -122,6 +123,26 @@ export function reportRun(change: Change, command: CommandOf<'report-run'>): Tas
   if ('ok' in hosted) return hosted;
   const { reason: _replaced, ...run } = hosted;
   putRun(change, { ...run, ...present({ reason: command.reason || undefined }) }, 'reported');
+  return accept({ runId: run.id });
+}
+
+/** Also after its expiry, unless another host has resumed the run. */
+export function renewRun(change: Change, command: CommandOf<'renew-run'>): TaskResult<'renew-run'> {
+  const run = findHosted(change.state, command);
+  if ('ok' in run) return run;
+  putRun(change, { ...run, renewedAt: change.index }, 'reported');
+  return accept({ runId: run.id });
+}
+
+/** Rejected after a later renewal, like the expiry of a task's lease. */
+export function expireRun(change: Change, command: CommandOf<'expire-run'>): TaskResult<'expire-run'> {
+  const hosted = findHosted(change.state, command);
+  if ('ok' in hosted) return hosted;
+  const { renewedAt, ...run } = hosted;
+  if (renewedAt !== command.renewedAt) {
+    return refuse('STALE_EXPIRY', `the host of run ${run.id} has renewed or expired after index ${command.renewedAt}`);
+  }
+  putRun(change, run, 'reported');
   return accept({ runId: run.id });
 }
 

@@ -20,6 +20,8 @@ export interface RunRecord {
   readonly phase: RunPhase;
   /** Log index of the latest `start-run`. Commands of an earlier host are rejected. */
   readonly fence: number;
+  /** Of a shared run: the log index at which its host last renewed. Absent once that has expired. */
+  readonly renewedAt?: number;
   /** Log index of the latest change of `phase`. */
   readonly changedIndex: number;
   /** Wall clock in ms, as is `changedAt`. */

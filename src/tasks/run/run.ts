@@ -20,9 +20,10 @@ import {
   usageSince,
   usdOf,
 } from '../task/usage.ts';
-import { canProgress } from './completion.ts';
+import { canProgress, isActive } from './completion.ts';
 import type { FollowRecord, FollowStatus } from './follow.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
+import { helps, type SharingJson } from './sharing.ts';
 
 /** First level with runs. */
 export const RUN_LEVEL = 6;
@@ -61,6 +62,8 @@ export interface RunJson {
   readonly branch: string | null;
   /** Its merge queue, with bare task ids; null until a task has started in a worktree. Absent in archives of earlier releases. */
   readonly queue?: QueueJson | null;
+  /** Present if members on other machines work for it. */
+  readonly sharing?: SharingJson;
   /** The commands that a user has granted for all of its tasks. Absent if there are none. */
   readonly grantedCommands?: readonly string[];
   /** The branch that the result is to be merged into. */
@@ -180,7 +183,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     base: plan.base ?? null,
     branch: plan.base === undefined ? null : `raft/${run.id}/result`,
     queue: queue === undefined ? null : toQueueJson(state, queue, bareId),
-    ...present({ grantedCommands: run.granted }),
+    ...present({ sharing: sharingOf(state, run, tasks), grantedCommands: run.granted }),
     into: plan.into ?? null,
     result: result === undefined ? null : resultJson(result),
     ...followJson(run.follow),
@@ -191,6 +194,16 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     settings: plan.settings,
     ...present({ plannedGoal: plan.goal }),
   };
+}
+
+function sharingOf(state: MachineState, run: RunRecord, tasks: readonly TaskRecord[]): SharingJson | undefined {
+  const { paused, phase, plan, renewedAt } = run;
+  if (plan.sharing === undefined) return undefined;
+  const isHostLost = (phase === 'running' || phase === 'landing') && renewedAt === undefined;
+  const hasHelper = [...state.instances.values()].some((one) => one.capacity > 0 && helps(one, run));
+  if (phase !== 'running' || !hasHelper) return { ...plan.sharing, isHostLost, isHelped: false };
+  const mayStart = (paused ?? runExhaustion(state, run)) === undefined && canProgress(tasks.map(toJson));
+  return { ...plan.sharing, isHostLost, isHelped: mayStart || tasks.some((task) => isActive(task.phase.state)) };
 }
 
 /** Undefined if its plan has none. */

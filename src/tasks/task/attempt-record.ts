@@ -10,6 +10,7 @@ export interface Attempt {
   readonly fence: number;
   /** An instance or a claimant. */
   readonly agent: string;
+  readonly machine?: string;
   readonly outcome: 'completed' | 'failed' | 'released' | 'lost' | 'cancelled' | 'over-budget';
   readonly startedAt: number | undefined;
   readonly endedAt: number;
@@ -27,6 +28,6 @@ export interface Attempt {
 
 /** What the log keeps of an attempt after the next one has begun. */
 export interface EarlierAttempt
-  extends Pick<Attempt, 'fence' | 'agent' | 'outcome' | 'startedAt' | 'endedAt' | 'code'> {
+  extends Pick<Attempt, 'fence' | 'agent' | 'machine' | 'outcome' | 'startedAt' | 'endedAt' | 'code'> {
   readonly usage?: Usage;
 }

@@ -22,7 +22,9 @@ export function grantLease(
   grant: { readonly holder: string; readonly durationMs: number; readonly as: 'assigned' | 'running' },
 ): void {
   const { index, at } = change;
-  const lease: Lease = { fence: index, renewedAt: index, holder: grant.holder, durationMs: grant.durationMs };
+  const { durationMs, holder } = grant;
+  const machine = change.state.instances.get(holder)?.machine;
+  const lease: Lease = { fence: index, renewedAt: index, holder, durationMs, ...present({ machine }) };
   const phase: TaskPhase =
     grant.as === 'running' ? { state: 'running', lease, startedAt: at } : { state: 'assigned', lease };
   const earlier = change.state.level < HISTORY_LEVEL ? undefined : withLast(record);
@@ -110,14 +112,14 @@ function outlivesAttempt(change: Change, ended: TaskRecord): boolean {
 /** Completes a task whose work is merged and whose attempt has ended, with what that attempt submitted. */
 export function completeMerged(change: Change, record: TaskRecord): void {
   if (record.last === undefined || record.merge === undefined) return;
-  const { agent, fence, hooks: ran, startedAt } = record.last;
+  const { agent, fence, hooks: ran, machine, startedAt } = record.last;
   const { denied, exitCode, hooks, output, result: reported, work } = record.merge.result;
   const result = {
     exitCode,
     output,
     hooks: ran.length > 0 ? ran : hooks,
     work,
-    ...present({ result: reported, denied }),
+    ...present({ result: reported, denied, machine }),
   };
   const last: Attempt = { fence, agent, outcome: 'completed', startedAt, endedAt: change.at, ...result };
   finishTask(change, { ...record, last }, { state: 'completed', reason: '' });
@@ -240,7 +242,7 @@ export function endLease(
     output: clip(result?.output ?? '', MAX_OUTPUT_CHARS),
     hooks: result?.hooks ?? [],
     ...present({ code, work: result?.work, result: result?.result, denied: result?.denied }),
-    ...present({ ungrantable: result?.ungrantable }),
+    ...present({ ungrantable: result?.ungrantable, machine: lease.machine }),
   };
   const {
     stage: _ended,

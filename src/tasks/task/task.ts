@@ -24,6 +24,8 @@ export interface Lease {
   readonly fence: number;
   /** An instance or a claimant. */
   readonly holder: string;
+  /** The name of the holder's machine. Absent for a claimant, and below log level 7. */
+  readonly machine?: string;
   /** Log index of the latest renewal; at first equal to `fence`. An expiry based on an older value is refused. */
   readonly renewedAt: number;
   /** How long the coordinator waits for a renewal, by its own clock. */
@@ -140,6 +142,8 @@ export interface AttemptJson {
   readonly fence: number;
   /** An instance or a claimant. */
   readonly agent: string;
+  /** The name of the machine that ran it. Absent for a claimant, and below log level 7. */
+  readonly machine?: string;
   /** Null while it lasts. */
   readonly outcome: Attempt['outcome'] | null;
   /** Wall clock in ms. */
@@ -166,6 +170,8 @@ export interface TaskJson {
   /** Present if the log has it as assigned or running, but its run or swarm has stopped. */
   readonly interrupted?: true;
   readonly agent: string | null;
+  /** The name of the machine of `agent`, if the log has it. */
+  readonly machine?: string;
   readonly attempts: number;
   readonly failures: number;
   readonly losses: number;
@@ -359,6 +365,7 @@ export function toJson(record: TaskRecord): TaskJson {
     state: phase.state,
     phase: workPhaseOf(record),
     agent: lease?.holder ?? last?.agent ?? null,
+    ...machineOf(record),
     attempts: record.attempts,
     failures: record.failures,
     losses: record.losses,
@@ -395,14 +402,15 @@ function historyOf(record: TaskRecord): readonly AttemptJson[] {
   const usageUnder = (fence: number): Usage | null => (record.progress?.fence === fence ? record.progress.usage : null);
   const ended = last === undefined || earlier.at(-1)?.fence === last.fence ? earlier : [...earlier, last];
   const history = ended.map((one): AttemptJson => {
-    const { agent, code = null, endedAt, fence, outcome, startedAt = null } = one;
+    const { agent, code = null, endedAt, fence, machine, outcome, startedAt = null } = one;
     const usage = ('usage' in one ? one.usage : undefined) ?? usageUnder(fence);
-    return { fence, agent, outcome, startedAt, endedAt, code, usage };
+    return { fence, agent, ...present({ machine }), outcome, startedAt, endedAt, code, usage };
   });
   if (lease === undefined) return history;
   const current: AttemptJson = {
     fence: lease.fence,
     agent: lease.holder,
+    ...present({ machine: lease.machine }),
     outcome: null,
     startedAt: phase.state === 'running' ? phase.startedAt : null,
     endedAt: null,
@@ -423,7 +431,7 @@ export function readyAtOf(
 /** The list of earlier attempts when the next one begins. */
 export function withLast({ earlier = [], last, progress }: TaskRecord): readonly EarlierAttempt[] | undefined {
   if (last === undefined) return undefined;
-  const { agent, code, endedAt, fence, outcome, startedAt } = last;
+  const { agent, code, endedAt, fence, machine, outcome, startedAt } = last;
   const usage = progress?.fence === fence ? progress.usage : undefined;
   const short = {
     fence,
@@ -431,8 +439,7 @@ export function withLast({ earlier = [], last, progress }: TaskRecord): readonly
     outcome,
     startedAt,
     endedAt,
-    ...(code === undefined ? {} : { code }),
-    ...(usage === undefined ? {} : { usage }),
+    ...present({ code, usage, machine }),
   };
   return [...earlier, short].slice(-MAX_EARLIER_ATTEMPTS);
 }
@@ -480,4 +487,8 @@ export function toDetail(record: TaskRecord): TaskDetail {
     ...present({ replannedFor: record.replannedFor }),
     ...present({ files, goal, sandbox, sandboxHosts, stallMs, pendingReview: pendingReviewOf(record) }),
   };
+}
+
+function machineOf(record: TaskRecord): Pick<TaskJson, 'machine'> {
+  return present({ machine: (leaseOf(record) ?? record.last)?.machine });
 }
