@@ -21,6 +21,7 @@ import { SwarmError } from './protocol/errors.ts';
 import type { ClusterId, NodeId } from './protocol/ids.ts';
 import { DEFAULT_VERIFY_MS } from './protocol/limits.ts';
 import { raftConfig } from './raft/config.ts';
+import { SharedRunCleaner } from './runs/machines/cleaner.ts';
 import { mkdirSync, removeAbandonedFolders } from './shell/files.ts';
 import type { SwarmFolder } from './shell/state-layout.ts';
 import { stateAround } from './shell/user-folder.ts';
@@ -56,7 +57,7 @@ import { type Assignment, applyAssignment } from './swarm/hosting/assignment.ts'
 import { askMembers, enterSwarm, resolveIdentity } from './swarm/members/membership.ts';
 import { Callers, isNeeded } from './swarm/server/demand.ts';
 import { Instance } from './swarm/server/instance.ts';
-import type { PluginFactory } from './swarm/server/instance-plugin.ts';
+import type { PluginFactory, PluginHost } from './swarm/server/instance-plugin.ts';
 import { reportStatus, Service } from './swarm/server/service.ts';
 import { agentsOf, attemptSettings, workerSettings } from './swarm/server/worker-settings.ts';
 import { NodeMetrics } from './swarm/telemetry/node-metrics.ts';
@@ -143,7 +144,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     status: () => instance.status(),
   };
   const metrics = new NodeMetrics();
-  const worker = { capacity: 1, ...options, ...state.worker, ...workerSettings(definition, executor) };
+  const worker = { capacity: 1, ...options, ...state.worker, ...workerSettings(definition, executor, roster) };
   const instance = new Instance({
     ...options,
     ...instanceSettings(roster),
@@ -157,6 +158,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     plugins: [
       ...siblingPlugins(roster),
       (host) => new ResultFollower({ ...host, placeOf: (run) => resultPlaceOf(attempts, run) }),
+      ...(cleansClone(options, roster) ? [(host: PluginHost) => new SharedRunCleaner(host, attempts)] : []),
       metrics.plugin,
       ...(tracer === undefined ? [] : [tracer.plugin]),
       security.plugin,
@@ -181,7 +183,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   instance.start(node, server.url);
   const entry = enterSwarm(
     { folder, name, version, memberId, url: server.url, voter: member.voter, ...state.admission },
-    { isFounder: roster.seeds === undefined, onTrouble },
+    { isFoundLocally: roster.seeds === undefined && node.status().configuration.voters.every(isOwn), onTrouble },
   );
   const stop: RunningInstance['stop'] = async (manner) => {
     entry.abandon();
@@ -203,6 +205,11 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   });
   const isStillNeeded = (): boolean => isNeeded(demandOn({ callers, instance, machine }), isOwn);
   return { url: server.url, instance, entered: entry.entered, isNeeded: isStillNeeded, stop };
+}
+
+/** One instance for each directory that outlives runs. */
+function cleansClone({ assignment, capacity, id }: ComposeOptions, { nodes }: Roster): boolean {
+  return assignment?.runKey === undefined && capacity !== 0 && nodes[0]?.id === id;
 }
 
 /** The worker of an instance, with the runner of its attempts and the holder of its merge queues. */
@@ -289,7 +296,8 @@ async function openState(options: ComposeOptions, onRevoked: (error: SwarmError)
   // The log, and the state that it leads to.
   const machine = new TaskMachine();
   const former = admission?.former;
-  const security = await openInstanceSecurity({ ...self, memberId, former, machine, onRevoked });
+  const runKey = stored.seeds === undefined ? undefined : assignment?.runKey;
+  const security = await openInstanceSecurity({ ...self, memberId, former, machine, onRevoked, runKey });
   const place = { ...self, clusterId, machine, member, memberId, onTrouble, roster };
   const log = hasOwnLog ? await openOwnLog(place) : await openLogInEtcd(place);
   removeAbandonedFolders().catch(onTrouble);

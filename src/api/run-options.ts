@@ -50,7 +50,6 @@ const SCHEMAS = {
     ...shapeOf('api'),
     prePush: z.boolean(),
     withBase: z.boolean(),
-    remote: text,
     verifyJobs: z.int().min(1).max(limits.MAX_VERIFY_JOBS),
     leaseMs: z.int().min(limits.MIN_LEASE_MS).max(limits.MAX_LEASE_MS),
     notify,
@@ -93,12 +92,12 @@ export function sourceOf(plan: string | TaskPlan, cwd: string, name = 'plan'): P
 
 export function planOptionsOf(options: RunPlanOptions, cwd: string): PlanOptions {
   const { agentFiles, agents, executor, leaseMs, maxTurns, model, workers } = options;
-  const { prePush, remote, verifyJobs, withBase } = options;
+  const { prePush, verifyJobs, withBase } = options;
   // A function replaces the executor of every worker, including one that its agent file names.
   const name: ExecutorName | undefined = typeof executor === 'function' ? 'command' : executor;
   return {
     ...BOOTSTRAP_DEFAULTS,
-    ...present({ agents, maxTurns, model, remote, verifyJobs }),
+    ...present({ agents, maxTurns, model, verifyJobs }),
     ...present({ agentFile: agentFiles?.map((file) => resolve(cwd, file)), executor: name, worker: workers }),
     ...present({ lease: leaseMs, prePush, withBase }),
     ...readOptions('api', options),

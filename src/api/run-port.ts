@@ -66,8 +66,6 @@ export interface RunPlanOptions
   readonly prePush?: boolean;
   /** Also land the commits that the run builds on and the target lacks. */
   readonly withBase?: boolean;
-  /** The git remote through which workers on several machines share branches. */
-  readonly remote?: string;
   /** How many `verify` commands may run concurrently. Default: 1. */
   readonly verifyJobs?: number;
   /** How long an unresponsive worker keeps its task, 100 ms to 7 days. Default: five minutes. */

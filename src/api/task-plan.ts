@@ -101,6 +101,8 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly batch?: number;
   /** The run stops, resumably, after an outage of this length: seconds, or a duration such as `30m`. Default: `8h`. */
   readonly outageLimit?: number | string;
+  /** The git remote through which members on other machines work for the run. Its branches are pushed there. */
+  readonly remote?: string;
   /** Opens a pull request against `into` instead of updating that branch. */
   readonly pr?: boolean;
   /** With `pr`: repairs and answers the pull request until it is merged or closed; see `Run.follow`. */

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { withinHardBudget } from '../executors/hard-budget.ts';
 import { outlastingOutages } from '../executors/model-outage.ts';
 import { outlastingStalls } from '../executors/stall.ts';
-import type { RunPlace, Worktree } from '../git/place.ts';
+import { type RunPlace, taskBranch, type Worktree } from '../git/place.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
 import { type Measure, unmeasured, withTimeline } from '../merge-queue/measure.ts';
@@ -209,13 +209,14 @@ function reviewerOf(attempt: Omit<Attempt, 'reviewer'>, task: WorktreeTask): Rev
 /** This machine's repository, which has the task's base afterwards, and the directory of its worktrees. */
 export async function locateClone(
   { workspace: cwd, worktrees }: AttemptHost,
-  { base, remote, run }: WorktreeSpec,
+  { id, runId, worktree: { base, remote, run } }: WorktreeTask,
   signal: AbortSignal,
 ): Promise<Pick<RunPlace, 'repository' | 'root'>> {
   if (remote !== undefined) {
     // This machine may not have the base commit yet.
     const clone = { repository: await findRepository(cwd), root: cwd, run };
-    await fetchRun(clone, remote, { signal });
+    // The result of a run is in its log, and copies of other tasks' branches would look like unmerged work.
+    await fetchRun(clone, remote, { only: runId === run ? taskBranch(run, bareId(id)) : undefined, signal });
     await fetchCommits(clone, [base], { remote, signal });
   }
   const { repository, root } = await checkWorktrees(cwd, { base, worktrees });
@@ -231,7 +232,7 @@ async function openTaskWorktree(
   const { claimant, confinement } = host;
   const { remote } = task.worktree;
   const { signal } = lease;
-  const clone = await locateClone(host, task.worktree, signal);
+  const clone = await locateClone(host, task, signal);
   // Another process of the claim may have had the lock, completed the task, and removed its worktree.
   const onLocked = claimant && (() => lease.task());
   const worktree = await openWorktree(await merger.open(clone), bareId(task.id), { onLocked, signal });

@@ -6,6 +6,7 @@ import { callLine } from '../executors/call-line.ts';
 import { withoutMiddle } from '../protocol/text.ts';
 import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '../runs/read/transcript.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
+import { agentAndMachine } from '../views/machines.ts';
 import { outputLines } from './output.ts';
 import type { CheckOutput, Checks, ConversationItem, ConversationPage, Speaker, ToolArgument } from './task-wire.ts';
 
@@ -52,8 +53,8 @@ export function conversationPage(
 }
 
 function contentsOf(transcript: AttemptTranscript, task: ConversationSource['task']): readonly Content[] {
-  const { agent, attempt, entries, hasTranscript, startedAt } = transcript;
-  const contents: Content[] = [{ kind: 'attempt', at: startedAt, attempt, agent }];
+  const { attempt, entries, hasTranscript, startedAt } = transcript;
+  const contents: Content[] = [{ kind: 'attempt', at: startedAt, attempt, agent: agentAndMachine(transcript) }];
   if (!hasTranscript && startedAt !== null) contents.push({ kind: 'missing' });
   /** The calls that are displayed as a message, and so have no result. */
   const reports = new Set<string>();

@@ -20,10 +20,17 @@ export function prePushOption(): Option {
   return new Option('--no-pre-push', 'do not run your pre-push hook for a pull request');
 }
 
+/** Stored as `noRemote`, because `remote` is a name. */
+function noRemoteOption(): Option {
+  const option = new Option('--no-remote', 'stay on this machine, even if a file has `remote`').conflicts('remote');
+  return Object.assign(option, { negate: false });
+}
+
 /** Adds the flags of `withSteps`, and those that apply to a whole run. */
 export function withWorktrees(command: Command): Command {
   const runKeys = namesOf(FILE_ONLY).filter((key) => !MERGE_KEYS.some((name) => name === key));
   withKeyFlags(command, [...runKeys, 'tester'])
+    .addOption(noRemoteOption())
     .addOption(prePushOption())
     .option('--with-base', 'also land the commits of the current branch that the target lacks')
     .option('--worktrees <directory>', 'parent directory of the worktrees (default: <repository>.worktrees)')

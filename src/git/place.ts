@@ -1,4 +1,5 @@
 import { dirname, join } from 'node:path';
+import { asLines } from '../protocol/text.ts';
 import {
   type GitAnswer,
   type GitRun,
@@ -187,4 +188,14 @@ export async function mergeBase(place: RunPlace, commits: readonly [string, stri
 export function treeOf(place: RunPlace, commit: string): Promise<string> {
   const read = async () => (await gitAt(place, ['rev-parse', '--verify', `${commit}^{tree}`])).stdout.trim();
   return factAbout({ repository: place.repository, question: 'tree', commits: [commit] }, read);
+}
+
+/** Whether one of `tips` contains `commit`, which must exist. Missing tips are ignored. */
+export async function isInAny(
+  place: Pick<RunPlace, 'repository'>,
+  commit: string,
+  tips: readonly string[],
+): Promise<boolean> {
+  const input = asLines([commit, ...tips.map((tip) => `^${tip}`)]);
+  return (await gitAt(place, ['rev-list', '--max-count=1', '--ignore-missing', '--stdin'], { input })).stdout === '';
 }

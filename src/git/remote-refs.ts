@@ -4,7 +4,7 @@ import { FURTHER_VARIABLES } from '../shell/git-environment.ts';
 import { gitReason, isAccessRefused, lockError } from '../shell/git-errors.ts';
 import { uploadLfsObjects } from './lfs.ts';
 import { type AbortOptions, gitAt, type RunPlace, settingsAt } from './place.ts';
-import type { RefUpdate } from './refs.ts';
+import { branchPrefix, type RefUpdate } from './refs.ts';
 
 // Every function throws BAD_INPUT if the remote is not configured or rejects a login or push, and a transient error if it is
 // unreachable or a ref is locked there.
@@ -96,13 +96,26 @@ function exchange(place: RunPlace, args: readonly string[], { signal }: AbortOpt
   return gitAt(place, args, { environment: { LC_ALL: 'C' }, exitCodes, signal, timeoutMs: EXCHANGE_TIMEOUT_MS });
 }
 
+/** Returns the URL of the remote. @throws SwarmError BAD_INPUT if it is not configured. */
+export async function checkRemote(place: Pick<RunPlace, 'repository'>, remote: string): Promise<string> {
+  const url = (await settingsAt(place)).find(({ name }) => name === `remote.${remote}.url`)?.value;
+  if (url !== undefined) return url;
+  throw new SwarmError('BAD_INPUT', `remote "${remote}" is not configured; add it with: git remote add ${remote} URL`);
+}
+
+/** Checks that branches can be pushed, and changes nothing. */
+export async function checkPush(place: RunPlace, commit: string, options: RemoteOptions): Promise<void> {
+  const push = ['push', '--dry-run', '--no-verify', '--no-follow-tags', '--recurse-submodules=no'];
+  const answer = await exchange(
+    place,
+    [...push, '--', options.remote, `${commit}:${branchPrefix(place.run)}result`],
+    options,
+  );
+  if (answer.exitCode !== 0) throw await failureOf(place, answer, options);
+}
+
 async function failureOf(place: RunPlace, { output }: GitAnswer, { remote }: RemoteOptions): Promise<SwarmError> {
-  if (!(await settingsAt(place)).some(({ name }) => name === `remote.${remote}.url`)) {
-    return new SwarmError(
-      'BAD_INPUT',
-      `remote "${remote}" is not configured; add it with: git remote add ${remote} URL`,
-    );
-  }
+  await checkRemote(place, remote);
   const locked = lockError(`update a branch in remote ${remote}`, output);
   if (locked !== undefined) return locked;
   // The remote could not store the objects or the ref, for example because its disk is full.

@@ -12,7 +12,14 @@ import { present } from '../protocol/present.ts';
 import { conflictReason, isOutageReason } from '../protocol/reasons.ts';
 import { clip } from '../protocol/text.ts';
 import type { Rejection } from '../tasks/commands/queue-command.ts';
-import { type Batch, type Failure, isWaiting, MergePolicy, type PolicyStep } from '../tasks/queue/merge-policy.ts';
+import {
+  type Batch,
+  type Failure,
+  isWaiting,
+  MergePolicy,
+  type PolicyStep,
+  UNCHECKED,
+} from '../tasks/queue/merge-policy.ts';
 import { isMergeable } from '../tasks/queue/queue-record.ts';
 import type { QueueView, RequestView } from '../tasks/queue/queue-view.ts';
 import { UNATTENDED_LEVEL } from '../tasks/task/unattended-level.ts';
@@ -182,7 +189,7 @@ class Driver {
 
   async #conclude(build: Build, view: QueueView): Promise<undefined> {
     const { batch, end, stacked } = build;
-    if (end?.kind === 'error') throw end.error;
+    if (end?.kind === 'error') return this.#returnLostWork(build, end.error, view);
     await this.#reportEnd(build, view);
     const failed = end?.kind === 'failed' ? end : undefined;
     const failure = failed?.failure;
@@ -196,6 +203,17 @@ class Driver {
     this.#builds = this.#builds.slice(1);
     if (failure !== undefined) await this.#abortFrom(0);
     if (end?.kind !== 'passed' || stacked.length === 0) await this.#recover(view);
+  }
+
+  /** Work that the remote lacks would block the queue. Its attempt pushes it again, or another one repeats it. @throws `error` */
+  async #returnLostWork({ batch }: Build, error: unknown, { head, level = 0 }: QueueView): Promise<undefined> {
+    const { remote } = batch.task.worktree;
+    const missing = error instanceof SwarmError && Array.isArray(error.details.missing) ? error.details.missing : [];
+    const lost = batch.requests.filter((request) => isWaiting(request) && missing.includes(request.work.commit));
+    if (lost.length === 0 || remote === undefined || level < UNATTENDED_LEVEL) throw error;
+    const reason = `its commit is not in remote ${remote}`;
+    for (const request of lost) await this.#reject(request, { ...UNCHECKED, reason, head });
+    return this.#abortFrom(0);
   }
 
   async #decide(

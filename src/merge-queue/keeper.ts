@@ -3,10 +3,12 @@ import { pause, systemClock } from '../node/clock.ts';
 import type { Clock } from '../node/port.ts';
 import { hasCode } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { present } from '../protocol/present.ts';
 import type { TaskMachine } from '../tasks/machine/machine.ts';
 import { isWaiting } from '../tasks/queue/merge-policy.ts';
 import { isInQueue } from '../tasks/queue/queue-record.ts';
 import type { CheckedTask, QueueView, RequestView } from '../tasks/queue/queue-view.ts';
+import { worksFor } from '../tasks/run/sharing.ts';
 import { driveQueue } from './driver.ts';
 import { withQueue } from './hold.ts';
 import type { MergeWorkspace } from './port.ts';
@@ -39,7 +41,7 @@ const PAUSE_MS: Millis = 500;
 
 export class QueueKeeper {
   readonly #options: KeeperOptions;
-  readonly #held = new Map<string, Promise<void>>();
+  readonly #held = new Map<string, { readonly ended: Promise<void>; readonly leaving: AbortController }>();
   readonly #stopping = new AbortController();
 
   constructor(options: KeeperOptions) {
@@ -49,27 +51,40 @@ export class QueueKeeper {
   /** Takes the queues that have work of this worker's run and no holder. Must be called when a queue may have changed. */
   look(): void {
     const { instanceId, isWorking, machine } = this.#options;
+    for (const [name, { leaving }] of this.#held) if (this.#isDismissed(name)) leaving.abort();
     if (machine.queues.size === 0 || !isWorking() || this.#stopping.signal.aborted) return;
     const own = [...machine.heldBy(instanceId)].flatMap((id) => machine.tasks.get(id)?.spec.worktree?.run ?? []);
     const decided = [...machine.queues.values()].flatMap(({ decision, name }) => (decision === undefined ? [] : name));
     for (const name of new Set([...own, ...machine.queuesWithRequests(), ...decided])) {
       const { holder = instanceId } = machine.queues.get(name)?.lease ?? {};
-      if (holder !== instanceId || this.#held.has(name)) continue;
+      if (holder !== instanceId || this.#held.has(name) || this.#isDismissed(name)) continue;
       const workspace = this.#options.openWorkspace(name);
       if (!this.#isNeeded(name, { workspace, hasAttempt: own.includes(name) })) continue;
-      const held = this.#hold(name, workspace).finally(() => {
-        this.#held.delete(name);
-        this.look();
-      });
-      this.#held.set(name, held);
+      const leaving = new AbortController();
+      const ended = this.#hold(name, workspace, AbortSignal.any([this.#stopping.signal, leaving.signal])).finally(
+        () => {
+          this.#held.delete(name);
+          this.look();
+        },
+      );
+      this.#held.set(name, { ended, leaving });
     }
   }
 
+  /** A worker that only helps a run is not stopped by its host. */
+  #isDismissed(name: string): boolean {
+    const { machine, runKey } = this.#options;
+    const { phase, plan } = machine.runs.get(name) ?? {};
+    return runKey === undefined && plan?.sharing !== undefined && (phase === 'stopped' || phase === 'cancelled');
+  }
+
   #isNeeded(name: string, { hasAttempt, workspace }: { hasAttempt: boolean; workspace: MergeWorkspace }): boolean {
-    const { capacity, machine, queues, runKey } = this.#options;
+    const { capacity, instanceId, machine, queues, runKey } = this.#options;
     const { view } = queues.read(name);
     if (view === undefined) return false;
-    const isOurs = ({ runId }: CheckedTask): boolean => runKey === (runId && machine.runs.get(runId)?.key);
+    const role = { ...machine.instances.get(instanceId), ...present({ runKey }) };
+    const isOurs = ({ runId }: CheckedTask): boolean =>
+      runId === undefined ? runKey === undefined : worksFor(role, machine.runs.get(runId));
     // The decision of a cancelled run outlives its requests.
     if (view.decision !== undefined && runKey !== undefined && machine.runs.get(name)?.key === runKey) return true;
     // An instance that takes no tasks leaves the queue to claimants, unless one has gone and left its work there.
@@ -81,9 +96,8 @@ export class QueueKeeper {
     return waiting === undefined || view.waitsFor === undefined || workspace.whyUnable(waiting) === undefined;
   }
 
-  async #hold(name: string, workspace: MergeWorkspace): Promise<void> {
+  async #hold(name: string, workspace: MergeWorkspace, signal: AbortSignal): Promise<void> {
     const { clock = systemClock, instanceId: holder, jobs, onTrouble, queues } = this.#options;
-    const { signal } = this.#stopping;
     try {
       // Commands must not be proposed while an entry is being applied.
       await pause(clock, 0, signal);
@@ -101,7 +115,7 @@ export class QueueKeeper {
   /** Ends running verifications, and releases the queues. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    await Promise.all(this.#held.values());
+    await Promise.all([...this.#held.values()].map(({ ended }) => ended));
   }
 }
 

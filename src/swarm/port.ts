@@ -5,6 +5,7 @@ import type { TaskEvent } from '../tasks/machine/change.ts';
 import type { Reservation, StoredRecord } from '../tasks/machine/state.ts';
 import type { QueueJson, QueueView } from '../tasks/queue/queue-view.ts';
 import type { RunJson } from '../tasks/run/run.ts';
+import type { WorkerRole } from '../tasks/run/sharing.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import type { Usage } from '../tasks/task/usage.ts';
 import type { Brief, BriefQuery } from './brief.ts';
@@ -32,10 +33,11 @@ export type Query =
 
 /** The replicated state at one log index, in short. */
 export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage'> {
-  readonly instances: readonly (SwarmGlance['instances'][number] & {
-    /** The key of the run whose tasks it takes. Absent: it takes the tasks without a run. */
-    readonly runKey?: string;
-  })[];
+  readonly instances: readonly (SwarmGlance['instances'][number] &
+    WorkerRole & {
+      /** The name of its machine. Absent below log level 7. */
+      readonly machine?: string;
+    })[];
   /** The part of `usage` that counts against `budget`. Absent before level 6, where it is all of `usage`. */
   readonly usageWithoutRuns?: Usage;
   /** The part of `usage` of tasks without a run. Absent before level 6, where it is all of `usage`. */

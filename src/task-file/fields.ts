@@ -72,7 +72,7 @@ export const FILE_KEYS = namesOf({ ...SHARED, ...FILE_ONLY, ...GOAL }, [
 export const SHARED_KEYS = namesOf(SHARED);
 export const EXECUTION_KEYS = namesOf(EXECUTION);
 /** Keys that a run reads only when it first starts. */
-export const START_KEYS = ['agents', 'budgetTokens', 'budgetUsd', 'pr', 'follow', 'followBots'] as const;
+export const START_KEYS = ['agents', 'budgetTokens', 'budgetUsd', 'pr', 'follow', 'followBots', 'remote'] as const;
 export const MERGE_KEYS = ['history', 'batch'] as const;
 export const CHECK_KEYS = FILE_KEYS.filter((name): name is CheckKey => KEYS[name].worktree === 'check');
 export const STEP_KEYS = SHARED_KEYS.filter((name): name is StepKey => KEYS[name].worktree === 'setting');

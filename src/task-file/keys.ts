@@ -61,6 +61,20 @@ export const FILE_ONLY = {
     forms: { api: { kind: 'text' }, plan: { kind: 'text' } },
     hint: 'branch to land on at the end',
   },
+  remote: {
+    type: types.LINE,
+    default: 'the run stays on this machine',
+    description:
+      'The git remote through which members on other machines work for the run. Its branches are pushed there.',
+    page: 'operations/several-machines.md',
+    worktree: 'setting',
+    flag: [
+      '--remote <name>',
+      'let members on other machines work for the run, and share its branches through this git remote',
+    ],
+    surfaces: ['api'],
+    forms: { api: { kind: 'text' } },
+  },
   history: {
     type: types.choice(['linear', 'merge']),
     default: '`linear`',

@@ -1,6 +1,6 @@
 import { isStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
-import { isMergedInto } from '../../git/place.ts';
+import { commitOf, isMergedInto } from '../../git/place.ts';
 import type { Merger, MergeVerdict } from '../../merge-queue/merger.ts';
 import { firstLine, outputTail } from '../../merge-queue/output.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
@@ -168,10 +168,12 @@ export class Delivery {
     if (needsDaemons && prepared !== undefined) await setUpWorktree(this.#attempt, 'used');
   }
 
-  /** What became of work that an earlier attempt or process has submitted; undefined if nothing has yet. */
+  /** What became of work that an earlier attempt or process has submitted; undefined if nothing has yet, or it is lost. */
   async earlierVerdict(): Promise<Verdict | undefined> {
-    const { merger, worktree } = this.#attempt;
+    const { merger, spec, worktree } = this.#attempt;
     const verdict = await merger.earlierVerdict(worktree.place);
+    const rejected = verdict?.kind === 'rejected' && spec.remote !== undefined ? verdict.work.commit : undefined;
+    if (rejected !== undefined && (await commitOf(worktree.place, rejected)) === undefined) return undefined;
     return verdict && this.#judge(verdict);
   }
 

@@ -43,7 +43,7 @@ export class RoleCheckout {
     const { commit, host, lease, task } = request;
     const [{ remote, run }, { signal }] = [task.worktree, lease];
     return patiently(request, async () => {
-      const place = { ...(await locateClone(host, task.worktree, signal)), run, head: commit };
+      const place = { ...(await locateClone(host, task, signal)), run, head: commit };
       await fetchCommits(place, [commit], { remote, signal });
       // A server of a killed attempt would answer with other code.
       await endAbandonedDaemons(place.repository);

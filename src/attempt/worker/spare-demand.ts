@@ -1,5 +1,6 @@
 /** How many spare checkouts the unstarted tasks of a result can use. */
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import { worksFor } from '../../tasks/run/sharing.ts';
 import { leaseOf, type TaskRecord, WORKTREE_WORK, workPhaseOf } from '../../tasks/task/task.ts';
 
 interface SpareDemand {
@@ -15,9 +16,9 @@ interface SpareDemand {
 
 /** The demand of the tasks that merge into the same result as `task`. */
 export function spareDemand(machine: TaskMachine, { runId, spec }: TaskRecord): SpareDemand {
-  const runKey = runId === undefined ? undefined : machine.runs.get(runId)?.key;
+  const run = runId === undefined ? undefined : machine.runs.get(runId);
   const agents = [...machine.instances.values()]
-    .filter((instance) => instance.runKey === runKey && instance.capabilities.includes(WORKTREE_WORK))
+    .filter((instance) => worksFor(instance, run) && instance.capabilities.includes(WORKTREE_WORK))
     .reduce((sum, { capacity }) => sum + capacity, 0);
   const tasks = [...machine.tasks.values()].filter(
     (task) => task.spec.worktree?.run === spec.worktree?.run && task.spec.role === undefined,

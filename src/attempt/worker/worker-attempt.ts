@@ -7,9 +7,10 @@ import { type HookContext, hookEnvironment, inheritedEnvironment, lackingVariabl
 import { type HookPhase, type HookReport, type HookRun, runHook } from '../../hooks/runner.ts';
 import { type Measure, unmeasured } from '../../merge-queue/measure.ts';
 import { hasCode, messageOf } from '../../protocol/errors.ts';
-import { DEFAULT_TASK_TIMEOUT_MS } from '../../protocol/limits.ts';
+import { DEFAULT_TASK_TIMEOUT_MS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { outageOfError } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
+import { clip } from '../../protocol/text.ts';
 import { fullDiskError } from '../../shell/full-disk.ts';
 import type { HookRecord } from '../../tasks/commands/command.ts';
 import { planContextOf } from '../../tasks/machine/plan-context.ts';
@@ -39,6 +40,7 @@ import { showDelay } from '../show-delay.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
+import { whyUnfit } from './fitness.ts';
 import { type AssignedTask, LocalLease } from './local-lease.ts';
 import { instanceVariables } from './queue-workspace.ts';
 import { confinementOfAttempt, hookLauncher, whyNotConfined } from './strict-attempt.ts';
@@ -136,7 +138,7 @@ class WorkerAttempt {
 
   async #runWithHooks(): Promise<AttemptOutcome> {
     const { hooks } = this.#options;
-    const refused = await this.#refusal();
+    const refused = (await this.#declination()) ?? (await this.#refusal());
     if (refused !== undefined) return refused;
     const { env, envFrom, role, worktree } = this.#record.spec;
     const task = worktree && { ...toDetail(this.#record), env, worktree, ...present({ envFrom }) };
@@ -177,6 +179,17 @@ class WorkerAttempt {
     // An executor that was told to stop may end in any way.
     if (outcome.kind !== 'completed') return this.#lease.signal.aborted ? this.#aborted(outcome.usage) : outcome;
     return isPrompt(this.#record.spec) ? { ...outcome, commentsUpTo: this.#lease.commentsUpTo } : outcome;
+  }
+
+  /** A worker that only helps a run leaves what it cannot do to the others, at no cost to the task. */
+  async #declination(): Promise<AttemptOutcome | undefined> {
+    const { instanceId, machine } = this.#options;
+    const [instance, run] = [machine.instances.get(instanceId), machine.runs.get(this.#record.runId ?? '')];
+    if (instance === undefined || run === undefined || instance.runKey !== undefined) return undefined;
+    const cause = await whyUnfit(this.#record.spec, this.#options, this.#lease.signal);
+    if (cause === undefined) return undefined;
+    const reason = clip(`${instanceId} on ${instance.machine} leaves this run to others: ${cause}`, MAX_LINE_CHARS);
+    return { kind: 'handed-back', reason, declines: run.fence };
   }
 
   /** The end of an attempt that this worker cannot start. */

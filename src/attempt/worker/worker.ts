@@ -28,6 +28,7 @@ import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import type { Reservation } from '../../tasks/machine/state.ts';
 import { STEERING_LEVEL } from '../../tasks/task/messages.ts';
 import { type Lease, leaseOf, type TaskRecord } from '../../tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
 import { withUnpriced } from '../../tasks/task/usage.ts';
 import { type HeldLease, LeaseRenewer } from '../lease-renewer.ts';
 import { type AttemptOutcome, type Completed, completeCommand, failCommand } from '../outcome.ts';
@@ -50,6 +51,10 @@ export interface WorkerOptions {
   readonly steering?: true | undefined;
   /** The key of the run whose tasks it takes. Default: it takes the tasks without a run. */
   readonly runKey?: string | undefined;
+  /** The name of its machine. */
+  readonly machineName?: string | undefined;
+  /** See `WorkerRole`. */
+  readonly isJoined?: true | undefined;
   /** It registers only once its run has a later fence. Until then the log has the run as its dead host left it. */
   readonly staleFence?: number | undefined;
   readonly machine: TaskMachine;
@@ -96,6 +101,8 @@ export class Worker {
   readonly #queues: LocalQueues;
   readonly #keeper: QueueKeeper | undefined;
   readonly #running = new Set<RunningAttempt>();
+  /** See `WorkerRole`. */
+  #declined: readonly number[] = [];
   /** `withdrawn`: it starts nothing, and keeps the attempts that run. */
   #phase: 'joining' | 'working' | 'withdrawn' | 'leaving' = 'joining';
   /** The log is not ready for its registration. */
@@ -155,7 +162,10 @@ export class Worker {
     const { instanceId, agent, capabilities, capacity, life, account, machine, runKey } = this.#options;
     const named = account === undefined || machine.level < WORKTREE_LEVEL ? {} : { account };
     const steering = machine.level < STEERING_LEVEL ? undefined : this.#options.steering;
-    const optional = { ...named, ...present({ runKey, steering }) };
+    const { isJoined, machineName } = this.#options;
+    const declined = this.#declined.length === 0 ? undefined : this.#declined;
+    const place = machine.level < UNATTENDED_LEVEL ? {} : present({ machine: machineName, isJoined, declined });
+    const optional = { ...named, ...present({ runKey, steering }), ...place };
     return { kind: 'register', instanceId, agent, capabilities, capacity, life, ...optional };
   }
 
@@ -169,12 +179,22 @@ export class Worker {
   #onEvent(event: TaskEvent): void {
     if (event.type === 'instance') this.#onInstance(event.instanceId);
     if (event.type === 'level') this.#onLevel();
-    if (event.type === 'run') this.#joinIfDeferred();
+    if (event.type === 'run') this.#onRun();
     if (event.type === 'task') this.#onTask(event.taskId);
     if (event.type === 'note') this.#onNote(event.taskId);
     // A hard budget may run out after another one, which is no `budget` event.
     if (event.type === 'budget' || event.type === 'configured' || event.type === 'turn') this.#onBudget();
     if (this.#isGrant(event)) this.#leases.schedule();
+  }
+
+  /** The host of a run stops its own workers. Those that only help it learn from the log that it has stopped. */
+  #onRun(): void {
+    const { machine, runKey } = this.#options;
+    this.#joinIfDeferred();
+    for (const { abort, taskId } of runKey === undefined ? this.#running : []) {
+      if (machine.runs.get(machine.tasks.get(taskId)?.runId ?? '')?.phase === 'stopped') abort.abort('stopping');
+    }
+    this.#keeper?.look();
   }
 
   #onNote(taskId: string): void {
@@ -202,9 +222,9 @@ export class Worker {
     const touched = [...this.#running].map(({ taskId }) => taskId);
     for (const taskId of [...touched, ...machine.heldBy(instanceId)]) this.#onTask(taskId);
     for (const taskId of touched) this.#onNote(taskId);
+    this.#onRun();
     this.#onBudget();
     this.#leases.schedule();
-    this.#keeper?.look();
   }
 
   /**
@@ -259,19 +279,24 @@ export class Worker {
     if (instanceId !== this.#options.instanceId) return;
     const isRegistered = machine.instances.get(instanceId)?.life === life;
     if (isRegistered && this.#phase === 'joining') this.#phase = 'working';
+    if (isRegistered) this.#completeRegistration();
     if (isRegistered || this.#phase !== 'working') return;
     this.#phase = 'joining';
     for (const { abort } of this.#running) abort.abort('lost');
     this.join().catch(this.#options.onTrouble);
   }
 
-  /** Registers what an older member did not understand. */
   #onLevel(): void {
+    this.#joinIfDeferred();
+    this.#completeRegistration();
+  }
+
+  /** Registers what an older member did not understand, or what a new one left out before it had read the log's level. */
+  #completeRegistration(): void {
     const { instanceId, machine, session } = this.#options;
     const registration = this.#registration();
-    this.#joinIfDeferred();
     const known = machine.instances.get(instanceId);
-    const isCurrent = known?.account === registration.account && known?.steering === registration.steering;
+    const isCurrent = (['account', 'steering', 'machine'] as const).every((key) => known?.[key] === registration[key]);
     if (this.#phase !== 'working' || isCurrent) return;
     void this.#settle(() => session.execute(registration));
   }
@@ -334,6 +359,7 @@ export class Worker {
         return;
       case 'handed-back': {
         const { hold, reason, usage } = outcome;
+        if (outcome.declines !== undefined) await this.#decline(outcome.declines, reason);
         const measured = usage === undefined ? {} : this.#compatible({ usage });
         // An older member would not understand it: the task begins again at once, and reaches the limit again.
         const accountHold = hold === undefined || this.#options.machine.level < WORKTREE_LEVEL ? {} : { hold };
@@ -346,6 +372,15 @@ export class Worker {
         // Without the lease nothing can be recorded.
         return;
     }
+  }
+
+  /** Before the task is handed back, so that it is not assigned here again. */
+  async #decline(fence: number, reason: string): Promise<void> {
+    const { machine, onTrouble, session } = this.#options;
+    onTrouble(new Error(reason));
+    const running = [...machine.runs.values()].filter(({ phase }) => phase === 'running').map((run) => run.fence);
+    this.#declined = running.filter((one) => one === fence || this.#declined.includes(one));
+    if (this.#phase === 'working') await this.#settle(() => session.execute(this.#registration()));
   }
 
   async #complete(

@@ -194,6 +194,7 @@ function showOnce(look: Look, options: ShowOptions): void {
     budget = null,
     counts: tasks = noTasks(),
     holds = [],
+    level = null,
     outage,
     paused = null,
     stateHash = null,
@@ -206,7 +207,7 @@ function showOnce(look: Look, options: ShowOptions): void {
   const swarm = runs?.find(({ id }) => id === runId)?.key ?? clusterStatus.swarm;
   printResult(
     options,
-    { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look), outage, upgrade },
+    { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look), outage, level, upgrade },
     () => screenLines(look, options),
   );
 }

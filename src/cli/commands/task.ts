@@ -76,14 +76,14 @@ interface AddOptions extends ReachOptions, WorktreeOptions, Fields<Exclude<keyof
 }
 
 async function addTask(name: string | undefined, options: AddOptions): Promise<void> {
-  const { file, key, remote } = options;
+  const { file, key } = options;
   if (file !== undefined && name !== undefined) {
     throw new SwarmError('BAD_INPUT', 'cannot use a task id with --file; the file specifies the ids');
   }
   const tasks = file === undefined ? [await singleTask(name, options)] : { path: file };
   const request = {
     tasks,
-    ...present({ run: options.in, withRecords: options.json, key, remote }),
+    ...present({ run: options.in, withRecords: options.json, key }),
     ...keyOptionsOf(options),
   };
   if (options.in === undefined) await (await import('../project-trust.ts')).askToTrustProject();

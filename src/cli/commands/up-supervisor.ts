@@ -120,6 +120,11 @@ export async function supervise(
     notifyParent({ type: 'up', ...present({ clusterStatus }) });
     return { ended: stopped.then(() => started.stop()) };
   } catch (error) {
+    if (hasCode(error, 'NO_QUORUM') && error.details.needsOtherMachines === true) {
+      log(error.message);
+      notifyParent({ type: 'failed', code: error.code, message: error.message, isRunning: true });
+      return { ended: stopped.then(() => keeper?.stop()) };
+    }
     // No tasks have been assigned yet, so none need to be released.
     await keeper?.halt();
     await keeper?.stop();

@@ -3,7 +3,6 @@ import { WORK_VARIABLE } from '../../executors/port.ts';
 import { ifCode, reworded, SwarmError } from '../../protocol/errors.ts';
 import { loadProjectFile } from '../../runs/config/project-file.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
-import type { ClusterStatus } from '../../swarm/client/status.ts';
 import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import type { ProjectFolder, Where } from '../../swarm/data-dir/state-folder.ts';
@@ -16,8 +15,7 @@ import {
 } from '../../swarm/hosting/background-swarm.ts';
 import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '../../swarm/hosting/bootstrap.ts';
 import { type GivenOptions, namesWorkers } from '../../swarm/hosting/change-roster.ts';
-import { detachSupervisor } from '../../swarm/hosting/detach.ts';
-import { RAFT_MANAGER } from '../../swarm/hosting/own-program.ts';
+import { detachKeeper } from '../../swarm/hosting/detach.ts';
 import { prepareAndStart } from '../../swarm/hosting/prepare-start.ts';
 import { takeOverProject } from '../../swarm/hosting/take-over.ts';
 import { pickFields } from '../../task-file/fields.ts';
@@ -94,7 +92,7 @@ async function executeUp(options: UpOptions, given: GivenOptions): Promise<void>
       ({ ended } = await supervise(folder, options));
       return;
     }
-    const clusterStatus = await detach(folder, options.dir);
+    const clusterStatus = await detachKeeper(folder, { dir: options.dir, warn });
     if (clusterStatus !== undefined) announce(clusterStatus, folder, options);
   };
   const request = { ...callerOf(project), given, options: await withProjectWorkers(options), start };
@@ -124,7 +122,7 @@ async function executeStandby(project: ProjectFolder, options: UpOptions, given:
   }
   checkCanStandBy(folder);
   if (options.foreground) return standBy(project, options);
-  await detach(folder, options.dir, ['--standby']);
+  await detachKeeper(folder, { dir: options.dir, flags: ['--standby'], warn });
   printLine(`standing by to take over if the supervisor of ${folder.root} is killed`);
 }
 
@@ -163,21 +161,9 @@ export async function bringUp(
   if (keeperOf(folder) !== undefined) return;
   // A swarm that the user started stays permanent when it is restarted after a power failure.
   const isPermanent = keepingOf(folder) === 'abandoned' && !isTemporary(folder);
-  const start = () => detach(folder, project.state, isPermanent ? [] : ['--temporary']);
+  const start = () => detachKeeper(folder, { dir: project.state, flags: isPermanent ? [] : ['--temporary'], warn });
   const request = { ...callerOf(project), given: {}, options: { ...BOOTSTRAP_DEFAULTS, ...options }, start };
   await prepareAndStart(request).catch(ifCode('ALREADY_RUNNING'));
-}
-
-/** Runs `up --foreground` with the flags in `more` in a detached process. */
-function detach(
-  folder: SwarmFolder,
-  dir: string | undefined,
-  more: readonly string[] = [],
-): Promise<ClusterStatus | undefined> {
-  const isStandby = more.includes('--standby');
-  const location = dir === undefined ? [] : ['--dir', dir];
-  const command = [...RAFT_MANAGER, 'up', '--foreground', ...(isStandby ? [] : ['--founded']), ...more, ...location];
-  return detachSupervisor(folder, { command, logName: isStandby ? 'standby.log' : 'supervisor.log', onWarning: warn });
 }
 
 interface UpOptions extends SupervisorOptions, BootstrapOptions {

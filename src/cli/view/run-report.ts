@@ -12,6 +12,7 @@ import { evidenceSummaryLines, labelledLines } from './evidence.ts';
 import { checkHints, goalLines } from './goal.ts';
 import { usageWords } from './status.ts';
 import { type Column, cut, lastLines, noColours, type Style, type TableOptions, table, width } from './table.ts';
+import { MACHINE_COLUMN } from './task-record.ts';
 
 interface ReportOptions extends TableOptions {
   /** The command that resumes the run. */
@@ -56,7 +57,9 @@ export function reportLines(report: RunReport, options: ReportOptions): string[]
   const listed = isInterrupted ? tasks.filter(({ state }) => state !== 'completed' && state !== 'queued') : tasks;
   return [
     ...goalLines(run.goal, tasks, paint),
-    ...(listed.length === 0 && isInterrupted ? [] : [...table(listed, COLUMNS, options), '']),
+    ...(listed.length === 0 && isInterrupted
+      ? []
+      : [...table(listed, run.sharing ? [...COLUMNS, MACHINE_COLUMN] : COLUMNS, options), '']),
     `${paint(isDone ? 'green' : 'red', summaryOf(report))} (${coordinatorText})`,
     ...(run.reason === undefined ? [] : [`stopped: ${plain(run.reason)}`]),
     ...usageLines(report, options),

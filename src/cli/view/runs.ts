@@ -24,7 +24,7 @@ import { checkSteps, goalLines } from './goal.ts';
 import { queueLines } from './queue.ts';
 import { limitsText, usageWords } from './status.ts';
 import { type Column, cut, type Style, type TableOptions, table } from './table.ts';
-import { section } from './task-record.ts';
+import { MACHINE_COLUMN, section } from './task-record.ts';
 
 export interface RunViewOptions extends TableOptions {
   /** How the user invokes this program. */
@@ -100,6 +100,10 @@ export function historyLines({ run, tasks, timing }: RunHistory, options: RunVie
   ];
 }
 
+function hostText({ sharing }: RunJson): string | null {
+  return sharing === undefined ? null : `${sharing.host}${sharing.isHostLost ? ' (not responding)' : ''}`;
+}
+
 function factsOf(run: RunJson, now: number): readonly (readonly [string, string | null])[] {
   const branch = remainingBranch(run);
   const { base, budget, counts, createdAt, file, id, into, paused, result, state, usage } = run;
@@ -109,6 +113,7 @@ function factsOf(run: RunJson, now: number): readonly (readonly [string, string 
     ['run', id],
     ['state', state === 'running' && paused !== null ? `paused: ${paused}` : state],
     ['reason', run.reason ?? null],
+    ['host', hostText(run)],
     ['file', file],
     ['started', `${new Date(createdAt).toISOString()}${runningTime(run, now)}`],
     ['tasks', runCountsText({ counts, state }) || 'none'],
@@ -137,7 +142,7 @@ function summaryCell({ output, result, role, state, summary, usage }: TaskHistor
   return cut(isRawOutput ? lastPlainLine(output) : summary, MAX_SUMMARY_COLUMNS);
 }
 
-function taskColumns({ branch, state: runState }: RunJson): readonly Column<TaskHistoryJson>[] {
+function taskColumns({ branch, sharing, state: runState }: RunJson): readonly Column<TaskHistoryJson>[] {
   const git: readonly Column<TaskHistoryJson>[] = [
     { title: 'VERIFY', value: ({ verify }) => verify ?? '-' },
     { title: 'COMMIT', value: ({ commit }) => commit?.slice(0, 8) ?? '-' },
@@ -150,6 +155,7 @@ function taskColumns({ branch, state: runState }: RunJson): readonly Column<Task
       value: (task) => (runState === 'running' || task.state === 'queued' ? stateAndPhase(task) : finalStateText(task)),
     },
     ...(branch === null ? [] : git),
+    ...(sharing === undefined ? [] : [MACHINE_COLUMN]),
     { title: 'COST', value: ({ usage }) => (usage === null ? '-' : costCell(usage)), align: 'right' },
     { title: 'SUMMARY', value: summaryCell, least: 12 },
   ];
@@ -170,7 +176,8 @@ function nextSteps(run: RunJson, hasWork: boolean): readonly Step[] {
   const review: readonly Step[] = counts.parked + counts.failed === 0 ? [] : [['review', `review --run ${id}`]];
   if (state === 'running') {
     const unpause: readonly Step[] = paused === null ? [] : [['continue', `swarm resume --run ${id}`]];
-    return [...unpause, ...review, ['watch', `runs watch ${id}`], ['stop', `stop ${id}`]];
+    const host: readonly Step[] = run.sharing?.isHostLost ? [['host it here', `runs resume ${id}`]] : [];
+    return [...host, ...unpause, ...review, ['watch', `runs watch ${id}`], ['stop', `stop ${id}`]];
   }
   if (hasEnded(state)) return deliverySteps(run, hasWork);
   return [...review, ['resume', resumeArguments({ budget, id })], ['cancel', `runs cancel ${id}`]];

@@ -10,6 +10,7 @@ import type { QueueJson } from '../../tasks/queue/queue-view.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import { countsText, type TaskJson } from '../../tasks/task/task.ts';
 import { costText, isNothing, microsOf, tokensOf, type Usage, usdText } from '../../tasks/task/usage.ts';
+import { agentsByMachine } from '../../views/machines.ts';
 import { isQueueIdle, queueProblems, queueSummary, stateAndPhase } from '../../views/queue-text.ts';
 import { type Column, type TableOptions, table } from './table.ts';
 
@@ -60,8 +61,11 @@ export function statusLines(
   const { configuration, coordinator, engine, etcd, nodes, quorum, swarm, term } = clusterStatus;
   const { voters, votersOutgoing } = configuration;
   const summary = `coordinator ${coordinator ?? 'none'}  term ${term}  ${quorum ? 'quorum' : 'NO QUORUM'}`;
+  const workers = overview?.instances?.filter(({ capacity }) => capacity !== 0) ?? [];
   return [
     `swarm ${swarm}  ${summary}`,
+    ...(overview?.level === undefined ? [] : [`log level ${overview.level}`]),
+    ...(workers.some(({ isJoined }) => isJoined) ? [`machines: ${plain(agentsByMachine(workers))}`] : []),
     ...(engine === null ? [] : etcdLines(engine, etcd)),
     ...(isJoint(configuration) ? [`joint: from ${votersOutgoing.join(', ')} to ${voters.join(', ')}`] : []),
     ...(overview?.paused == null ? [] : [`paused: ${plain(overview.paused)}`]),
@@ -142,7 +146,8 @@ function upgradeText({ isDraining, level, waitsFor }: NonNullable<Overview['upgr
 export interface Look {
   readonly clusterStatus: ClusterStatus;
   readonly overview:
-    | Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds' | 'outage' | 'queues' | 'upgrade'>
+    | (Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds' | 'outage' | 'queues' | 'upgrade'> &
+        Partial<Pick<Overview, 'instances' | 'level'>>)
     | undefined;
   readonly runs?: readonly Pick<RunJson, 'id' | 'queue' | 'state'>[] | undefined;
 }

@@ -1,4 +1,5 @@
 import { elapsed } from '../../protocol/duration.ts';
+import { otherMachine } from '../../shell/machine-name.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { type ShownOutcome, shownOutcome } from '../../tasks/task/attempt-outcome.ts';
 import type { Note } from '../../tasks/task/note.ts';
@@ -8,9 +9,10 @@ import { costText, microsOf, usdText } from '../../tasks/task/usage.ts';
 import { archiveText } from '../../views/archived-files.ts';
 import { fullEvidenceLines } from '../../views/evidence-text.ts';
 import { hasFailedVerification } from '../../views/failed-verification.ts';
+import { agentAndMachine } from '../../views/machines.ts';
 import { labelledLines } from './evidence.ts';
 import { stateWords, usageWords } from './status.ts';
-import { lastLines } from './table.ts';
+import { type Column, lastLines } from './table.ts';
 
 /** What a task consists of: its prompt or command, whole, and the plan around it. */
 export function workLines(task: Pick<TaskDetail, 'dependencies' | 'goal' | 'prompt' | 'run'>): readonly string[] {
@@ -23,13 +25,23 @@ export function workLines(task: Pick<TaskDetail, 'dependencies' | 'goal' | 'prom
   ];
 }
 
+/** For the tasks of a shared run. */
+export const MACHINE_COLUMN: Column<Pick<TaskDetail, 'machine'>> = {
+  title: 'MACHINE',
+  value: ({ machine }) => machine ?? '-',
+  least: 8,
+};
+
 const MAX_FAILURE_LINES = 40;
 
 /** The end of the output of the `verify` that a task is parked for, or the command that prints it. */
 export function failureLines(task: TaskDetail, output: string | undefined): readonly string[] {
   if (!hasFailedVerification(task)) return [];
   const logs = `raft-manager task logs ${fullIdOf(task, task.id)}`;
-  if (output === undefined) return section('verify failed', [`for its output, run on the agent's machine: ${logs}`]);
+  if (output === undefined)
+    return section('verify failed', [
+      `for its output, run on ${plain(otherMachine(task.machine) ?? "the agent's machine")}: ${logs}`,
+    ]);
   const lines = output.trim() === '' ? ['no output'] : plainLines(output.trimEnd());
   return section('verify failed', lastLines(lines, MAX_FAILURE_LINES, logs));
 }
@@ -51,6 +63,7 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY, f
     ...(task.sandbox === undefined ? [] : [['sandbox', task.sandbox] as const]),
     ...(task.sandboxHosts?.length ? [['hosts', task.sandboxHosts.join(' ')] as const] : []),
     ['agent', task.agent ?? '-'],
+    ['machine', (task.worktree?.remote === undefined ? otherMachine(task.machine) : task.machine) ?? '-'],
     ['fence', String(task.fence ?? '-')],
     ['attempts', attemptsText(task)],
     ['exit code', String(task.exitCode ?? '-')],
@@ -95,14 +108,16 @@ function attemptsText({ attempts, failures, history = [], losses }: TaskDetail):
 /** Nothing for a single one, which the facts describe. */
 function attemptLines({ history = [], interrupted }: TaskDetail): readonly string[] {
   if (history.length < 2) return [];
-  return history.map(({ agent, code, endedAt, outcome, startedAt, usage }) => {
+  return history.map(({ agent, code, endedAt, machine, outcome, startedAt, usage }) => {
     const time = startedAt === null || endedAt === null ? [] : [elapsed(endedAt - startedAt)];
     const words = [
       shownOutcome({ code, outcome }) ?? (interrupted ? 'interrupted' : 'running'),
       ...(code === null ? [] : [code]),
       ...time,
     ];
-    return [plain(agent), ...words, ...(usage === null ? [] : [costText(usage)])].join(', ');
+    return [plain(agentAndMachine({ agent, machine })), ...words, ...(usage === null ? [] : [costText(usage)])].join(
+      ', ',
+    );
   });
 }
 

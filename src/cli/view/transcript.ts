@@ -4,6 +4,7 @@ import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shownOutcome } from '../../tasks/task/attempt-outcome.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { costText } from '../../tasks/task/usage.ts';
+import { agentAndMachine, missingTranscriptText } from '../../views/machines.ts';
 
 type Entry = AttemptTranscript['entries'][number];
 
@@ -30,9 +31,9 @@ export function transcriptLines(
 
 /** `openState` is shown for an attempt without an outcome. */
 function attemptLines(attempt: AttemptTranscript, openState: string): readonly string[] {
-  const { agent, code, endedAt, entries, startedAt, usage } = attempt;
+  const { code, endedAt, entries, startedAt, usage } = attempt;
   const facts = [
-    plain(agent),
+    plain(agentAndMachine(attempt)),
     shownOutcome(attempt) ?? openState,
     ...(code === null ? [] : [plain(code)]),
     ...(startedAt === null || endedAt === null ? [] : [elapsed(endedAt - startedAt)]),
@@ -46,10 +47,10 @@ function attemptLines(attempt: AttemptTranscript, openState: string): readonly s
   return [`attempt ${attempt.attempt}: ${facts.join(', ')}`, ...missingLines(attempt), ...lines];
 }
 
-function missingLines({ entries, hasTranscript, startedAt }: AttemptTranscript): readonly string[] {
+function missingLines({ entries, hasTranscript, machine, startedAt }: AttemptTranscript): readonly string[] {
   if (hasTranscript) return [];
   if (startedAt === null) return ['not started'];
-  const cause = 'no transcript here: the attempt ran on another machine or was claimed, or its transcript has expired';
+  const cause = `no transcript here: ${plain(missingTranscriptText({ machine }))}`;
   return entries.length === 0 ? [cause] : [`${cause}; showing the recorded output`];
 }
 

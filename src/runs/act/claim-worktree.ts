@@ -17,6 +17,7 @@ import { ifCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { locateProject, type SwarmFolder } from '../../shell/state-layout.ts';
 import { recordOf } from '../../swarm/client/task-requests.ts';
+import { isJoined } from '../../swarm/data-dir/discovery.ts';
 import { executorOf, loadRoster, type Roster } from '../../swarm/data-dir/roster.ts';
 import type { Swarm } from '../../swarm/port.ts';
 import type { TaskFence, TaskSpec } from '../../tasks/commands/command.ts';
@@ -118,8 +119,7 @@ async function settingsFor({ folder, swarm }: ClaimContext, { runId }: TaskDetai
   const [run] = runId == null ? [] : await swarm.query({ kind: 'runs', runId });
   if (run === undefined) return own;
   // The paths of a run are those of its host's machine.
-  const isElsewhere = own.seeds !== undefined && own.beside === undefined;
-  const roster = isElsewhere ? own : settingsOf(locateProject(folder.root, {}, own.workspace), run).roster;
+  const roster = isJoined(own) ? own : settingsOf(locateProject(folder.root, {}, own.workspace), run).roster;
   return { ...roster, name: run.key };
 }
 

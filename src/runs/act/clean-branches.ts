@@ -1,18 +1,22 @@
 /** Removes the worktrees and branches that the runs of a project no longer need. */
-import { taskBranch } from '../../git/place.ts';
+import { commitOf, taskBranch } from '../../git/place.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { findRun } from '../../swarm/client/run-scope.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } from '../../worktree/cleanup/clean-up.ts';
+import { removeRemoteBranches, supersededBranches } from '../../worktree/cleanup/remote-branches.ts';
+import { hasLanded, USER_BRANCHES } from '../../worktree/result/landed.ts';
 import type { ReadContext } from '../context.ts';
+import { settingsOf } from '../host/settings.ts';
 import { Catalog } from '../read/catalog.ts';
 
 const MAX_LISTED = 10;
 
 /**
- * As `cleanWorktrees`, and spares the branches of everything that is unfinished according to the project's logs.
+ * As `cleanWorktrees`, and spares the branches of everything that is unfinished according to the project's logs. For a
+ * shared run that has landed, it also removes the branches in the remote.
  * `run` may also be the key of a run, or the start of its id, except with `force`.
  *
  * @throws SwarmError UNKNOWN_RUN with the candidates; and as `cleanWorktrees`.
@@ -20,17 +24,26 @@ const MAX_LISTED = 10;
 export async function cleanRuns(
   context: ReadContext,
   repository: string,
-  { force = false, run: name, ...options }: Omit<CleanOptions, 'active' | 'resumable' | 'unfinished'>,
+  { force = false, run: name, ...options }: Omit<CleanOptions, keyof RunsInLogs>,
 ): Promise<Cleaned> {
-  const { active, resumable, runs, unfinished } = await readRuns(new Catalog(context));
+  const { runs, ...spared } = await readRuns(new Catalog(context));
   const run = name === undefined ? undefined : resolveName(name, runs, await runsWithLeftovers(repository));
   if (force && run !== name) {
     throw new SwarmError('BAD_INPUT', `--force discards unmerged work and requires the full name: --run ${run}`);
   }
-  return cleanWorktrees(repository, { ...options, active, force, resumable, run, unfinished });
+  const before = run === undefined ? await runsWithLeftovers(repository) : [run];
+  const cleaned = await cleanWorktrees(repository, { ...options, ...spared, force, run });
+  const targets = [...(options.landed === undefined ? [] : [options.landed]), ...USER_BRANCHES];
+  for (const record of runs.filter(({ id, sharing, state }) => sharing && hasEnded(state) && before.includes(id))) {
+    const [head, remote] = [record.queue?.head, settingsOf(context.project, record).worktrees?.remote];
+    const place = { repository, root: '', run: record.id };
+    if (head === undefined || remote === undefined || (await commitOf(place, head)) === undefined) continue;
+    if (await hasLanded(place, head, targets)) await removeRemoteBranches(place, { head, remote });
+  }
+  return cleaned;
 }
 
-interface RunsInLogs extends Required<Pick<CleanOptions, 'active' | 'resumable' | 'unfinished'>> {
+interface RunsInLogs extends Required<Pick<CleanOptions, 'active' | 'resumable' | 'superseded' | 'unfinished'>> {
   readonly runs: readonly RunJson[];
 }
 
@@ -40,7 +53,10 @@ async function readRuns(catalog: Catalog): Promise<RunsInLogs> {
   const log = catalog.logs().find(({ kind }) => kind === 'project');
   const active = new Set<string>();
   const resumable = new Set<string>();
-  for (const task of await catalog.tasks()) {
+  const tasks = await catalog.tasks();
+  const shared = new Set(runs.flatMap(({ id, sharing }) => (sharing === undefined ? [] : id)));
+  const superseded = supersededBranches(tasks.filter(({ runId }) => shared.has(runId ?? '')));
+  for (const task of tasks) {
     const { id, runId, state } = task;
     const worktree = mayContinue(task) ? (await log?.spec(id))?.worktree : undefined;
     if (worktree !== undefined) unfinished.add(worktree.run);
@@ -49,7 +65,7 @@ async function readRuns(catalog: Catalog): Promise<RunsInLogs> {
     if (state === 'running') active.add(taskBranch(run, bareId(id)));
     if (unfinished.has(run)) resumable.add(taskBranch(run, bareId(id)));
   }
-  return { active, resumable, runs, unfinished };
+  return { active, resumable, runs, superseded, unfinished };
 }
 
 /** For tasks that were added to a swarm. They share branches without being a run in the log. */

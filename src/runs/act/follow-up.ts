@@ -5,16 +5,17 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { DEFAULT_CHECKS } from '../../task-file/checks.ts';
 import { SHARED_KEYS, writeKeys } from '../../task-file/fields.ts';
-import type { InlineTask } from '../../task-file/inline-tasks.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
 import { secretWarning } from '../../views/secrets.ts';
 import { findRepository } from '../../worktree/open/check.ts';
+import { fetchResult } from '../../worktree/result/result-branch.ts';
 import type { RunContext } from '../context.ts';
 import { isSharedResult } from '../host/worktree-plan.ts';
 import type { FoundTask, Project } from '../project.ts';
 import { historyNameOf } from '../read/transcript.ts';
+import type { AddRequest } from '../submit/add.ts';
 import { keepsTarget, planContinuation } from '../submit/continuation.ts';
 import { type Destination, destinationIn } from '../submit/destination.ts';
 import { receivingRun } from '../submit/submit.ts';
@@ -55,11 +56,7 @@ export async function addFollowUp(project: Project, request: FollowUpRequest): P
   const isNewRun = record !== undefined && hasEnded(record.state);
   const addition = isNewRun
     ? { continuation: await planContinuation(context, spec, record) }
-    : {
-        tasks: [await withWorkspace(context, spec, record)],
-        renewsBase: true,
-        ...present({ remote: spec.worktree?.remote }),
-      };
+    : { ...(await inResult(context, spec, record)), renewsBase: true };
   const run = record === undefined ? await receivingRun(project, undefined) : found.run;
   const { runId, taskIds, warnings } = (await run.add(addition, { resume: 'if-needed-review' })).result;
   // The warnings of the submission would say that the run is stopped.
@@ -87,14 +84,17 @@ export function followUpDestination({ run: { context, record: run }, task }: Fou
 }
 
 /** Outside runs a result branch is deleted or reset once it is merged; the task then starts from `HEAD`. */
-async function withWorkspace({ cwd }: RunContext, spec: TaskSpec, run: RunJson | undefined): Promise<InlineTask> {
+async function inResult({ cwd }: RunContext, spec: TaskSpec, run: RunJson | undefined): Promise<AddRequest> {
   const { worktree, ...task } = spec;
-  if (worktree === undefined) return { ...task, workspace: 'shared' };
-  if (worktree.run === run?.id) return spec;
-  const result = await commitOf({ repository: await findRepository(cwd) }, `refs/heads/${resultBranch(worktree.run)}`);
-  if (result !== undefined && !isSharedResult(worktree.run)) return spec;
+  if (worktree === undefined) return { tasks: [{ ...task, workspace: 'shared' }] };
+  if (worktree.run === run?.id) return { tasks: [spec] };
+  const { remote } = worktree;
+  const place = { repository: await findRepository(cwd), root: cwd, run: worktree.run };
+  const local = await commitOf(place, `refs/heads/${resultBranch(worktree.run)}`);
+  const result = local ?? (remote === undefined ? undefined : await fetchResult(place, { remote }));
+  if (result !== undefined && !isSharedResult(worktree.run)) return { tasks: [spec] };
   const keys = writeKeys(SHARED_KEYS, { directory: TOP_DIRECTORY, ...DEFAULT_CHECKS, ...worktree });
-  return { ...task, ...keys, workspace: 'worktree' };
+  return { tasks: [{ ...task, ...keys, workspace: 'worktree' }], ...present({ remote }) };
 }
 
 function warningsAbout(spec: TaskSpec): readonly string[] {

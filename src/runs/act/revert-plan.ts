@@ -14,6 +14,7 @@ import type { RunContext } from '../context.ts';
 import type { PlannedRun } from '../host/plan.ts';
 import { planResume } from '../host/resume.ts';
 import { settingsOf } from '../host/settings.ts';
+import { fetchRunResult } from '../land/shared-result.ts';
 import type { Project } from '../project.ts';
 import type { Run } from '../run.ts';
 import { planContinuation } from '../submit/continuation.ts';
@@ -60,6 +61,7 @@ export async function planRevert(project: Project, name: string, runName?: strin
   const { repository, root } =
     (run && settingsOf(context.project, run).worktrees) ?? (await checkRepository(context.cwd));
   const place = { repository, root, run: worktree.run };
+  await fetchRunResult(context, run);
   const found = await findTaskCommit(place, { taskId: bareId(task.id), commit: task.commit, worktree });
   const siblings = isNewRun ? [] : tasks.filter((other) => (other.runId ?? null) === runId);
   const result = run === undefined || run.id === origin.id ? worktree.run : run.id;

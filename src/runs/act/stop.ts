@@ -1,5 +1,5 @@
 /** Interrupts runs from outside their hosts, as Ctrl-C does, so that they can be resumed. */
-import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
+import { ifCode, ifSwarmError, SwarmError } from '../../protocol/errors.ts';
 import { runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { hostOf, keyOfRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import { stopBackgroundSwarm } from '../../swarm/hosting/background-swarm.ts';
@@ -15,10 +15,15 @@ export interface Stopped {
   readonly down: boolean;
 }
 
-/** Also stops following its pull request, and otherwise has no effect on a run that is not running. @throws SwarmError TIMEOUT; WRONG_STATE if it is hosted elsewhere. */
+/** Also stops following its pull request, and otherwise has no effect on a run that is not running. @throws SwarmError TIMEOUT; WRONG_STATE if it is hosted elsewhere and not shared. */
 export async function stopRun(run: NamedRun): Promise<Stopped> {
   await stopHost(runFolderOf(run.context.project, run.record.key));
-  const record = await run.refresh();
+  let record = await run.refresh();
+  if (record.state === 'running' && record.sharing !== undefined) {
+    // Its host, if it has one, and the members that help it follow the log.
+    await run.execute({ kind: 'stop-run', runId: record.id, fence: record.fence }).catch(ifCode('STALE_FENCE'));
+    record = await run.refresh();
+  }
   if (record.state !== 'running' && record.follow?.state !== 'following') return { runs: [record], down: false };
   throw new SwarmError('WRONG_STATE', `run ${record.id} is still running: it was resumed, or another machine hosts it`);
 }

@@ -85,6 +85,11 @@ export function checkRunWithin(project: ProjectKeys, keys: ProjectKeys): void {
     const message = `the run lists \`followBots\` that ${PROJECT_FILE_NAME} does not, which only the user may do; omit the key, or ask the user to use the command line`;
     throw new SwarmError('BAD_INPUT', message);
   }
+  // Its pushes skip the pre-push hook, and its commands run on other machines.
+  if (keys.remote !== undefined && keys.remote !== project.remote) {
+    const message = `the run has a \`remote\` that ${PROJECT_FILE_NAME} does not, which only the user may set; omit the key, or ask the user to use the command line`;
+    throw new SwarmError('BAD_INPUT', message);
+  }
   rejectLoosened(rules, 'the run');
 }
 

@@ -11,7 +11,7 @@ import { loadProjectFile } from './project-file.ts';
 
 /**
  * Undefined without a project file. A run that a task starts has the keys that the task's run read at its start, except
- * that it delivers nothing by itself.
+ * that it stays on its machine and delivers nothing by itself.
  *
  * @throws SwarmError as `loadProjectFile`
  */
@@ -21,7 +21,7 @@ export async function projectKeysForRun(context: RunContext): Promise<ProjectKey
   const parent = runs.find(({ run }) => run.id === parentId);
   const settings = parent && settingsOf(context.project, parent.run);
   if (settings !== undefined && repositoryOf(settings.roster.workspace) === repositoryOf(context.cwd)) {
-    const { into: _into, pr: _pr, follow: _follow, ...keys } = settings.besides.project ?? {};
+    const { into: _into, pr: _pr, follow: _follow, remote: _remote, ...keys } = settings.besides.project ?? {};
     return settings.besides.project && keys;
   }
   const file = await loadProjectFile(context);
@@ -39,7 +39,7 @@ export function sourcesText(
   {
     options,
     project,
-  }: { readonly options: ProjectKeys & { readonly noInto?: boolean }; readonly project: ProjectKeys },
+  }: { readonly options: ProjectKeys & Partial<Record<'noInto' | 'noRemote', boolean>>; readonly project: ProjectKeys },
 ): string {
   const layers = [
     ['options', options],
@@ -47,6 +47,7 @@ export function sourcesText(
     [PROJECT_FILE_NAME, project],
   ] as const;
   const replaced = new Set(options.noInto ? ['into', ...(options.pr ? [] : ['pr', 'follow'])] : []);
+  if (options.noRemote) replaced.add('remote');
   const parts = layers.flatMap(([source, keys]) => {
     const names = Object.keys(writeKeys(PROJECT_KEYS, keys)).filter((name) => !replaced.has(name));
     for (const name of names) if (name !== 'env' && name !== 'envFrom') replaced.add(name);

@@ -48,6 +48,7 @@ const REMEDIES: Readonly<Record<keyof StartFields, string>> = {
   pr: 'resume with --pr or --no-pr',
   follow: 'resume with --follow or --no-follow',
   followBots: 'pass --follow-bot to "raft-manager runs follow"',
+  remote: 'start a new run',
 };
 
 /** A model may edit a task file and resume its run, so an edit cannot raise the budget or change the delivery. */

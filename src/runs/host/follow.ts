@@ -22,6 +22,8 @@ interface FollowerOptions {
   readonly isAttended?: boolean;
   /** Called when no task can progress. It may add one, which keeps the run open. `signal`: the run has settled. */
   beforeClose?(signal: AbortSignal): Promise<void>;
+  /** Another host has resumed the run. May come after it has settled. */
+  onReplaced?(): void;
 }
 
 /** How long running tasks may continue after an interrupt before they are released. */
@@ -51,6 +53,7 @@ export class RunFollower {
   /** Undefined while it is being read, unless a notice arrives, which is newer than that reading. */
   #isExhausted: boolean | undefined;
   #leadership = NO_LEADERSHIP;
+  #isStoppedByOther = false;
 
   constructor(options: FollowerOptions) {
     this.#options = options;
@@ -107,6 +110,11 @@ export class RunFollower {
     return this.#leadership;
   }
 
+  /** Whether the run has stopped although this host was not closing it. */
+  get isStoppedByOther(): boolean {
+    return this.#isStoppedByOther;
+  }
+
   /** Pauses the run, and waits a few seconds for running tasks to finish. */
   async drain(): Promise<void> {
     if (this.#phase === 'settled') return;
@@ -133,7 +141,7 @@ export class RunFollower {
 
   #onEvent(event: TaskEvent): void {
     if (event.type === 'budget') this.#isExhausted = event.exhausted !== undefined;
-    if (event.type === 'run' && !['running', 'landed', 'reported'].includes(event.change)) this.#settle();
+    if (event.type === 'run') this.#onRun(event.change);
     if (event.type === 'queue' && event.notice !== undefined) this.#queueNotices.add(event.notice);
     if (event.type === 'queue' && event.baseFailure !== undefined)
       this.#options.notifier?.onBaseFailure(event.baseFailure);
@@ -144,6 +152,16 @@ export class RunFollower {
     setTimeout(() => {
       if (this.#isIdle()) this.#settle();
     }, LOGIN_TIMEOUT_MS).unref();
+  }
+
+  #onRun(change: Extract<TaskEvent, { readonly type: 'run' }>['change']): void {
+    if (change === 'running') this.#options.onReplaced?.();
+    else if (change !== 'landed' && change !== 'reported') this.#onEnded();
+  }
+
+  #onEnded(): void {
+    this.#isStoppedByOther ||= this.#phase === 'queueing' || this.#phase === 'following';
+    this.#settle();
   }
 
   #settle(): void {
@@ -168,7 +186,8 @@ export class RunFollower {
     const tasks = [...listed, ...received];
     onEvent({ type: 'tasks', tasks, holds });
     this.#catchUpWithQueue(run?.queue);
-    if (run?.state !== 'running') this.#settle();
+    if (run !== undefined && run.fence !== this.#held?.fence) this.#options.onReplaced?.();
+    if (run?.state !== 'running') this.#onEnded();
     this.#update(tasks);
   }
 

@@ -5,7 +5,18 @@ import { isExecutorName } from '../../agents/executor-name.ts';
 import type { RunEnd } from '../../integrations/notifications/message.ts';
 import { type Notifier, openNotifier } from '../../integrations/notifications/notify.ts';
 import { systemClock } from '../../node/clock.ts';
-import { hasCode, hasKind, hasUsageCode, ifCode, ifSwarmError, messageOf, reworded } from '../../protocol/errors.ts';
+import { waitOutOutage } from '../../node/outage-wait.ts';
+import { isRetriable } from '../../node/retry.ts';
+import {
+  hasCode,
+  hasKind,
+  hasUsageCode,
+  ifCode,
+  ifSwarmError,
+  messageOf,
+  reworded,
+  type SwarmError,
+} from '../../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
@@ -34,6 +45,7 @@ import type { RunContext } from '../context.ts';
 import { renewCheck, startDueCheck } from '../goal/checker.ts';
 import { Lander } from '../land/landing.ts';
 import { logStore } from '../land/run-store.ts';
+import { fetchRunResult } from '../land/shared-result.ts';
 import { subscribe } from '../read/watch.ts';
 import { budgetWarnings } from '../submit/budget-warnings.ts';
 import { archiveRun, releaseRun } from './clean-up.ts';
@@ -46,6 +58,8 @@ import { placeRun } from './placement.ts';
 import type { PlannedRun } from './plan.ts';
 import { outcomeOf, type RunReport, readPatches, saveFailureOutput } from './report.ts';
 import { outageLimitOf, worktreesOf } from './settings.ts';
+import { fencedStore, forgetWorkers, isHaltedElsewhere, renewHostLease, replacedError } from './shared-host.ts';
+import { chooseSharing, memberSwarmFor } from './sharing.ts';
 import {
   checkRunBudget,
   checkRunLevel,
@@ -177,6 +191,11 @@ class HostedRun {
   readonly #outages: OutageWatch;
   #stopReason: string | undefined;
   #recordWaits: RunListener | undefined;
+  /** Present while it hosts a shared run. */
+  #endLease: (() => void) | undefined;
+  /** Set once another machine has resumed the run. */
+  #replacement: SwarmError | undefined;
+  #hasEnded = false;
 
   constructor(run: PlannedRun, execution: Execution) {
     this.#run = run;
@@ -212,8 +231,10 @@ class HostedRun {
     } finally {
       this.#outages.close();
       onEvent({ type: 'stopping' });
+      this.#endLease?.();
       await this.#parts.client?.close();
-      await this.#parts.host?.stop();
+      const swarm = this.#hasEnded ? this.#parts.swarm : undefined;
+      await this.#parts.host?.stop(swarm && (() => forgetWorkers(swarm, this.#run.key, context.identity)));
       if (!this.#mayBeInLog) removeRun(this.#folder);
       onEvent({ type: 'stopped' });
     }
@@ -225,6 +246,14 @@ class HostedRun {
     this.#stopReason = clip(reason, MAX_LINE_CHARS);
     // Now, because there is no report if the log cannot be written.
     this.#execution.context.warn(`stopping the run: ${this.#stopReason}`);
+    this.#stopping.abort();
+  }
+
+  /** A replaced host must change nothing more. */
+  #onReplaced(follower: RunFollower): void {
+    if (this.#endLease === undefined || this.#parts.held === undefined) return;
+    this.#replacement = replacedError(this.#parts.held);
+    follower.fail(this.#replacement);
     this.#stopping.abort();
   }
 
@@ -251,7 +280,8 @@ class HostedRun {
     const { budget, context, haltSignal, onEvent } = this.#execution;
     const run = this.#run;
     const { folder: swarm, isCreated } = await placeRun(run, context);
-    const startsSwarm = supervisorOf(swarm) === undefined;
+    const isMember = memberSwarmFor(context.project, run.settings)?.root === swarm.root;
+    const startsSwarm = !isMember && supervisorOf(swarm) === undefined;
     const taken = await takenNames(run, swarm.root, context);
     const client: ClusterClient = subscribe({ ...context.identity, folder: swarm }, (change) =>
       change.type === 'resync' ? follower.onReconnected() : follower.onNotice(change),
@@ -260,10 +290,13 @@ class HostedRun {
       this.#preparing = this.#prepareLanding(client, settled);
       return this.#preparing;
     };
-    const follower = new RunFollower({ ...this.#execution, beforeClose, client, key: run.key });
+    const onReplaced = (): void => this.#onReplaced(follower);
+    const follower = new RunFollower({ ...this.#execution, beforeClose, client, key: run.key, onReplaced });
+    const assignment = { runKey: run.key, workers: run.settings.roster, ...present({ staleFence: run.staleFence }) };
     const host = await openHost({
       folder: swarm,
-      assignment: { runKey: run.key, workers: run.settings.roster, ...present({ staleFence: run.staleFence }) },
+      assignment: isMember ? {} : assignment,
+      crewOnly: isMember,
       version: context.identity.version,
       environment: context.environment,
       embedWorkers: context.embedWorkers,
@@ -284,13 +317,16 @@ class HostedRun {
     const open = async (): Promise<RunFence> => {
       await client.watch(PATIENT.timeoutMs);
       await checkRunLevel(client, run, { budget, context, startsSwarm, taken });
+      const sharing = await chooseSharing(client, { isMember, settings: run.settings, warn: context.warn });
       // From here on the log may have the run, so its tasks must be on disk. Edits are saved once the log has them.
       this.#saveOrder(readRunOrder(this.#folder)?.tasks ?? run.tasks);
-      return recordStart(client, run, { budget, context, taken });
+      const held = await recordStart(client, run, { budget, context, sharing, taken });
+      this.#endLease = sharing && renewHostLease(client, held, run.settings.roster);
+      return held;
     };
     const opening = open();
     const held = await Promise.race([opening, follower.settled.then(() => opening)]);
-    this.#parts = { client, host, held };
+    this.#parts = { client, host, held, swarm };
     const timeline = timelinePath(context.project.state, run.key);
     if (run.resumedIn === undefined) createTimeline(timeline);
     this.#recordWaits = recordWaits(timeline);
@@ -343,12 +379,16 @@ class HostedRun {
   }
 
   /** Undefined for a run without worktrees. */
-  async #openLander(client: ClusterClient, { runId }: RunFence): Promise<Lander | undefined> {
+  async #openLander(client: ClusterClient, held: RunFence): Promise<Lander | undefined> {
     const { context, onEvent, signal } = this.#execution;
-    const store = logStore(client, runId);
     if (this.#run.settings.worktrees === undefined) return undefined;
+    const log = logStore(client, held.runId);
+    const store = this.#endLease === undefined ? log : fencedStore(log, held);
     const run = await store.run();
     const worktrees = worktreesOf(context.project, run);
+    // Other machines may have merged all of it.
+    if (this.#run.resumedIn !== undefined)
+      await waitOutOutage(() => fetchRunResult(context, run), hostWaitOptions(this.#execution));
     return worktrees && new Lander({ context, hasEnded: false, onEvent, run, signal, store, worktrees });
   }
 
@@ -363,6 +403,7 @@ class HostedRun {
     const { context, onEvent, signal, withPatches } = this.#execution;
     const store = logStore(client, held.runId);
     await this.#preparing;
+    if (this.#replacement !== undefined) throw this.#replacement;
     await this.#recordReason(this.#stopReason);
     const isLanding = await closeOrStop(client, held);
     const { coordinator = null, elections, term } = follower.leadership;
@@ -374,7 +415,7 @@ class HostedRun {
     const lander = this.#lander;
     // Workers remove their worktrees after they have reported a task.
     if (lander !== undefined) await host.drain();
-    const isHalted = signal.aborted || closed.state === 'cancelled';
+    const isHalted = signal.aborted || isHaltedElsewhere(closed, follower);
     const delivery = isLanding ? 'all' : isHalted ? 'none' : 'pull-request';
     const landed = await lander?.land(delivery);
     const tasks = lander === undefined ? stopped : withMerged(stopped, await store.tasks());
@@ -385,6 +426,7 @@ class HostedRun {
     if (isLanding) await this.#recordReason(this.#stopReason);
     if (isLanding) await client.execute({ kind: lander?.isInterrupted ? 'stop-run' : 'finish-run', ...held }, PATIENT);
     const stored = await store.run();
+    this.#hasEnded = hasEnded(stored.state);
     // Below level 7 the log has no reasons.
     const run = hasEnded(stored.state) ? stored : { ...stored, ...present({ reason: this.#stopReason }) };
     await archiveRun(client, this.#folder, run);
@@ -404,9 +446,12 @@ class HostedRun {
   /** Marks the run as interrupted if its swarm still responds. Returns the error for the caller. */
   async #abandon(error: unknown): Promise<unknown> {
     const { client, held } = this.#parts;
-    if (client === undefined || held === undefined) return error;
+    if (client === undefined || held === undefined || this.#replacement !== undefined)
+      return this.#replacement ?? error;
     if (this.#stopReason !== undefined) await this.#recordReason(this.#stopReason);
-    await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
+    // Other machines continue a shared run that has lost its host.
+    const isCutOff = this.#endLease !== undefined && !this.#execution.signal.aborted && isRetriable(error);
+    if (!isCutOff) await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
     const isStopped = this.#stopReason !== undefined && (hasKind(error, 'unavailable') || hasCode(error, 'STOPPED'));
     if (!isStopped && !hasCode(error, 'NO_QUORUM', 'DISK_FULL')) return error;
     const remedy = `progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume ${held.runId}"`;

@@ -10,9 +10,10 @@ import { members } from '../../protocol/state.ts';
 import { renameSync, rmSync } from '../../shell/files.ts';
 import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { withClient } from '../../swarm/client/client.ts';
-import { hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { hasLiveNode, isJoined, joinedSwarmOf, outlineOf, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import { isLeftDown, memberIdOf, standingOf } from '../../swarm/data-dir/identity.ts';
+import { isLoopback } from '../../swarm/data-dir/link-credentials.ts';
 import {
   createSwarmFolder,
   draftSwarm,
@@ -33,6 +34,7 @@ import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
 import type { RunContext } from '../context.ts';
 import { settledLevel } from '../unattended-keys.ts';
 import type { PlannedRun } from './plan.ts';
+import { idleText, isShared, memberSwarmFor } from './sharing.ts';
 
 export interface Placement {
   readonly folder: SwarmFolder;
@@ -52,18 +54,26 @@ export async function placeRun(run: PlannedRun, context: RunContext): Promise<Pl
     saveRetention(folder, run.retentionMs);
     return { folder, isCreated: false };
   }
-  // History must be readable without etcd, so only `up` puts the project's log there.
-  if (roster.engine === undefined && (isNew || mayReshape(standing))) {
+  const joined = memberSwarmFor(project, run.settings);
+  if (joined !== undefined) return { folder: joined, isCreated: false };
+  // History must be readable without etcd, and later runs must be able to start the swarm without opening it to the network.
+  if (roster.engine === undefined && !isExposed(roster) && (isNew || mayReshape(standing))) {
     await shapeSwarm(project, sharedRoster(roster));
     return { folder: standing, isCreated: isNew };
   }
   if (run.resumedIn !== undefined) return { folder: standing, isCreated: false };
-  if (!isNew) {
+  const hasJoined = run.settings.worktrees !== undefined && joinedSwarmOf(project) !== undefined;
+  if (hasJoined) warn(idleText('those of the swarm that this clone has joined'));
+  if (!isNew && !(hasJoined && isJoined(outlineOf(standing)))) {
     const conflict = await findConflict(run, context);
     if (conflict === undefined) return { folder: standing, isCreated: false };
     warn(`this run uses a separate swarm, because ${conflict}; it does not see the reservations of other runs`);
   }
-  return { folder: createPrivateSwarm(project, run), isCreated: false };
+  return { folder: await createPrivateSwarm(project, run), isCreated: false };
+}
+
+function isExposed({ host }: Roster): boolean {
+  return host !== undefined && !isLoopback(host);
 }
 
 function mayReshape(standing: SwarmFolder): boolean {
@@ -105,10 +115,11 @@ async function findConflict(run: PlannedRun, context: RunContext): Promise<strin
   const folder = standingSwarm(context.project);
   try {
     const current = loadRoster(folder);
+    if (isJoined(current)) return 'this clone has joined the swarm of another machine';
     const flag = conflictingFlag(run, current);
     if (flag !== undefined) return `${flag} conflicts with the project's swarm`;
     return supervisorOf(folder) === undefined
-      ? await whyNotStart(context, current)
+      ? await whyNotStart(run, context, current)
       : ((await whyNotJoin(context, current)) ?? (await whyNoGoal(run, context)));
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
@@ -152,14 +163,24 @@ async function whyNoGoal(
   return level < UNATTENDED_LEVEL ? OLDER_LEVEL : undefined;
 }
 
-/** A run does not open a swarm to the network, and cannot wait for members on other machines. */
-async function whyNotStart({ project }: RunContext, roster: Roster): Promise<string | undefined> {
+/** Only a run that asks for other machines opens a swarm to the network, and waits for its members there. */
+async function whyNotStart(
+  { settings }: PlannedRun,
+  { project }: RunContext,
+  roster: Roster,
+): Promise<string | undefined> {
+  const folder = standingSwarm(project);
+  const leftDown = roster.nodes.some(({ id }) => isLeftDown(folder, id as NodeId)) ? LEFT_DOWN : undefined;
+  const wantsMachines = isShared(settings) || isExposed(settings.roster);
+  if (wantsMachines && isSecured(folder) && roster.host !== undefined) return leftDown;
+  if (roster.engine !== undefined) return "the project's swarm is stopped and uses --engine";
+  if (roster.host !== undefined) return "the project's swarm is stopped and uses --host";
+  return leftDown ?? (await whyNotStartAlone(project, roster));
+}
+
+async function whyNotStartAlone(project: ProjectFolder, roster: Roster): Promise<string | undefined> {
   const folder = standingSwarm(project);
   const names = roster.nodes.map(({ id }) => id as NodeId);
-  if (roster.engine !== undefined || roster.host !== undefined) {
-    return `the project's swarm is stopped and uses ${roster.engine === undefined ? '--host' : '--engine'}`;
-  }
-  if (names.some((name) => isLeftDown(folder, name))) return LEFT_DOWN;
   // The instances of a supervisor that has just died, or a swarm that never started.
   if (hasLiveNode(folder) || !names.some((name) => existsSync(folder.wal(name)))) return undefined;
   const { findSurvivingData, hasMajority, readStoppedSwarm } = await import('../../swarm/data-dir/surviving-data.ts');
@@ -182,12 +203,19 @@ function isFormerMember(folder: SwarmFolder, name: NodeId, memberIds: readonly N
 }
 
 /** The run's directory already exists, so the roster is moved into it last. */
-function createPrivateSwarm(project: ProjectFolder, { key, retentionMs, settings }: PlannedRun): SwarmFolder {
+async function createPrivateSwarm(
+  project: ProjectFolder,
+  { key, retentionMs, settings }: PlannedRun,
+): Promise<SwarmFolder> {
   const folder = runFolderOf(project, key);
   const draft = draftSwarm(`${folder.root}.draft`, settings.roster);
   const names = readdirSync(draft.root).filter((name) => join(draft.root, name) !== draft.roster);
   for (const name of names) renameSync(join(draft.root, name), join(folder.root, name));
   saveRetention(folder, retentionMs);
+  if (isExposed(settings.roster)) {
+    const { shareAuthority } = await import('../../siblings/security-manager/init-authority.ts');
+    shareAuthority(project, folder);
+  }
   renameSync(draft.roster, folder.roster);
   rmSync(draft.root, { recursive: true });
   return folder;

@@ -34,6 +34,7 @@ import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
 import { notifyTargetIn, workerOptionsIn } from './file-options.ts';
 import type { RunSettings } from './settings.ts';
+import { memberOptions } from './sharing.ts';
 import { planWorktrees, runName, type WorktreeOptions } from './worktree-plan.ts';
 
 export interface PlanOptions extends BootstrapOptions, WorktreeOptions {
@@ -83,8 +84,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   const name = runName(parsed.origin.name, new Date());
   // A function takes both scripts and prompts.
   const isEmbedded = context.embedWorkers === undefined ? undefined : (true as const);
-  const executor = isEmbedded ? undefined : await executorFor(parsed, given, context);
-  const options = { ...workerOptionsIn(parsed, given), ...given, ...present({ executor }) };
+  const options = await withWorkers(parsed, given, context);
   const agents = options.worker?.length ?? options.agents ?? DEFAULT_INSTANCES;
   const notify = notifyTargetIn(parsed, context);
   const file = 'path' in source && source.path !== '-' ? resolve(source.path) : undefined;
@@ -109,7 +109,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   const { hardBudget, isHardInRoster } = hardBudgetOf(options, parsed);
   const planned = await planFromOptions(
     { ...swarmOptions, hardBudget: isHardInRoster },
-    { ...context, name: key, secured: false },
+    { ...context, name: key, secured: options.host !== undefined && (await hasAuthority(context)) },
   );
   const roster: Roster = { ...planned, ...present({ worktrees: worktrees?.root, verifyJobs: options.verifyJobs }) };
   checkCapabilities(taskFile, await capabilitiesOf(roster));
@@ -142,6 +142,20 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     changed: [],
     ...present({ base, file, goal, hardBudget, into, notify, retentionMs }),
   };
+}
+
+/** The options with the number and the executor of the workers. */
+async function withWorkers(file: TaskFile, given: PlanOptions, context: RunContext): Promise<PlanOptions> {
+  const members = memberOptions(file, given, context);
+  const { agents: _agents, executor: _executor, ...others } = given;
+  const chosen = members === undefined ? given : { ...others, ...members };
+  const executor = context.embedWorkers === undefined ? await executorFor(file, chosen, context) : undefined;
+  return { ...workerOptionsIn(file, chosen), ...chosen, ...present({ executor }) };
+}
+
+async function hasAuthority({ project }: RunContext): Promise<boolean> {
+  const { authorityOf } = await import('../../siblings/security-manager/init-authority.ts');
+  return authorityOf(project) !== undefined;
 }
 
 /** `besides` is stored, so that a resumed run reads its task file with the same defaults. */

@@ -3,13 +3,12 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { checkExecutor, createWorkforce, type Workforce } from '../../executors/registry.ts';
+import type { Workforce } from '../../executors/registry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { runListText } from '../../swarm/client/run-scope.ts';
-import { realPathOf } from '../../swarm/data-dir/discovery.ts';
+import { isJoined, outlineOf, realPathOf } from '../../swarm/data-dir/discovery.ts';
 import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
-import { executorOf } from '../../swarm/data-dir/roster.ts';
 import { readRunOrder, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import { checkSpecOf, overlay, withChecks } from '../../task-file/checks.ts';
@@ -20,6 +19,7 @@ import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '../../tasks/task/sandbox.ts';
 import type { RunContext } from '../context.ts';
 import { withFollow } from '../follow/options.ts';
+import { checkTargetCurrent } from '../land/shared-result.ts';
 import { Catalog, type RunEntry } from '../read/catalog.ts';
 import { checkReviews, checkRoles } from '../submit/review-preflight.ts';
 import { checkStrict, checkStrictKept } from '../submit/strict-checks.ts';
@@ -28,6 +28,7 @@ import { ignoredEdits } from './file-options.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 import { lostCheckWarnings, withGoal, withTester } from './resumed-goal.ts';
 import { type RunSettings, settingsOf } from './settings.ts';
+import { checkWorkersHere, isShared, rejectSharedWorkspace, workersHere } from './sharing.ts';
 import { findPullRequestTarget } from './worktree-plan.ts';
 
 /** A run by name, or the latest stopped run of a task file. Default: the latest stopped run. */
@@ -55,9 +56,11 @@ export async function planResume(
 ): Promise<PlannedRun> {
   const { environment, project } = context;
   const { log, run } = await findStopped(new Catalog(context), which, context);
+  await checkHostable({ log, run }, context);
   const stored = withOutageLimit(withPrePush(settingsOf(project, run), options), options);
   const delivered = options.pr ? await withPullRequest(stored, run) : withoutPullRequest(stored, options);
   const settings = withFollow(delivered, options);
+  await checkTargetCurrent(run, settings.worktrees && { ...settings.worktrees, into: run.into ?? undefined });
   const { roster } = settings;
   const retentionMs = chooseRetention(options, { ...roster, isNew: false }, environment);
   const workforce = await workforceFor(run, settings, context);
@@ -79,11 +82,12 @@ export async function planResume(
     );
   }
   const resumed = await withOptions(withTester(planned, options), { options, workforce }, context);
-  if (workforce !== undefined) await checkReviews(resumed.tasks, resumed.settings, environment);
+  const here = { ...resumed.settings, roster: workersHere(project, resumed.settings) };
+  if (workforce !== undefined) await checkReviews(resumed.tasks, here, environment);
   checkStrictKept(planned.tasks, resumed.tasks);
   await checkStrict(resumed.tasks, { environment, repository: settings.worktrees?.repository });
   if (workforce === undefined || resumed.goal === undefined) return resumed;
-  return { ...resumed, goal: await checkRoles(resumed.goal, resumed.settings, environment) };
+  return { ...resumed, goal: await checkRoles(resumed.goal, here, environment) };
 }
 
 async function withOptions(
@@ -129,17 +133,26 @@ function withReview(run: PlannedRun, review: NonNullable<ResumeOptions['review']
 /** Undefined if a function executes the tasks. @throws SwarmError BAD_INPUT if the executor is not available here. */
 async function workforceFor(
   { id }: RunJson,
-  { isEmbedded, roster }: RunSettings,
-  { embedWorkers, environment }: RunContext,
+  settings: RunSettings,
+  context: RunContext,
 ): Promise<Workforce | undefined> {
-  if (embedWorkers !== undefined) return undefined;
-  if (isEmbedded) {
+  if (context.embedWorkers !== undefined) return undefined;
+  if (settings.isEmbedded) {
     const message = `a function executes the tasks of run ${id}; continue it from a program, with openRun("${id}", { executor })`;
     throw new SwarmError('BAD_INPUT', message);
   }
-  const workforce = await createWorkforce(roster.nodes.map((node) => executorOf(roster, node)));
-  await checkExecutor(workforce, environment);
-  return workforce;
+  return checkWorkersHere(context, settings);
+}
+
+/** @throws SwarmError BAD_INPUT if this clone has joined the run's swarm, and the run needs the machine that started it. */
+async function checkHostable({ log, run }: RunEntry, { project }: RunContext): Promise<void> {
+  if (!isJoined(outlineOf(log.folder))) return;
+  if (!isShared(settingsOf(project, run))) {
+    const message = `run ${run.id} was started without --remote, so its work is only on the machine that started it; resume it there`;
+    throw new SwarmError('BAD_INPUT', message);
+  }
+  const open = (await log.tasks(run.id)).filter(({ state }) => state !== 'completed' && state !== 'cancelled');
+  for (const { id } of open) if ((await log.spec(id))?.worktree === undefined) rejectSharedWorkspace(id);
 }
 
 export function stillRunning({ id }: Pick<RunJson, 'id'>): SwarmError {
@@ -152,7 +165,7 @@ export function stillRunning({ id }: Pick<RunJson, 'id'>): SwarmError {
 async function findStopped(catalog: Catalog, which: ResumeChoice, context: RunContext): Promise<RunEntry> {
   const entry = which.run === undefined ? await findLatest(catalog, which.file, context) : await catalog.run(which.run);
   const { id, state } = entry.run;
-  if (state === 'running') throw stillRunning(entry.run);
+  if (state === 'running' && entry.run.sharing?.isHostLost !== true) throw stillRunning(entry.run);
   if (!hasEnded(state)) return entry;
   throw new SwarmError('WRONG_STATE', `run ${id} is ${state} and cannot be resumed; start a new run`);
 }

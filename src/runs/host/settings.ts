@@ -1,5 +1,6 @@
 /** The settings of a run, which the log stores as JSON so that any process of the project can resume it. */
 
+import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import * as z from 'zod/mini';
 import { SwarmError } from '../../protocol/errors.ts';
@@ -8,7 +9,7 @@ import { DEFAULT_OUTAGE_LIMIT_MS } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { isWithin } from '../../shell/files.ts';
-import type { ProjectPlace } from '../../shell/state-layout.ts';
+import { type ProjectPlace, workingTreesAround } from '../../shell/state-layout.ts';
 import { fromStored, parseRoster, type Roster, toStored } from '../../swarm/data-dir/roster.ts';
 import { type RunWorktrees, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import { KEYS, type MergeOptions, START_KEYS, type StartFields, type TaskDefaults } from '../../task-file/fields.ts';
@@ -108,7 +109,7 @@ export interface RunSettings extends Readonly<Omit<z.output<typeof schema>, 'ros
   readonly roster: Roster;
 }
 
-type Project = Pick<ProjectPlace, 'runs'>;
+type Project = Pick<ProjectPlace, 'runs'> & Partial<Pick<ProjectPlace, 'project'>>;
 
 /** Paths in the roster are relative to the run's directory, so that they stay valid when the project moves. */
 export function encodeSettings(project: Project, key: string, settings: RunSettings): string {
@@ -122,7 +123,7 @@ export function encodeSettings(project: Project, key: string, settings: RunSetti
 
 /**
  * A repository that has moved or was copied together with its state directory is found at its new location, so that a run
- * in a copy never changes the original.
+ * in a copy never changes the original. A run with a remote works in the clone of whichever machine reads it.
  *
  * @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote them.
  */
@@ -134,10 +135,21 @@ export function settingsOf(project: Project, { id, key, settings }: RunJson): Ru
   const roster = fromStored(runFolderOf(project, key), parseRoster(rest.roster, what));
   if (stored === undefined) return { ...rest, roster };
   const [before, now] = [dirname(dirname(storedIn)), dirname(dirname(project.runs))];
-  if (before === now || !isWithin(before, stored.repository)) return { ...rest, roster, worktrees: stored };
-  const repository = join(now, relative(before, stored.repository));
-  const root = possibleRoots(stored.repository).includes(stored.root) ? defaultRoot(repository) : stored.root;
-  return { ...rest, roster: { ...roster, worktrees: root }, worktrees: { ...stored, repository, root } };
+  const moved = isWithin(before, stored.repository) ? join(now, relative(before, stored.repository)) : undefined;
+  const isShared = stored.remote !== undefined;
+  const likely = [storedIn === project.runs ? stored.repository : undefined, before === now ? undefined : moved];
+  const repository = (isShared ? cloneHere(project, likely) : undefined) ?? moved ?? stored.repository;
+  if (repository === stored.repository) return { ...rest, roster, worktrees: stored };
+  const root =
+    isShared || possibleRoots(stored.repository).includes(stored.root) ? defaultRoot(repository) : stored.root;
+  const workspace = isShared ? join(repository, stored.directory ?? '') : roster.workspace;
+  return { ...rest, roster: { ...roster, workspace, worktrees: root }, worktrees: { ...stored, repository, root } };
+}
+
+/** The first of `likely` that is a checkout, or else the one in which the command runs. */
+function cloneHere({ project: cwd }: Project, likely: readonly (string | undefined)[]): string | undefined {
+  const found = likely.find((path) => path !== undefined && existsSync(join(path, '.git')));
+  return found ?? (cwd === undefined ? undefined : workingTreesAround(cwd)[0]?.top);
 }
 
 export function outageLimitOf({ outageLimitMs }: RunSettings): Millis {

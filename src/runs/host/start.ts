@@ -12,6 +12,7 @@ import type { CommandOf, RunFence, TaskSpec } from '../../tasks/commands/command
 import { parseCommand } from '../../tasks/commands/schema.ts';
 import { isFinal } from '../../tasks/run/completion.ts';
 import { RUN_LEVEL } from '../../tasks/run/run.ts';
+import type { Sharing } from '../../tasks/run/sharing.ts';
 import { choicesOf, commandFor, type Decisions, waitsForPerson } from '../../tasks/task/decision.ts';
 import { ABANDONED } from '../../tasks/task/submission.ts';
 import { waitsForSubmission } from '../../tasks/task/submission-gate.ts';
@@ -46,6 +47,7 @@ interface StartOptions {
   readonly budget: UsageLimits;
   readonly context: RunContext;
   readonly taken: readonly string[];
+  readonly sharing?: Sharing | undefined;
 }
 
 /**
@@ -74,12 +76,12 @@ export async function checkRunLevel(
   return checkUnattendedKeys(client, given, PATIENT.timeoutMs);
 }
 
-function startCommand(run: PlannedRun, { context, taken }: StartOptions): CommandOf<'start-run'> {
+function startCommand(run: PlannedRun, { context, sharing, taken }: StartOptions): CommandOf<'start-run'> {
   const { attachments, base, file, goal, into, key, name, settings } = run;
   const plan = {
     settings: encodeSettings(context.project, key, settings),
     leaseMs: settings.roster.leaseMs,
-    ...present({ attachments, base, file, goal, into, sharesBudget: settings.sharesBudget }),
+    ...present({ attachments, base, file, goal, into, sharesBudget: settings.sharesBudget, sharing }),
   };
   const adopt = readReleasedRun(runFolderOf(context.project, key)) !== undefined;
   return { kind: 'start-run', key, name, taken, plan, adopt };

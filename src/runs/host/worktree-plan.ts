@@ -3,6 +3,7 @@
 import { basename, extname } from 'node:path';
 import { checkBranchName, currentBranch } from '../../git/branches.ts';
 import { commitOf, resultBranch } from '../../git/place.ts';
+import { checkRemote } from '../../git/remote-refs.ts';
 import { toolNamed } from '../../integrations/import/tool.ts';
 import { present } from '../../protocol/present.ts';
 import { realPathOf } from '../../swarm/data-dir/discovery.ts';
@@ -24,8 +25,8 @@ import type { RunSettings } from './settings.ts';
 
 /** Each option has the name of its command-line flag. */
 export interface WorktreeOptions extends KeyOptions {
-  /** The git remote through which instances on several machines share branches. */
-  readonly remote?: string;
+  /** Stay on this machine, even if a file has `remote`. */
+  readonly noRemote?: boolean;
   /** Leave the result on its branch, even if a file has `into` or `pr`. */
   readonly noInto?: boolean;
   /** False skips the user's pre-push hook for the pull request. */
@@ -87,7 +88,9 @@ export async function planWorktrees(
     worktrees: options.worktrees,
   });
   for (const note of notes) warn(note);
-  const { prePush, remote } = options;
+  const { prePush } = options;
+  const remote = remoteOf(file, options);
+  if (remote !== undefined) await checkRemote({ repository }, remote);
   const delivery = options.noInto ? undefined : file;
   const { into = delivery?.into, pr = delivery?.pr } = options;
   if (into !== undefined) await checkBranchName({ repository }, into);
@@ -111,6 +114,12 @@ export async function planWorktrees(
     },
     ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
   };
+}
+
+/** Undefined if the run stays on this machine. */
+export function remoteOf(file: TaskFile, options: WorktreeOptions): string | undefined {
+  const hasWorktrees = file.origin.tasks.some(({ steps }) => steps !== undefined);
+  return options.noRemote || !hasWorktrees ? undefined : (options.remote ?? file.remote);
 }
 
 /** Tasks that are added one at a time are merged into `raft/tasks/result`. */

@@ -41,6 +41,35 @@ export function trialTaskFile(project: ProjectKeys): TaskFile {
  * @throws the reason of `signal`; SwarmError as `allowProjectFile`.
  */
 export async function tryAndAllow(file: ProjectFile, options: TrialOptions, context: RunContext): Promise<Trial> {
+  if (file.keys.verify === undefined) {
+    return { kind: 'failed', reason: 'there is no `verify` command to test the work of agents' };
+  }
+  const failure = await tryCommands(file, options, context);
+  if (failure !== undefined) return { kind: 'failed', ...failure };
+  await allowProjectFile(file, context.environment);
+  return { kind: 'passed' };
+}
+
+/** Runs only the `setup` of `keys`, in a clean checkout of `HEAD`. Undefined if it passes. @throws the reason of `signal` */
+export function trySetup(
+  keys: ProjectKeys,
+  options: TrialOptions,
+  context: RunContext,
+): Promise<TrialFailure | undefined> {
+  const { testReport: _ofVerify, ...others } = keys;
+  const onPhase = (line: string): void => (line === verifyHeading(NO_CHECK).trim() ? undefined : options.onPhase(line));
+  return tryCommands({ keys: { ...others, verify: NO_CHECK } }, { ...options, onPhase }, context);
+}
+
+const NO_CHECK = 'true';
+
+type Commands = Pick<ProjectFile, 'keys'> & Partial<Pick<ProjectFile, 'path'>>;
+
+async function tryCommands(
+  file: Commands,
+  options: TrialOptions,
+  context: RunContext,
+): Promise<TrialFailure | undefined> {
   // An outage is thrown without the output.
   const setupOutput = new OutputTail();
   const failure = await findFailure(file, { ...options, setupOutput }, context).catch((error: unknown) => {
@@ -50,18 +79,15 @@ export async function tryAndAllow(file: ProjectFile, options: TrialOptions, cont
     return { reason: `${error.message}${advice}`, output: setupOutput.text };
   });
   options.signal.throwIfAborted();
-  if (failure !== undefined) return { kind: 'failed', ...failure };
-  await allowProjectFile(file, context.environment);
-  return { kind: 'passed' };
+  return failure;
 }
 
 async function findFailure(
-  { keys, path }: ProjectFile,
+  { keys, path }: Commands,
   { onPhase, setupOutput, signal, worktrees }: TrialOptions & { readonly setupOutput: OutputTail },
   { cwd, environment, project, warn }: RunContext,
 ): Promise<TrialFailure | undefined> {
-  if (keys.verify === undefined) return { reason: 'there is no `verify` command to test the work of agents' };
-  const headings = [`setup: ${firstLine(keys.setup ?? '')}\n`, verifyHeading(keys.verify)];
+  const headings = [`setup: ${firstLine(keys.setup ?? '')}\n`, verifyHeading(keys.verify ?? '')];
   const lacking = lackingVariable(environment, keys.envFrom ?? []);
   if (lacking !== undefined) return { reason: lacking };
   const { base, notes, repository, root } = await checkRepository(cwd, { taskFile: path, worktrees });

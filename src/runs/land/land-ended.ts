@@ -17,7 +17,7 @@ import type { RunContext } from '../context.ts';
 import type { RunListener } from '../host/events.ts';
 import { takeRunLock } from '../host/lock.ts';
 import type { PlannedRun } from '../host/plan.ts';
-import { worktreesOf } from '../host/settings.ts';
+import { settingsOf, worktreesOf } from '../host/settings.ts';
 import { watchStopRequest } from '../host/stop-request.ts';
 import { findPullRequestTarget } from '../host/worktree-plan.ts';
 import type { NamedRun } from '../run.ts';
@@ -26,6 +26,7 @@ import { withStore } from './ended-store.ts';
 import { Lander, type Landing, withOutcomeFirst } from './landing.ts';
 import { hostLandingRun, planLandingRun } from './landing-run.ts';
 import { lastMerged, type RunStore } from './run-store.ts';
+import { checkTargetCurrent, fetchRunResult } from './shared-result.ts';
 
 export interface LandOptions {
   /** Default: the `into` of the run, else the branch that is checked out. */
@@ -114,6 +115,7 @@ async function landOnce(context: RunContext, store: RunStore, options: LandOptio
   const run = await store.run();
   const stored = worktreesOf(context.project, run);
   if (stored === undefined) throw new SwarmError('DATA_DAMAGED', `the settings of run ${run.id} name no repository`);
+  await fetchRunResult(context, run);
   const isDeleted = await isGone(run, stored);
   const earlier = isDeleted ? await landedEarlier(store, stored, options) : undefined;
   if (earlier?.record !== undefined) await store.recordResult(earlier.record);
@@ -121,6 +123,7 @@ async function landOnce(context: RunContext, store: RunStore, options: LandOptio
   const { prePush, withBase } = options;
   const into = isDeleted && !options.pr ? (run.result?.into ?? undefined) : undefined;
   const worktrees = await targetOf({ ...stored, ...present({ into, prePush, withBase }) }, options);
+  await checkTargetCurrent(run, { ...worktrees, remote: settingsOf(context.project, run).worktrees?.remote });
   // All tasks of a result are strict, or none is.
   const merged = await lastMerged(store);
   await checkStrict(merged === undefined ? [] : [merged], { ...context, repository: stored.repository });

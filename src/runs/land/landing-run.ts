@@ -1,9 +1,8 @@
 /** The run in which an agent reconciles the result of an ended run with new commits on its target. */
 
-import { checkExecutor, createWorkforce } from '../../executors/registry.ts';
 import { hasCode } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import { executorOf, newClusterId } from '../../swarm/data-dir/roster.ts';
+import { newClusterId } from '../../swarm/data-dir/roster.ts';
 import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
 import { hasEnded, limitsOfRun, type RunJson } from '../../tasks/run/run.ts';
 import type { RunRecord } from '../../tasks/run/run-record.ts';
@@ -16,6 +15,7 @@ import { executeRun } from '../host/lifecycle.ts';
 import type { PlannedRun } from '../host/plan.ts';
 import type { RunReport } from '../host/report.ts';
 import { settingsOf } from '../host/settings.ts';
+import { checkWorkersHere } from '../host/sharing.ts';
 import { runName } from '../host/worktree-plan.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { Mismatch } from './landing-blocker.ts';
@@ -33,7 +33,8 @@ export async function planLandingRun(
   mismatch: Mismatch,
   { context, run, store }: { readonly context: RunContext; readonly run: RunJson; readonly store: RunStore },
 ): Promise<PlannedRun | string> {
-  const { follow: _follow, roster: earlier, worktrees, ...rest } = settingsOf(context.project, run);
+  const stored = settingsOf(context.project, run);
+  const { follow: _follow, roster: earlier, worktrees, ...rest } = stored;
   const head = (await store.queue())?.head;
   if (worktrees === undefined || head === undefined) return 'the run has no result';
   const { pullRequest: _pullRequest, ...place } = worktrees;
@@ -47,10 +48,7 @@ export async function planLandingRun(
   if (typeof task === 'string') return task;
   if (context.embedWorkers === undefined) {
     try {
-      await checkExecutor(
-        await createWorkforce(earlier.nodes.map((node) => executorOf(earlier, node))),
-        context.environment,
-      );
+      await checkWorkersHere(context, stored);
     } catch (error) {
       if (!hasCode(error, 'BAD_INPUT')) throw error;
       return error.message;

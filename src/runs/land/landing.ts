@@ -18,6 +18,7 @@ import { archiveText } from '../../views/archived-files.ts';
 import { setupLines } from '../../views/run-result.ts';
 import { listArchives, type TaskArchive } from '../../worktree/cleanup/archive.ts';
 import { type Cleaned, cleanWorktrees } from '../../worktree/cleanup/clean-up.ts';
+import { removeRemoteBranches, supersededBranches } from '../../worktree/cleanup/remote-branches.ts';
 import { divideResult, lackedText } from '../../worktree/result/base-commits.ts';
 import { resultMergeCommand } from '../../worktree/result/local-result.ts';
 import { reportSharedState } from '../../worktree/shared-state/guard.ts';
@@ -173,7 +174,16 @@ export class Lander {
         .filter(({ path, task, usedBy }) => path !== null && usedBy === null && task !== null && completed.has(task))
         .map(({ path, reason }) => plain(`kept ${path}: ${reason}`));
     const unfinished = new Set(isNeeded ? [run] : []);
-    const lines = await cleanWorktrees(repository, { run, resumable, unfinished }).then(keptLines, cleanUpWarning);
+    const remote = settingsOf(this.#options.context.project, this.#options.run).worktrees?.remote;
+    const superseded = supersededBranches(remote === undefined ? [] : tasks);
+    const lines = await cleanWorktrees(repository, { run, resumable, superseded, unfinished }).then(
+      keptLines,
+      cleanUpWarning,
+    );
+    const head = remote === undefined || landing.into === null ? undefined : (await store.queue())?.head;
+    if (remote !== undefined && head !== undefined) {
+      lines.push(...(await removeRemoteBranches(worktrees, { head, remote }).then(() => [], cleanUpWarning)));
+    }
     // The log has the archives of other machines. It lacks one whose worker stopped before it could report.
     const logged = tasks.flatMap((task) => (task.archived === undefined ? [] : [{ task: task.id, ...task.archived }]));
     const all = [...logged, ...(await listArchives(repository, run))];

@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
+import { machineName } from '../../shell/machine-name.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { ClusterClient, expectRunning } from '../../swarm/client/client.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
@@ -13,8 +14,10 @@ import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { isActive } from '../../tasks/run/completion.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
+import type { SharingJson } from '../../tasks/run/sharing.ts';
 import type { TaskDetail, TaskJson } from '../../tasks/task/task.ts';
 import { NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
+import { lostHostText } from '../../views/machines.ts';
 import type { ReadContext } from '../context.ts';
 import { archiveLog } from './archive-log.ts';
 import { type LogReader, liveLog } from './run-log.ts';
@@ -72,8 +75,9 @@ export class SwarmLog implements LogReader {
     return runs.map((run) => {
       const isHosted = run.state === 'running' || run.follow?.state === 'following';
       if (!isHosted || before.get(run.key) === 'alive' || after.get(run.key) === 'alive') return run;
-      const isElsewhere = !after.has(run.key) && isUp(this.folder);
-      return isElsewhere ? run : withoutHost(run);
+      if (!isUp(this.folder)) return withoutHost(run);
+      if (run.state === 'running' && run.sharing !== undefined) return asSharedRun(run, run.sharing, after);
+      return after.has(run.key) ? withoutHost(run) : run;
     });
   }
 
@@ -95,7 +99,9 @@ export class SwarmLog implements LogReader {
     if (isDown && this.isLive) return tasks;
     const keys = runFolders(this.#context.project).filter(isResumable).map(keyOfRun);
     const runs = keys.length === 0 ? [] : await this.#read((log) => log.runs());
-    const stopped = new Set(runs.filter(({ key }) => keys.includes(key)).map(({ id }) => id));
+    const continues = ({ sharing, state }: RunJson): boolean =>
+      !isDown && state === 'running' && sharing?.isHelped === true;
+    const stopped = new Set(runs.filter((run) => keys.includes(run.key) && !continues(run)).map(({ id }) => id));
     return tasks.map((task) => ((task.runId == null ? isDown : stopped.has(task.runId)) ? mark(task) : task));
   }
 
@@ -162,6 +168,14 @@ export class SwarmLog implements LogReader {
     const { readStoppedLog } = await import('./stopped-log.ts');
     return readStoppedLog(this.#context.project, this.folder);
   }
+}
+
+/** A running shared run whose host is not alive on this machine. The lock shows its death sooner than its lease. */
+function asSharedRun(run: RunJson, sharing: SharingJson, hosts: ReturnType<typeof hostsOf>): RunJson {
+  if (!sharing.isHostLost && !(sharing.host === machineName() && hosts.has(run.key))) return run;
+  const state = sharing.isHelped ? 'running' : 'interrupted';
+  const lost = { ...run, state, sharing: { ...sharing, isHostLost: true } } as const;
+  return { ...lost, reason: lostHostText(lost) };
 }
 
 /** The run after the death of the process that hosted it, or followed its pull request. */

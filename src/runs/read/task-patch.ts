@@ -1,5 +1,6 @@
 /** Finds the changes of a task in the repository of its run. */
 import { ifBadInput, SwarmError } from '../../protocol/errors.ts';
+import { otherMachine } from '../../shell/machine-name.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { HELD_BACK } from '../../tasks/task/decision.ts';
 import { type Patch, readPatch } from '../../worktree/diff/task-work.ts';
@@ -25,6 +26,8 @@ export async function readTaskPatch({ run, task }: FoundTask, destination: 'term
   const refusal = (cause: string) => new SwarmError('WRONG_STATE', `cannot show the changes of ${task.id}: ${cause}`);
   if (task.worktree === null) throw refusal('it does not use a worktree');
   if (task.state === 'completed' && task.commit === null) throw refusal('it changed nothing');
+  const machine = otherMachine(task.machine);
+  if (patch === undefined && machine !== undefined) throw refusal(`they are on ${machine}; run this command there`);
   if (patch === undefined) throw refusal(`it is ${task.state}, and has no worktree or commit on this machine`);
   if (destination === 'terminal' || !task.reason.startsWith(HELD_BACK)) return patch;
   const command = `git diff ${patch.base.slice(0, 12)} ${task.commit?.slice(0, 12) ?? 'BRANCH'}`;

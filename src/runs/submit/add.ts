@@ -18,7 +18,7 @@ import { qualifiedId } from '../../tasks/task/task-id.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { secretWarning } from '../../views/secrets.ts';
 import { checkTasksWithin } from '../config/restrictions.ts';
-import { checkNoWorktrees, type WorktreeOptions } from '../host/worktree-plan.ts';
+import { checkNoWorktrees } from '../host/worktree-plan.ts';
 import {
   checkLevelForChecks,
   checkNotLoosened,
@@ -30,7 +30,7 @@ import type { SubmitContext, Target } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
 import { checkPlacement, planBranches } from './submit-worktrees.ts';
 
-export interface AddRequest extends Omit<KeyOptions, 'into' | 'tester'>, Pick<WorktreeOptions, 'remote'> {
+export interface AddRequest extends Omit<KeyOptions, 'into' | 'tester'> {
   /** The `KeyOptions` of the request apply to tasks without their own. */
   readonly tasks: readonly InlineTask[] | PlanSource;
   /** `tasks`, if the caller has opened them: standard input can be read only once. */
@@ -92,9 +92,10 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
   );
   const merging = { ...mergeOptionsOf(projectKeys), ...mergeOptionsOf(admitted), ...mergeOptionsOf(request) };
   const joined = request.renewsBase ? tasks.find(({ spec }) => spec.worktree !== undefined)?.spec.worktree : undefined;
+  const remote = request.remote ?? (target.run === undefined ? (admitted.remote ?? projectKeys.remote) : undefined);
   const branches =
     joined !== undefined || tasks.some(({ steps }) => steps !== undefined)
-      ? await planBranches(target, { ...context, merging, tasks, ...present({ file, joined, remote: request.remote }) })
+      ? await planBranches(target, { ...context, merging, tasks, ...present({ file, joined, remote }) })
       : undefined;
   const specs = tasks.map(({ spec, steps }) => {
     if (branches === undefined) return spec;
@@ -135,7 +136,7 @@ function ignoredKeyWarnings(admitted: TaskFile, target: Target): readonly string
     ...(executor === undefined ? [] : ['`executor` is ignored: added tasks go to the existing workers']),
     ...(runGoal?.criteria.length ? ['the `criteria` of this file will not be checked; only "run" does that'] : []),
     ...[...START_KEYS, 'notify' as const]
-      .filter((key) => admitted[key])
+      .filter((key) => admitted[key] && (key !== 'remote' || target.run !== undefined))
       .map((key) => `\`${key}\` is ignored: it applies only when "run" starts a new run`),
   ];
 }

@@ -1,11 +1,10 @@
-/** Plans a run with one task that continues the result of an ended run. Nothing is changed, and no process is started. */
+/** Plans a run with one task that continues the result of an ended run. Only that result may be fetched, and no process is started. */
 
-import { checkExecutor, createWorkforce } from '../../executors/registry.ts';
 import { commitOf, type RunPlace, resultBranch, resultTip } from '../../git/place.ts';
 import { lackingVariable } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import { executorOf, newClusterId } from '../../swarm/data-dir/roster.ts';
+import { newClusterId } from '../../swarm/data-dir/roster.ts';
 import { newRunKey, type RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { SubmitCommand, TaskSpec } from '../../tasks/commands/command.ts';
 import { parseCommand } from '../../tasks/commands/schema.ts';
@@ -17,10 +16,12 @@ import { hasLandedIn } from '../../worktree/result/later-base.ts';
 import type { RunContext } from '../context.ts';
 import type { PlannedRun } from '../host/plan.ts';
 import { type RunSettings, settingsOf } from '../host/settings.ts';
+import { checkWorkersHere } from '../host/sharing.ts';
 import { runName } from '../host/worktree-plan.ts';
 import { fetchBase } from '../land/landing-base.ts';
 import { fetchPullBranch, firstWithWork } from '../land/pull-branch.ts';
 import { continuedRuns } from '../land/result-work.ts';
+import { fetchRunResult } from '../land/shared-result.ts';
 import { checkStrict } from './strict-checks.ts';
 
 /**
@@ -38,6 +39,7 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
     withBase,
     ...place
   } = settingsOf(context.project, run).worktrees ?? (await newPlace(context));
+  await fetchRunResult(context, run);
   const onForge = await baseOnForge(run, { ...place, run: run.id }, stored);
   const { base, isResult } = onForge ?? (await baseAfter(run, { ...place, run: spec.worktree.run }));
   const pullRequest = onForge?.pullRequest ?? stored;
@@ -68,8 +70,9 @@ export async function planLaterRun(
   run: RunJson,
   specs: readonly TaskSpec[],
 ): Promise<Pick<PlannedRun, 'changed' | 'key' | 'settings'>> {
-  const { follow: _follow, revertsIn: _revertsIn, roster: earlier, worktrees, ...rest } = settingsOf(project, run);
-  await checkExecutor(await createWorkforce(earlier.nodes.map((node) => executorOf(earlier, node))), environment);
+  const settings = settingsOf(project, run);
+  const { follow: _follow, revertsIn: _revertsIn, roster: earlier, worktrees, ...rest } = settings;
+  await checkWorkersHere({ environment, project }, settings);
   const lacking = lackingVariable(
     environment,
     specs.flatMap(({ envFrom = [] }) => envFrom),

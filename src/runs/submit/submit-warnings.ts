@@ -10,6 +10,7 @@ import { supervisorOf } from '../../swarm/hosting/launch.ts';
 import type { Overview } from '../../swarm/port.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
+import { worksFor } from '../../tasks/run/sharing.ts';
 import { isPrompt, needsOf, PROMPT_WORK, WORKTREE_WORK } from '../../tasks/task/task.ts';
 import { qualifiedId } from '../../tasks/task/task-id.ts';
 import { secretWarning } from '../../views/secrets.ts';
@@ -93,7 +94,7 @@ async function findStranded(
   const { instances } = await target.client.query({ kind: 'overview' });
   // The node of an MCP session has no capacity: it only claims.
   const registered = instances
-    .filter(({ capacity, runKey }) => capacity !== 0 && runKey === target.run?.key)
+    .filter((instance) => instance.capacity !== 0 && worksFor(instance, target.run))
     .map(({ capabilities }) => capabilities);
   if (strandedOf(tasks, registered).length === 0) return [];
   return strandedOf(tasks, [...registered, ...(await expectedWorkers(target, instances, context))]);

@@ -2,6 +2,7 @@ import { durationText } from '../../protocol/duration.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { isInQueue } from '../../tasks/queue/queue-record.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { worksFor } from '../../tasks/run/sharing.ts';
 import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from '../../tasks/task/task.ts';
 import { type MergeWait, MergeWaits } from './merge-waits.ts';
 import { type SlowPart, type SwarmFacts, slowParts } from './slow-parts.ts';
@@ -203,7 +204,7 @@ class Waits {
   #workers(run: RunJson | undefined) {
     const { machine, silent } = this.#facts;
     return [...machine.instances.values()].filter(
-      ({ capacity, id, runKey }) => runKey === run?.key && capacity > 0 && !silent.includes(id),
+      (one) => worksFor(one, run) && one.capacity > 0 && !silent.includes(one.id),
     );
   }
 

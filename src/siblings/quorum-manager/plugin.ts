@@ -149,14 +149,15 @@ class QuorumPlugin implements InstancePlugin {
   #factsOf(id: NodeId): MemberFacts {
     const { machine, id: self } = this.#host;
     const isSelf = id === self;
+    const { capacity = 0, runKey } = machine.instances.get(id) ?? {};
     const report = this.#reports.of(id);
     const domain = readDomain(machine.records, id) ?? (isSelf ? ownDomain() : report?.domain);
     return {
       domain,
       writeMs: report?.writeMs ?? undefined,
       uptimeMs: isSelf ? this.#uptimeMs() : report?.uptimeMs,
-      // An instance without capacity works for a client's session and ends with it.
-      transient: (machine.instances.get(id)?.capacity ?? 0) === 0,
+      // An instance without capacity ends with a client's session, and a run's worker with its run.
+      transient: capacity === 0 || runKey !== undefined,
       weight: readWeight(machine.records, id),
     };
   }

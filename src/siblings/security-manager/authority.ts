@@ -252,6 +252,13 @@ export function writeCertificateLife(folder: SwarmFolder, lifeMs: Millis): void 
   if (readCertificateLife(folder) !== lifeMs) writeWhole(lifePath(folder), `${lifeMs}\n`, 0o600);
 }
 
+/** Lets the new swarm in `to` use the authority of `from`, which must have its key. */
+export function copyAuthority({ from, to }: Readonly<Record<'from' | 'to', SwarmFolder>>): void {
+  writeWhole(keyPath(to), readPrivate(keyPath(from)), 0o600);
+  writeCertificateLife(to, readCertificateLife(from));
+  writeBundle(to, readBundle(from));
+}
+
 const keyPath = ({ security }: SwarmFolder): string => join(security, 'ca.key');
 const nextPath = ({ security }: SwarmFolder, what: 'key' | 'crt'): string => join(security, `ca-next.${what}`);
 const lifePath = ({ security }: SwarmFolder): string => join(security, 'certificate-life');

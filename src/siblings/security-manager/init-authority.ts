@@ -1,12 +1,24 @@
 import { existsSync } from 'node:fs';
 import { SwarmError } from '../../protocol/errors.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { findSwarm, hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { isSecured, preparedSecurity } from '../../swarm/data-dir/security-folder.ts';
-import { prepareStateFolder, type Where } from '../../swarm/data-dir/state-folder.ts';
+import { type ProjectFolder, prepareStateFolder, type Where } from '../../swarm/data-dir/state-folder.ts';
 import { isImplicit } from '../../swarm/hosting/reshape.ts';
 import { takeOverProject } from '../../swarm/hosting/take-over.ts';
-import { DAY_MS, fingerprintOf, installAuthority } from './authority.ts';
+import { copyAuthority, DAY_MS, fingerprintOf, hasAuthorityKey, installAuthority } from './authority.ts';
+
+/** The directory of the project that has the key of a certificate authority, whether or not its swarm exists yet. */
+export function authorityOf(project: ProjectFolder): SwarmFolder | undefined {
+  return [standingSwarm(project), preparedSecurity(project.state)].find(hasAuthorityKey);
+}
+
+/** Lets the separate swarm of a run use the project's authority, if there is one. */
+export function shareAuthority(project: ProjectFolder, to: SwarmFolder): void {
+  const from = authorityOf(project);
+  if (from !== undefined) copyAuthority({ from, to });
+}
 
 export interface NewAuthority {
   readonly fingerprint: string;

@@ -38,6 +38,8 @@ export interface InstanceSecurityOptions extends Holder {
   readonly version: string;
   /** Member id before the instance lost its data. */
   readonly former: string | undefined;
+  /** See `SecurityContext`. */
+  readonly runKey?: string | undefined;
   /** Called once: the instance was revoked and has to stop. */
   readonly onRevoked: (error: SwarmError) => void;
 }

@@ -4,9 +4,11 @@ import { SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { withClient } from '../../swarm/client/client.ts';
-import { certificatesIn, type Trust, whyDistrusted } from '../../swarm/data-dir/link-credentials.ts';
+import type { TaskClient } from '../../swarm/client/run-view.ts';
+import { certificatesIn, type Trust, validKeyPair, whyDistrusted } from '../../swarm/data-dir/link-credentials.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import {
+  isSecured,
   type KeyPair,
   pendingKey,
   readBundle,
@@ -16,8 +18,10 @@ import {
   writeKeyPair,
   writeRevoked,
 } from '../../swarm/data-dir/security-folder.ts';
+import type { RecordWrite } from '../../tasks/commands/command.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import { certifiedIdentity, type LinkReport } from '../../transport/port.ts';
+import { recordOperatorAction } from './audit-log.ts';
 import {
   createRequest,
   hasAuthorityKey,
@@ -29,6 +33,7 @@ import {
   readCertificateLife,
   signProof,
 } from './authority.ts';
+import { hashSecret, newSecret } from './authorization.ts';
 import { NAMESPACE, querySecurityRecords, readRecords, recordWrite, type SecurityRecords } from './records.ts';
 
 export interface Holder {
@@ -78,9 +83,12 @@ export function missingCertificate({ folder, memberId }: Holder): SwarmError {
 
 /** This folder, or the swarm's folder on this machine that the instance belongs to. */
 function localAuthorityFolder(folder: SwarmFolder): SwarmFolder | undefined {
+  return placesOf(folder).find(hasAuthorityKey);
+}
+
+function placesOf(folder: SwarmFolder): readonly SwarmFolder[] {
   const { beside } = loadRoster(folder);
-  const places = [folder, ...(beside === undefined ? [] : [swarmFolder(beside)])];
-  return places.find(hasAuthorityKey);
+  return [folder, ...(beside === undefined ? [] : [swarmFolder(beside)])];
 }
 
 /** The part of the transport server that depends on trust. */
@@ -95,6 +103,8 @@ export interface SecuredServer {
 export interface SecurityContext extends Holder {
   readonly machine: TaskMachine;
   readonly isSecured: boolean;
+  /** The run whose host has added this instance as a worker. */
+  readonly runKey?: string | undefined;
   /** The certificate shown now; undefined without TLS. */
   pair: KeyPair | undefined;
   trust: Trust | undefined;
@@ -144,12 +154,26 @@ export function onceRevoked(holder: Holder, onRevoked: (error: SwarmError) => vo
   };
 }
 
+/** This folder, or that of the swarm beside which it has joined, if an instance there has a valid certificate. */
+function certifiedNeighbour(folder: SwarmFolder): SwarmFolder | undefined {
+  return placesOf(folder).find((place) => isSecured(place) && validKeyPair(place) !== undefined);
+}
+
+/** Records a join token as issued and used, which any member may do. Its secret exists nowhere. */
+function vouchFor({ memberId, name }: Holder, request: RecordWrite, swarm: TaskClient): Promise<void> {
+  const at = Date.now();
+  const token = { hash: hashSecret(newSecret()), createdAt: at, expiresAt: at, used: { memberId, name, at } };
+  const detail = `${name} joined beside another instance of its machine`;
+  const event = { by: memberId, subject: `member ${memberId}`, kind: 'joined', detail } as const;
+  return recordOperatorAction(swarm, event, [recordWrite('join', memberId, token), request]);
+}
+
 const CERTIFICATE_TIMEOUT_MS = 60_000;
 const POLL_MS = 100;
 
 /**
- * Requests a certificate for an instance that lost its data and got a new id: its former key proves its name.
- * Undefined if it has none.
+ * Requests a certificate for an instance with a new id. If it lost its data, its former key proves its name; for a new one,
+ * another instance of this machine vouches. Undefined if there is neither.
  *
  * @throws SwarmError TIMEOUT if no authority signs; NOT_RUNNING, NO_QUORUM if the swarm cannot be reached
  */
@@ -160,12 +184,18 @@ export async function requestCertificate(
 ): Promise<KeyPair | undefined> {
   const { folder, name, memberId } = holder;
   const before = readKeyPair(folder, name);
-  if (before === undefined || former === undefined) return undefined;
+  const asker = before === undefined ? certifiedNeighbour(folder) : former && folder;
+  if (!asker) return undefined;
   const key = pendingKey(folder, name, newKey);
   const csr = await createRequest(key);
-  return withClient({ folder, name: `certify-${process.pid}`, version, except: name }, async (swarm) => {
-    const request = { name, csr, former, proof: signProof(before.key, csr) };
-    await swarm.execute({ kind: 'record', writes: [recordWrite('request', memberId, request)] });
+  return withClient({ folder: asker, name: `certify-${process.pid}`, version, except: name }, async (swarm) => {
+    const request = recordWrite('request', memberId, {
+      name,
+      csr,
+      ...(before && former && { former, proof: signProof(before.key, csr) }),
+    });
+    if (before === undefined) await vouchFor(holder, request, swarm);
+    else await swarm.execute({ kind: 'record', writes: [request] });
     const deadline = performance.now() + CERTIFICATE_TIMEOUT_MS;
     for (; performance.now() < deadline; await delay(POLL_MS)) {
       const { cert, request: pending } = await querySecurityRecords(swarm);

@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import { present } from '../../protocol/present.ts';
 import { members } from '../../protocol/state.ts';
 import { certificatesIn } from '../../swarm/data-dir/link-credentials.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
@@ -146,12 +147,12 @@ function publishAuthority({ context: { bundle, folder, records } }: Reconciliati
 }
 
 /** Publishes a certificate that was signed on this machine at the start. */
-function publishCertificate({ memberId, name, pair, records }: SecurityContext): readonly RecordWrite[] {
+function publishCertificate({ memberId, name, pair, records, runKey }: SecurityContext): readonly RecordWrite[] {
   const known = records.cert.get(memberId);
   if (pair === undefined || known?.value.certificate === pair.certificate) return [];
   // The log holds a newer one: it was requested, and is adopted next.
   if (known !== undefined && issuedAt(known.value.certificate) > issuedAt(pair.certificate)) return [];
-  const announced = { ...known?.value, name, certificate: pair.certificate };
+  const announced = { ...known?.value, name, certificate: pair.certificate, ...present({ runKey }) };
   return [recordWrite('cert', memberId, announced, known?.version ?? 0)];
 }
 
@@ -247,8 +248,8 @@ async function signPendingRequest(
     from: now,
     until: new Date(now.getTime() + ca.lifeMs),
   });
-  const former = records.cert.get(memberId)?.value.former ?? request.former;
-  const made = { name: request.name, certificate, ...(former === undefined ? {} : { former }) };
+  const { former = request.former, runKey } = records.cert.get(memberId)?.value ?? {};
+  const made = { name: request.name, certificate, ...present({ former, runKey }) };
   await propose(host, [gone, recordWrite('cert', memberId, made)]);
 }
 

@@ -31,11 +31,15 @@ const caSchema = z.object({
 });
 export type CaRecord = Readonly<z.output<typeof caSchema>>;
 
-/** The certificate of a member. `former`: the earlier member id whose key proved its identity. */
+/**
+ * The certificate of a member. `former`: the earlier member id whose key proved its identity. `runKey`: the run whose host
+ * has added the member as a worker.
+ */
 const certSchema = z.object({
   name: z.string(),
   certificate: z.string(),
   former: z.string().exactOptional(),
+  runKey: z.string().exactOptional(),
 });
 
 /**

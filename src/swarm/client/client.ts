@@ -91,7 +91,7 @@ export type ClientIdentity = Pick<ClientOptions, 'name' | 'timeoutMs' | 'version
 
 /** Dials as a process of the folder, whose roster is read once. */
 function folderDialler({ except, folder, name, only, version }: ClientOptions): Dialler {
-  const { clusterId, host = '', nodes, seeds = [] } = loadRoster(folder);
+  const { beside, clusterId, host = '', nodes, seeds = [] } = loadRoster(folder);
   const token = loadToken(folder);
   return {
     addresses() {
@@ -101,8 +101,12 @@ function folderDialler({ except, folder, name, only, version }: ClientOptions): 
       const near = (nodes.length > 1 ? [...joined, ...own] : [...own, ...joined])
         .filter(({ memberId }) => only === undefined || memberId === only)
         .map(({ url }) => url);
-      if (seeds.length === 0 || only !== undefined) return near;
-      return [...near, ...seeds, ...nodes.flatMap(({ id }) => knownAddresses(folder, id as NodeId))];
+      // The other instances of this machine may be as cut off as the one that asks: all of them may have new addresses.
+      const prefersFar = except !== undefined && beside === undefined && host !== '';
+      if (only !== undefined || (seeds.length === 0 && !prefersFar)) return near;
+      const known = nodes.flatMap(({ id }) => knownAddresses(folder, id as NodeId));
+      const far = [...new Set([...seeds, ...known])].filter((url) => !near.includes(url));
+      return prefersFar ? [...far, ...near] : [...near, ...far];
     },
     // Nodes of the folder listen on `host`, from which this process dials, too.
     open: async (how) => {

@@ -2,6 +2,7 @@
 import type { TaskCommand, TaskSpec } from '../../tasks/commands/command.ts';
 import type { TaskEvent } from '../../tasks/machine/change.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
+import { worksFor } from '../../tasks/run/sharing.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { qualifiedId, splitTaskId } from '../../tasks/task/task-id.ts';
 import type { Notice, Overview, Query, Swarm } from '../port.ts';
@@ -74,11 +75,9 @@ export function withBareIds<T>(runId: string, value: T): T {
 }
 
 /** The overview with the counts, budget, workers and merge queue of the run. */
-export function overviewOfRun(
-  overview: Overview,
-  { budget, counts, id, key, paused, queue, usage }: RunJson,
-): Overview {
-  const instances = overview.instances.filter(({ runKey }) => runKey === key);
+export function overviewOfRun(overview: Overview, run: RunJson): Overview {
+  const { budget, counts, id, paused, queue, usage } = run;
+  const instances = overview.instances.filter((instance) => worksFor(instance, run));
   const queues = queue != null && overview.queues?.some(({ name }) => name === id) === true ? [queue] : [];
   return { ...overview, budget, counts, instances, paused, queues, usage, usageWithoutRuns: usage };
 }

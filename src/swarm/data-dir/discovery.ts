@@ -22,7 +22,7 @@ import { openProject, type ProjectFolder } from './state-folder.ts';
 // own processes have written. Damaged ones count as missing; commands that need them report the damage.
 
 /** What is needed of a roster to find the nodes of a swarm. */
-export type RosterOutline = Pick<Roster, 'name' | 'clusterId' | 'engine' | 'seeds'> & {
+export type RosterOutline = Pick<Roster, 'name' | 'clusterId' | 'engine' | 'seeds' | 'beside'> & {
   readonly nodes: readonly Pick<Roster['nodes'][number], 'id' | 'agent'>[];
 };
 
@@ -70,6 +70,19 @@ export function findSwarm(project: ProjectFolder): SwarmFolder {
  */
 export function findSwarmOrJoined(project: ProjectFolder): SwarmFolder {
   return swarmFolders(project).find(hasLiveNode) ?? findSwarm(project);
+}
+
+/** Whether the instances of this roster have joined a swarm that another clone has founded. */
+export function isJoined(roster: Pick<Roster, 'beside' | 'seeds'> | undefined): boolean {
+  return roster?.seeds !== undefined && roster.beside === undefined;
+}
+
+/** The directory through which this clone is a member of another one's swarm: that of `join`, or of a running `agent`. */
+export function joinedSwarmOf(project: ProjectFolder): SwarmFolder | undefined {
+  const standing = standingSwarm(project);
+  if (isJoined(outlineOf(standing))) return standing;
+  if (hasLiveNode(standing)) return undefined;
+  return foldersIn(project.joined).find((folder) => hasLiveNode(folder) && isJoined(outlineOf(folder)));
 }
 
 /** Folders of runs, the latest first: their names begin with the time of their start. */

@@ -131,6 +131,7 @@ export class AddressBook {
   }
 
   onApplied(events: readonly TaskEvent[]): void {
+    for (const event of events) if (event.type === 'member' && event.change === 'retired') this.#forget(event.memberId);
     if (events.some(({ type }) => type === 'member')) this.onRestored();
   }
 
@@ -155,6 +156,11 @@ export class AddressBook {
     if (this.#known.get(id) === url) return;
     this.#known.set(id, url);
     this.#saving ??= setTimeout(() => this.#save(), SAVE_AFTER_MS);
+  }
+
+  /** Every run adds members, and a client waits for each address that does not answer. */
+  #forget(id: string): void {
+    if (this.#known.delete(id)) this.#saving ??= setTimeout(() => this.#save(), SAVE_AFTER_MS);
   }
 
   #save(): void {

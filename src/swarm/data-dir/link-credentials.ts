@@ -32,10 +32,9 @@ export function credentialsFor(folder: SwarmFolder, url: string): LinkCredential
   if (protocol === 'wss:') {
     if (!isSecured(folder)) return undefined;
     checkSecurityFolder(folder);
-    const ca = readBundle(folder);
-    const trust = { authorities: certificatesIn(ca), revoked: readRevoked(folder) };
+    const trust = trustOf(folder);
     // Without a valid certificate, the token of the folder still works on this machine.
-    return credentialsWith(ca, trust, anyKeyPair(folder, trust));
+    return credentialsWith(readBundle(folder), trust, validKeyPair(folder, trust));
   }
   if (isLoopback(hostname)) return undefined;
   throw new SwarmError(
@@ -85,8 +84,12 @@ export function certificatesIn(pem: string): readonly X509Certificate[] {
   return blocks.map((block) => new X509Certificate(block));
 }
 
-/** A valid certificate of any instance in this folder. */
-function anyKeyPair(folder: SwarmFolder, trust: Trust): KeyPair | undefined {
+function trustOf(folder: SwarmFolder): Trust {
+  return { authorities: certificatesIn(readBundle(folder)), revoked: readRevoked(folder) };
+}
+
+/** A valid certificate of any instance in this folder, which must use TLS. */
+export function validKeyPair(folder: SwarmFolder, trust = trustOf(folder)): KeyPair | undefined {
   const nodes = join(folder.security, 'nodes');
   const names = existsSync(nodes) ? readdirSync(nodes).sort() : [];
   const now = Date.now();
@@ -110,6 +113,6 @@ export function checkExposure(host: string, secured: boolean, remedy: string): v
 const LOOPBACK_NAMES: ReadonlySet<string> = new Set(['localhost', '::1', '[::1]']);
 
 /** True for an address that other machines cannot reach. */
-function isLoopback(host: string): boolean {
+export function isLoopback(host: string): boolean {
   return LOOPBACK_NAMES.has(host) || (isIPv4(host) && host.startsWith('127.'));
 }

@@ -10,6 +10,7 @@ import { localEndpoints } from '../data-dir/endpoints.ts';
 import { memberIdOf } from '../data-dir/identity.ts';
 import { createSwarmFolder, loadRoster, loadToken, type Roster } from '../data-dir/roster.ts';
 import { isSecured, readBundle, writeBundle } from '../data-dir/security-folder.ts';
+import { addressBeside } from '../members/joined-folder.ts';
 import { removeMembers } from '../members/membership.ts';
 import type { Workers } from './assignment.ts';
 
@@ -23,9 +24,9 @@ const REMOVAL_TIMEOUT_MS: Millis = 10_000;
 
 /** Creates the data directory of a crew, in that of its swarm. `name` must not be in use. */
 export function createCrew(swarm: SwarmFolder, name: string, { executor, nodes, workspace }: Workers): SwarmFolder {
-  const { clusterId, engine, host, leaseMs, name: swarmName, nodes: own } = loadRoster(swarm);
+  const { clusterId, engine, host, leaseMs, name: swarmName } = loadRoster(swarm);
   const published = localEndpoints(swarm).map(({ url }) => url);
-  const advertisedHost = own[0]?.advertised?.replace(/:\d+$/, '');
+  const { advertised } = addressBeside(swarm);
   const roster: Roster = {
     format: 1,
     name: swarmName,
@@ -40,7 +41,7 @@ export function createCrew(swarm: SwarmFolder, name: string, { executor, nodes, 
       id: node.id.slice(-MAX_NAME_CHARS),
       voter: false,
       port: 0,
-      ...present({ advertised: advertisedHost }),
+      ...present({ advertised }),
     })),
     seeds: published.length > 0 ? published : [NO_SEED],
     beside: swarm.root,

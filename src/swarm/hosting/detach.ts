@@ -6,6 +6,7 @@ import { loadSpawn } from '../../shell/spawn.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import type { ClusterStatus } from '../client/status.ts';
 import { describeExit, openLog } from './child.ts';
+import { RAFT_MANAGER } from './own-program.ts';
 
 /** What a detached supervisor reports to its parent process. */
 export type StartupMessage =
@@ -14,9 +15,10 @@ export type StartupMessage =
   /** There is no coordinator yet. */
   | { readonly type: 'waiting'; readonly message: string }
   | { readonly type: 'warning'; readonly message: string }
-  | { readonly type: 'failed'; readonly code: ErrorCode; readonly message: string };
+  /** `isRunning`: the supervisor continues nevertheless. */
+  | { readonly type: 'failed'; readonly code: ErrorCode; readonly message: string; readonly isRunning?: true };
 
-export interface DetachOptions {
+interface DetachOptions {
   /** Program and arguments of the supervisor. */
   readonly command: readonly string[];
   /** File name of its log, in the supervisor directory. */
@@ -24,8 +26,26 @@ export interface DetachOptions {
   readonly onWarning: (message: string) => void;
 }
 
+interface KeeperStart {
+  /** The value of `--dir`. */
+  readonly dir: string | undefined;
+  readonly flags?: readonly string[];
+  warn(text: string): void;
+}
+
+/** Runs `up --foreground` with `flags` in a detached process. */
+export function detachKeeper(
+  folder: SwarmFolder,
+  { dir, flags = [], warn }: KeeperStart,
+): Promise<ClusterStatus | undefined> {
+  const isStandby = flags.includes('--standby');
+  const location = dir === undefined ? [] : ['--dir', dir];
+  const command = [...RAFT_MANAGER, 'up', '--foreground', ...(isStandby ? [] : ['--founded']), ...flags, ...location];
+  return detachSupervisor(folder, { command, logName: isStandby ? 'standby.log' : 'supervisor.log', onWarning: warn });
+}
+
 /** Starts a supervisor in a detached process, and waits until it reports a coordinator or is standing by. */
-export async function detachSupervisor(
+async function detachSupervisor(
   folder: SwarmFolder,
   { command, logName, onWarning }: DetachOptions,
 ): Promise<ClusterStatus | undefined> {
@@ -50,8 +70,9 @@ export async function detachSupervisor(
       resolve({ type: 'failed', code: 'STOPPED', message });
     });
   });
-  if (report.type === 'failed') throw new SwarmError(report.code, report.message);
+  if (report.type === 'failed' && report.isRunning !== true) throw new SwarmError(report.code, report.message);
   child.disconnect();
   child.unref();
+  if (report.type === 'failed') throw new SwarmError(report.code, report.message);
   return report.clusterStatus;
 }

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import type { ClusterStatus } from '../client/status.ts';
+import { isSecured } from '../data-dir/security-folder.ts';
 import type { Keeper } from './keeper.ts';
 
 const READY_TIMEOUT_MS = 60_000;
@@ -22,7 +23,7 @@ export interface WaitOptions {
 /**
  * Waits for the first coordinator. Returns undefined if `stop` is aborted first.
  *
- * @throws SwarmError DISK_FULL; NO_QUORUM after 60 s.
+ * @throws SwarmError DISK_FULL; NO_QUORUM after 60 s, with `details.needsOtherMachines` if their voters are down.
  */
 export async function waitForLeader(
   keeper: Pick<Keeper, 'learners' | 'shortage'>,
@@ -47,10 +48,19 @@ export async function waitForLeader(
     }
     await delay(POLL_MS);
   }
-  throw new SwarmError(
-    'NO_QUORUM',
-    `no coordinator was elected within ${READY_TIMEOUT_MS / 1_000} s; see the node.log files in ${folder.root}/nodes`,
-  );
+  throw noCoordinator(folder, await fetchStatus());
+}
+
+/** After a power failure the machines start one by one, and each must stay up for the next. */
+function noCoordinator(folder: SwarmFolder, { nodes }: ClusterStatus): SwarmError {
+  const problem = `no coordinator was elected within ${READY_TIMEOUT_MS / 1_000} s`;
+  const needsOtherMachines =
+    isSecured(folder) && nodes.some(({ agent, role, voter }) => voter && role === 'down' && agent === null);
+  if (!needsOtherMachines) {
+    return new SwarmError('NO_QUORUM', `${problem}; see the node.log files in ${folder.root}/nodes`);
+  }
+  const message = `${problem}; the instances keep running, and connect when the other machines are up`;
+  return new SwarmError('NO_QUORUM', message, { needsOtherMachines });
 }
 
 /** After `deadline`, the swarm is reported without the learners that are still missing. */

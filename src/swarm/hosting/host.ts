@@ -104,10 +104,11 @@ export class Host {
     await Promise.all([this.#crew?.launched?.supervisor.drain(), this.#swarm?.supervisor.drain()]);
   }
 
-  /** Removes the crew, and stops the swarm if this host supervises it. */
-  async stop(): Promise<void> {
+  /** Removes the crew, and stops the swarm if this host supervises it. `whileUp` runs in between, unless it was halted. */
+  async stop(whileUp?: () => Promise<void>): Promise<void> {
     await this.#crew?.launched?.stop();
     if (this.#crew !== undefined && !this.#isHalted) await this.#remove(this.#crew.folder);
+    if (!this.#isHalted) await whileUp?.().catch(ifSwarmError);
     clearInterval(this.#poll);
     await this.#takingOver;
     await this.#swarm?.stop();

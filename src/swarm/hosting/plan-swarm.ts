@@ -151,7 +151,10 @@ export function parseAdvertised(text: string): { readonly host: string; readonly
  *
  * @throws SwarmError BAD_INPUT
  */
-function advertisedAt(at: number, { text, instances }: { readonly text: string; readonly instances: number }): string {
+export function advertisedAt(
+  at: number,
+  { text, instances }: { readonly text: string; readonly instances: number },
+): string {
   const { host, port } = parseAdvertised(text);
   if (port === undefined) return host;
   if (port + instances - 1 <= LAST_PORT) return `${host}:${port + at}`;

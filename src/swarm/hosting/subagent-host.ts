@@ -26,7 +26,7 @@ import {
 import { findSwarm } from '../data-dir/discovery.ts';
 import { adoptIdentity, memberIdOf } from '../data-dir/identity.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
-import { prepareJoinedFolder } from '../members/joined-folder.ts';
+import { addressBeside, prepareJoinedFolder } from '../members/joined-folder.ts';
 import { removeMembers } from '../members/membership.ts';
 
 /** The part of a running instance that its host uses. */
@@ -295,7 +295,8 @@ export function prepareLearner(
   definition: AgentDefinition,
 ): Promise<SwarmFolder> {
   const place = { ...project, joined: session.nodes };
-  return prepareJoinedFolder({ name, seeds: [], voter: false, requireHooks: false, definition, project: place });
+  const plan = { name, seeds: [], voter: false, requireHooks: false, ...addressBeside(findSwarm(project)) };
+  return prepareJoinedFolder({ ...plan, definition, project: place });
 }
 
 /** For a node of a Claude Code session, whose process does nothing when its role changes. */

@@ -201,7 +201,7 @@ export async function replaceSwarm(
 }
 
 /** Moves folders to a new one in the state folder, where no command looks for a swarm. Returns that. */
-async function putAside(state: string, paths: readonly string[]): Promise<string> {
+export async function putAside(state: string, paths: readonly string[]): Promise<string> {
   const numbers = readdirSync(state).map((name) => Number(KEEP.exec(name)?.[1] ?? 0));
   const kept = join(state, `before-recovery-${Math.max(0, ...numbers) + 1}`);
   mkdirSync(kept, { mode: 0o700 });

@@ -4,6 +4,7 @@ import { type AgentDefinition, electionTraits } from '../../agents/definition.ts
 import { hasCode, ifCode, messageOf, orElse, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { DEFAULT_LEASE_MS, MAX_HELLO_BYTES } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
 import { rmSync } from '../../shell/files.ts';
 import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { getJson } from '../../transport/client-http.ts';
@@ -67,6 +68,13 @@ export async function prepareJoinedFolder(options: JoinedFolderOptions): Promise
     await foundJoinedFolder(folder.root, options);
   }
   return folder;
+}
+
+/** Where a further instance of this machine must listen, so that a coordinator on another machine can reach it. */
+export function addressBeside(swarm: SwarmFolder): Pick<JoinPlan, 'advertised' | 'listen'> {
+  const { host, nodes } = loadRoster(swarm);
+  if (host === undefined) return {};
+  return { listen: { host, port: 0 }, ...present({ advertised: nodes[0]?.advertised?.replace(/:\d+$/, '') }) };
 }
 
 /** Where an instance that joins lies. */

@@ -73,19 +73,19 @@ interface Admission extends StartedInstance, PendingAdmission {
 }
 
 /**
- * Brings a started instance into its swarm: one with a new id becomes a member; another one announces its URL. The
- * first members of a swarm find each other in their folder.
+ * Brings a started instance into its swarm: one with a new id becomes a member; another one announces its URL.
+ * `isFoundLocally`: all voters are in its folder, and read its URL there.
  */
 export function enterSwarm(
   instance: StartedInstance | (StartedInstance & PendingAdmission),
-  { isFounder, onTrouble }: { readonly isFounder: boolean; onTrouble(error: unknown): void },
+  { isFoundLocally, onTrouble }: { readonly isFoundLocally: boolean; onTrouble(error: unknown): void },
 ): { readonly entered: Promise<void>; abandon(): void } {
   const leaving = new AbortController();
   const { signal } = leaving;
   const admission = { ...instance, signal, onRefused: onTrouble };
   const enter = async (): Promise<void> => {
     if ('former' in admission) await admitMember(admission);
-    else if (!isFounder) await announceMember(admission);
+    else if (!isFoundLocally) await announceMember(admission);
   };
   const entered = enter();
   entered.catch((error: unknown) => {

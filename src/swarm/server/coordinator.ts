@@ -6,6 +6,8 @@ import type { TaskCommand } from '../../tasks/commands/command.ts';
 import { LATEST_LEVEL, USAGE_LEVEL } from '../../tasks/commands/level.ts';
 import type { TaskEvent } from '../../tasks/machine/change.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import type { RunRecord } from '../../tasks/run/run-record.ts';
+import { helps, hostLeaseMs } from '../../tasks/run/sharing.ts';
 import { RETRY_PAUSED_LEVEL } from '../../tasks/task/lifecycle.ts';
 import { ABANDONED } from '../../tasks/task/submission.ts';
 import { submissionOfGate, waitsForSubmission } from '../../tasks/task/submission-gate.ts';
@@ -223,6 +225,7 @@ export class Coordinator {
       yield { key: `session ${id}`, version: lastIndex, allowedMs: SESSION_IDLE_MS, command };
     }
     yield* this.#runsWithoutWorkers();
+    yield* this.#hostsOfSharedRuns();
     if (this.#submissions !== undefined) yield* this.#submissions.open();
     if (machine.level < RETRY_PAUSED_LEVEL) return;
     // The log has pauses after failures in the time of the worker that reported them, which may be hours ahead.
@@ -232,12 +235,22 @@ export class Coordinator {
     }
   }
 
-  /** Workers exit when the host of their run dies, so such a run is interrupted. */
+  *#hostsOfSharedRuns(): Generator<Watched & { readonly command: TaskCommand }> {
+    for (const { fence, id, phase, plan, renewedAt } of this.#options.machine.runs.values()) {
+      if (renewedAt === undefined || (phase !== 'running' && phase !== 'landing')) continue;
+      const command = { kind: 'expire-run', runId: id, fence, renewedAt } as const;
+      yield { key: `host ${id}`, version: renewedAt, allowedMs: hostLeaseMs(plan), command };
+    }
+  }
+
+  /** Workers exit when the host of their run dies, so such a run is interrupted unless members help it. */
   *#runsWithoutWorkers(): Generator<Watched & { readonly command: TaskCommand }> {
     const { instances, runs } = this.#options.machine;
-    const staffed = new Set([...instances.values()].map(({ runKey }) => runKey));
-    for (const { fence, id, key, phase } of runs.values()) {
-      if (phase !== 'running' || staffed.has(key)) continue;
+    const isStaffed = (run: RunRecord): boolean =>
+      [...instances.values()].some((one) => one.runKey === run.key || (one.capacity > 0 && helps(one, run)));
+    for (const run of runs.values()) {
+      const { fence, id, phase } = run;
+      if (phase !== 'running' || isStaffed(run)) continue;
       const command = { kind: 'stop-run', runId: id, fence } as const;
       yield { key: `run ${id}`, version: fence, allowedMs: RUN_WITHOUT_WORKERS_MS, command };
     }

@@ -136,8 +136,10 @@ export function overviewOf(machine: TaskMachine, now: number): Overview {
   return {
     paused: machine.paused ?? null,
     counts: { ...machine.counts },
-    instances: [...machine.instances.values()].map(({ id, agent, capabilities, capacity, runKey }) => {
-      return { id, agent, capabilities, capacity, busy: machine.loadOf(id), ...present({ runKey }) };
+    instances: [...machine.instances.values()].map((instance) => {
+      const { agent, capabilities, capacity, declined, id, isJoined, runKey } = instance;
+      const role = present({ runKey, machine: instance.machine, isJoined, declined });
+      return { id, agent, capabilities, capacity, busy: machine.loadOf(id), ...role };
     }),
     usage: machine.usage,
     usageWithoutRuns: machine.usageWithoutRuns,

@@ -5,8 +5,10 @@ import { DEFAULT_AGENT, WORKTREE_AGENT } from '../../agents/places.ts';
 import type { AttemptOptions } from '../../attempt/worker/attempt-options.ts';
 import type { Executor } from '../../executors/port.ts';
 import { decideHooks } from '../../executors/trust/hook-policy.ts';
+import { machineName } from '../../shell/machine-name.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '../../tasks/task/task.ts';
+import { isJoined } from '../data-dir/discovery.ts';
 import type { Roster, RosterNode } from '../data-dir/roster.ts';
 
 interface InstanceSettings {
@@ -32,7 +34,11 @@ export async function agentsOf(
 }
 
 /** What the worker of an instance registers with. */
-export function workerSettings({ capabilities, name }: AgentDefinition, executor: Executor) {
+export function workerSettings(
+  { capabilities, name }: AgentDefinition,
+  executor: Executor,
+  roster: Pick<Roster, 'beside' | 'seeds'> = {},
+) {
   const acceptsPrompts = executor.refuse({ id: name, prompt: 'anything' }) === undefined;
   return {
     agent: name,
@@ -40,6 +46,8 @@ export function workerSettings({ capabilities, name }: AgentDefinition, executor
     // Each machine has a login of its own.
     account: executor.account === undefined ? undefined : `${executor.account}@${hostname()}`,
     steering: executor.steering,
+    machineName: machineName(),
+    isJoined: isJoined(roster) ? (true as const) : undefined,
   };
 }
 

@@ -94,12 +94,18 @@ function tryLink(source: string, target: string): boolean {
   return orElse(link, ifCode('EXDEV', 'EPERM', 'EMLINK', 'ENOTSUP', 'EACCES')) === true;
 }
 
-/** A task that gets a new worktree gets a new archive, `TASK=2`, so that no earlier file is replaced. */
 async function openArchive(record: string): Promise<string> {
-  const run = runFolderOf(record);
   const known = (await readRecord(record))?.archive;
-  await mkdir(join(run, known ?? ''), { recursive: true, mode: 0o700 });
-  if (known !== undefined) return join(run, known);
+  const archive = known === undefined ? await createArchive(record) : join(runFolderOf(record), known);
+  if (known === undefined) await changeRecord(record, { archive: basename(archive) });
+  else await mkdir(archive, { recursive: true, mode: 0o700 });
+  return archive;
+}
+
+/** Returns a new, empty archive for the task of `record`: `TASK`, then `TASK=2`, so that no earlier file is replaced. */
+export async function createArchive(record: string): Promise<string> {
+  const run = runFolderOf(record);
+  await mkdir(run, { recursive: true, mode: 0o700 });
   for (let number = 1; ; number += 1) {
     const archive = number === 1 ? basename(record) : `${basename(record)}=${number}`;
     try {
@@ -108,7 +114,6 @@ async function openArchive(record: string): Promise<string> {
       if (isCode(error, 'EEXIST')) continue;
       throw error;
     }
-    await changeRecord(record, { archive });
     return join(run, archive);
   }
 }

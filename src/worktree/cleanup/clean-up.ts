@@ -8,6 +8,7 @@ import { rm } from '../../shell/files.ts';
 import { runProgram } from '../../shell/program.ts';
 import { holderOf } from '../../storage/folder-lock.ts';
 import { uncommittedWork } from '../commit/provenance.ts';
+import { savePatch } from '../diff/task-work.ts';
 import { discardIsolation } from '../isolation/directory.ts';
 import { grantWorktreeAccess } from '../open/access.ts';
 import { isMergeCheckout } from '../open/merge-checkout.ts';
@@ -19,7 +20,7 @@ import { poolOf, removeSpares, runsWithSpares, STOP_WAIT_MS } from '../spares/po
 import { endAbandonedDaemons, endDaemons } from '../steps/daemons.ts';
 import { taskOf } from '../task-start.ts';
 import { MERGE_FOLDER, stateOf, type TaskWorktree } from '../worktree.ts';
-import { archiveWork, pruneArchives, type TaskArchive } from './archive.ts';
+import { archiveWork, createArchive, pruneArchives, type TaskArchive } from './archive.ts';
 import { isUndeletable } from './remove-all.ts';
 import { removeCheckout } from './remove-checkout.ts';
 import { deleteRefs, foreignBranches, isPrivate, type Refs, readRunRefs } from './run-refs.ts';
@@ -31,6 +32,7 @@ import {
   inspectFolder,
   judgeTips,
   type TaskTip,
+  UNCOMMITTED,
 } from './task-state.ts';
 
 /** Worktree and branch of a task, or of the result of a run. */
@@ -148,6 +150,8 @@ export interface CleanOptions {
   readonly active?: ReadonlySet<string>;
   /** Branches of tasks that may continue. Their agents' ignored files stay in place for the next attempt. */
   readonly resumable?: ReadonlySet<string>;
+  /** Branches of tasks that another machine may have completed. What an earlier attempt has left is archived as a patch. */
+  readonly superseded?: ReadonlySet<string>;
 }
 
 export interface Cleaned {
@@ -180,6 +184,7 @@ export interface KeptRun {
  */
 export async function cleanWorktrees(repository: string, options: CleanOptions = {}): Promise<Cleaned> {
   const { active = new Set(), force = false, resumable = new Set(), run: only, unfinished = new Set() } = options;
+  const { superseded = new Set() } = options;
   if (force && only === undefined) {
     throw new SwarmError('BAD_INPUT', '--force discards unmerged work and requires a run: --run RUN --force');
   }
@@ -200,7 +205,7 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
     if (!isSelected(run)) continue;
     const entries = await describeRun(repository, leftovers, options.landed);
     const isUnfinished = unfinished.has(run);
-    all.push(await cleanRun(repository, { active, entries, force, refs, resumable, run, isUnfinished }));
+    all.push(await cleanRun(repository, { active, entries, force, refs, resumable, run, isUnfinished, superseded }));
   }
   await pruneArchives(repository);
   return {
@@ -221,6 +226,7 @@ interface RunToClean {
   readonly isUnfinished: boolean;
   readonly active: ReadonlySet<string>;
   readonly resumable: ReadonlySet<string>;
+  readonly superseded: ReadonlySet<string>;
 }
 
 async function cleanRun(repository: string, options: RunToClean): Promise<CleanedRun> {
@@ -228,9 +234,12 @@ async function cleanRun(repository: string, options: RunToClean): Promise<Cleane
   const removed: WorktreeEntry[] = [];
   const kept: Cleaned['kept'][number][] = [];
   const archived: Cleaned['archived'][number][] = [];
+  const isUnlanded = !force && entries.some(({ state, task }) => task === null && isAtRisk(state));
   for (const found of entries) {
     const { record: _, risk: _risk, ...entry } = found;
-    const { archive, holder = entry.usedBy, reason } = await removeOne(repository, found, options);
+    // A branch that stays needs no archive.
+    const superseded = found.path === null && (isUnfinished || isUnlanded) ? new Set<string>() : options.superseded;
+    const { archive, holder = entry.usedBy, reason } = await removeOne(repository, found, { ...options, superseded });
     if (archive !== undefined) archived.push({ run, ...archive });
     if (reason !== undefined) kept.push({ ...entry, usedBy: holder, reason });
     else if (entry.usedAt !== null) removed.push(entry);
@@ -243,7 +252,7 @@ async function cleanRun(repository: string, options: RunToClean): Promise<Cleane
     keptRuns: [{ run, reason }],
   });
   if (isUnfinished) return keep('unfinished');
-  if (!force && entries.some(({ state, task }) => task === null && isAtRisk(state))) return keep('not-landed');
+  if (isUnlanded) return keep('not-landed');
   if (kept.length > 0) return keep('has-work');
   return { removed, kept, archived, branches: await removeRun(repository, options), keptRuns: [] };
 }
@@ -257,13 +266,15 @@ interface Removal {
 }
 
 /** Removes the folder of one entry. */
-async function removeOne(repository: string, found: Found, { active, force, resumable }: RunToClean): Promise<Removal> {
+async function removeOne(repository: string, found: Found, options: RunToClean): Promise<Removal> {
+  const { active, force, resumable } = options;
   const { branch, path, record, risk, state, task, usedBy } = found;
   if (usedBy !== null) return { reason: `it is in use by process ${usedBy}` };
   if (active.has(branch)) return { reason: 'its task is claimed' };
   if ((await readRecord(record))?.claim !== undefined) await endDaemons({ record });
   // The folder for merges has no work of its own.
-  if (isAtRisk(state) && task !== null && !force) return { reason: risk ?? UNMERGED };
+  const isKept = isAtRisk(state) && task !== null && !force;
+  if (isKept && !(await archiveIfSuperseded(repository, found, options))) return { reason: risk ?? UNMERGED };
   if (!existsSync(recordFile(record))) return {};
   if (!force && path !== null && resumable.has(branch) && (await uncommittedWork({ path, record })).length > 0) {
     return { reason: 'its task is unfinished and has ignored files' };
@@ -275,6 +286,23 @@ async function removeOne(repository: string, found: Found, { active, force, resu
     return await removeFolder(repository, record);
   } finally {
     release();
+  }
+}
+
+/** False if the work must stay: it is not superseded, a patch cannot hold it, or the patch cannot be written. */
+async function archiveIfSuperseded(
+  repository: string,
+  found: Found,
+  { refs, superseded }: RunToClean,
+): Promise<boolean> {
+  const { branch, record, risk, run, task } = found;
+  if (task === null || !superseded.has(branch) || (risk !== undefined && risk !== UNCOMMITTED.risk)) return false;
+  const attempt = { id: task, commit: refs.get(`refs/heads/${branch}`) ?? null, worktree: { run } };
+  try {
+    return await savePatch(attempt, repository, join(await createArchive(record), 'superseded.patch'));
+  } catch (error) {
+    if (!(error instanceof SwarmError || isSystemError(error))) throw error;
+    return false;
   }
 }
 

@@ -41,7 +41,7 @@ export type FolderWork =
   | { readonly risk: string }
   | { readonly head: string | undefined; readonly ignored: readonly string[] };
 
-const UNCOMMITTED = { risk: 'it has uncommitted changes; run "git status" there to list them' };
+export const UNCOMMITTED = { risk: 'it has uncommitted changes; run "git status" there to list them' };
 /** A line of `git status --porcelain=v2`, except for a submodule whose HEAD is merely not the recorded one. */
 const CHANGE = /^(?!1 \.M S)[^#\n]/m;
 

@@ -1,11 +1,25 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { commitOf, gitAt, gitIn, type RunPlace, refName, type Worktree } from '../../git/place.ts';
-import { cp, makeTemporaryFolder, rm } from '../../shell/files.ts';
+import { dirname, join } from 'node:path';
+import {
+  type AbortOptions,
+  commitOf,
+  gitAt,
+  gitIn,
+  isAncestor,
+  type RunPlace,
+  refName,
+  resultTip,
+  type Worktree,
+} from '../../git/place.ts';
+import { ifSwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { cp, makeTemporaryFolder, rm, syncFolder, withFile } from '../../shell/files.ts';
 import { gitFolderOf } from '../../shell/git.ts';
+import { otherMachine } from '../../shell/machine-name.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import { newFiles } from '../commit/stage.ts';
 import { isRegistered, readRecord, recordFolder } from '../record.ts';
+import { fetchCommits, fetchResult } from '../result/result-branch.ts';
 import { findStart } from '../task-start.ts';
 
 /** A task whose work is looked at. `worktree` is null if it works in the folder that all share. */
@@ -13,7 +27,9 @@ export interface LookedAtTask {
   readonly id: string;
   /** Of its latest ended attempt. */
   readonly commit: string | null;
-  readonly worktree: { readonly run: string; readonly base?: string } | null;
+  /** That of its latest attempt. */
+  readonly machine?: string;
+  readonly worktree: { readonly run: string; readonly base?: string; readonly remote?: string } | null;
 }
 
 /** Where the work of a task in a worktree can be seen. */
@@ -29,15 +45,36 @@ export interface ShownWork {
 /** Undefined for a task that works in the folder that all share. */
 export async function findWork(task: LookedAtTask, repository: string | undefined): Promise<ShownWork | undefined> {
   const { commit } = task;
-  const place = placeOf(task, repository);
+  const place = await placeOf(task, repository);
   if (place === undefined) return undefined;
-  const folder = (await worktreeOf(place, task.id))?.path ?? null;
+  const folder = (await currentWorktree(place, task))?.path ?? null;
   const isHere = commit !== null && (await commitOf(place, commit)) !== undefined;
   return { repository: place.repository, folder, commit, start: isHere ? await startOf(place, task, commit) : null };
 }
 
-function placeOf({ worktree }: LookedAtTask, repository: string | undefined): RunPlace | undefined {
-  return worktree === null || repository === undefined ? undefined : { repository, root: '', run: worktree.run };
+/** Looking at a task must not hang on a remote that does not answer. */
+const FETCH_TIMEOUT_MS: Millis = 30_000;
+
+/** Fetches the commit of a task that shares its branch, and the result that it is compared with, if this clone lacks them. */
+async function placeOf({ commit, worktree }: LookedAtTask, repository?: string): Promise<RunPlace | undefined> {
+  if (worktree === null || repository === undefined) return undefined;
+  const { remote, run } = worktree;
+  const place = { repository, root: '', run };
+  if (remote === undefined || commit === null || (await isAncestor(place, commit, (await resultTip(place)) ?? 'HEAD')))
+    return place;
+  const options = { remote, signal: AbortSignal.timeout(FETCH_TIMEOUT_MS) };
+  try {
+    await fetchCommits(place, [commit], options);
+    return { ...place, head: await fetchResult(place, options) };
+  } catch (error) {
+    return options.signal.aborted ? place : (ifSwarmError(error) ?? place);
+  }
+}
+
+/** A worktree here is that of an earlier attempt if the task has moved to another machine. */
+function currentWorktree(place: RunPlace, { id, machine, worktree }: LookedAtTask): ReturnType<typeof worktreeOf> {
+  const hasMoved = worktree?.remote !== undefined && otherMachine(machine) !== undefined;
+  return hasMoved ? Promise.resolve(undefined) : worktreeOf(place, id);
 }
 
 async function startOf(place: RunPlace, { id, worktree }: LookedAtTask, commit: string): Promise<string> {
@@ -71,24 +108,46 @@ export interface Patch {
 
 /**
  * What the task has changed so far: in its worktree while there is one, also what is not committed; afterwards in its commit.
- * Undefined if neither is on this machine.
+ * Undefined if neither is on this machine or in the task's remote.
  */
-export async function readPatch(
+export function readPatch(
   task: LookedAtTask,
   repository: string | undefined,
   signal?: AbortSignal,
 ): Promise<Patch | undefined> {
-  const place = placeOf(task, repository);
+  return diffOf(task, repository, { args: PATCH, signal });
+}
+
+/** Writes the changes of `readPatch` durably to `file`, with binary files, for `git apply`. False if there are none here. */
+export async function savePatch(task: LookedAtTask, repository: string, file: string): Promise<boolean> {
+  if ((await diffOf(task, repository, { args: [...PATCH, '--binary', `--output=${file}`] })) === undefined)
+    return false;
+  await withFile(file, 'r', (written) => written.sync());
+  await syncFolder(dirname(file));
+  return true;
+}
+
+interface DiffOptions extends AbortOptions {
+  readonly args: readonly string[];
+}
+
+async function diffOf(
+  task: LookedAtTask,
+  repository: string | undefined,
+  options: DiffOptions,
+): Promise<Patch | undefined> {
+  const { args, signal } = options;
+  const place = await placeOf(task, repository);
   if (place === undefined) return undefined;
-  const worktree = await worktreeOf(place, task.id);
+  const worktree = await currentWorktree(place, task);
   if (worktree !== undefined) {
     const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
-    return patchIn(worktree, await startOf(place, task, tip), signal);
+    return patchIn(worktree, await startOf(place, task, tip), options);
   }
   const { commit } = task;
   if (commit === null || (await commitOf(place, commit)) === undefined) return undefined;
   const base = await startOf(place, task, commit);
-  const { stdout } = await gitAt(place, [...PATCH, base, commit], { settings: SETTINGS, signal });
+  const { stdout } = await gitAt(place, [...args, base, commit], { settings: SETTINGS, signal });
   return { base, text: stdout };
 }
 
@@ -96,7 +155,7 @@ export async function readPatch(
 async function patchIn(
   worktree: Pick<Worktree, 'path' | 'record'>,
   base: string,
-  signal: AbortSignal | undefined,
+  { args, signal }: DiffOptions,
 ): Promise<Patch> {
   const folder = await makeTemporaryFolder();
   try {
@@ -107,7 +166,7 @@ async function patchIn(
     const input = (await newFiles(worktree, signal)).map((path) => `100644 ${empty}\t${path}\0`).join('');
     await gitIn(worktree, ['update-index', '-z', '--index-info'], { ...run, input });
     // Looking for changes inside a submodule would run the filters that an agent has configured there.
-    return { base, text: (await gitIn(worktree, [...PATCH, '--ignore-submodules=dirty', base], run)).stdout };
+    return { base, text: (await gitIn(worktree, [...args, '--ignore-submodules=dirty', base], run)).stdout };
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

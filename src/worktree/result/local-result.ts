@@ -1,14 +1,14 @@
 /** The local result branch of a clone, while other clones merge into the remote's. */
 
 import { operationOn } from '../../git/operation.ts';
-import { gitAt, isMergedInto, type RunPlace, resultBranch } from '../../git/place.ts';
+import { gitAt, isInAny, isMergedInto, type RunPlace, resultBranch } from '../../git/place.ts';
 import { readRefs, updateRefs } from '../../git/refs.ts';
 import type { RemoteOptions } from '../../git/remote-refs.ts';
 import { externalError } from '../../protocol/errors.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { hasLanded } from './landed.ts';
 import { readOrigin } from './later-base.ts';
-import { fetchResult, refsOf } from './result-branch.ts';
+import { fetchCommits, fetchResult, refsOf } from './result-branch.ts';
 
 /** The command that merges a result into the user's branch. With a remote it bypasses the local branch, which can lag. */
 export function resultMergeCommand({
@@ -56,6 +56,29 @@ export async function updateLocalResult(
   // The other instances of this clone do the same.
   if (await containsAll(place, result, [to])) return undefined;
   throw externalError('contention', `cannot update ${result}: another process has moved it`);
+}
+
+/**
+ * Points the local result branch at `head`, the result according to the log. It stays if it has followed `head` before, if the
+ * user works on it, or if it has other commits. It is not created if a branch of the user has `head`.
+ *
+ * @throws SwarmError BAD_INPUT if the remote lacks the commit; transient if it is unreachable.
+ */
+export async function adoptResult(
+  place: RunPlace,
+  { base, head, ...options }: RemoteOptions & { readonly base: string; readonly head: string },
+): Promise<void> {
+  const { behind, pin, result } = refsOf(place);
+  await fetchCommits(place, [head], options);
+  const refs = await readRefs(place, [result, pin], options);
+  const [from, pinned] = [refs.get(result)?.commit, refs.get(pin)?.commit];
+  if (pinned === head || ((from ?? pinned) === undefined && (await hasLanded(place, head)))) return;
+  const isUnused = refs.get(result)?.checkout === undefined && (await operationOn(place, result)) === undefined;
+  // Landing may have replaced the result with a copy, which contains neither the base nor an earlier head.
+  const known = [base, head, ...(pinned === undefined ? [] : [pinned])];
+  const mayMove = isUnused && (from === undefined || (await isInAny(place, from, known)));
+  const branch = mayMove ? { ref: result, from: from ?? null, to: head } : { ref: behind, to: head };
+  await updateRefs(place, [branch, { ref: pin, from: pinned ?? null, to: head }], options);
 }
 
 async function containsAll(place: RunPlace, tip: string, commits: readonly string[]): Promise<boolean> {

@@ -25,15 +25,22 @@ const MAX_ATTEMPTS = 5;
 /**
  * Fetches the result and task branches of a run into their remote-tracking branches, and creates the local branches that
  * are missing. Never moves a local branch. A task that ran on another machine resumes here from its last commit.
+ * `only`: the one branch to fetch.
  *
  * @throws SwarmError BAD_INPUT, which is transient if the remote is unreachable or a ref is locked.
  */
-export async function fetchRun(place: RunPlace, remote: string, { signal }: AbortOptions = {}): Promise<void> {
+export async function fetchRun(
+  place: RunPlace,
+  remote: string,
+  { only, signal }: AbortOptions & { readonly only?: string | undefined } = {},
+): Promise<void> {
   const here = branchPrefix(place.run);
+  const isWanted = (ref: string): boolean =>
+    only === undefined ? ref === `${here}result` || ref.startsWith(`${here}task/`) : ref === `refs/heads/${only}`;
   const copyOf = (ref: string): string => `refs/remotes/${remote}/${ref.slice('refs/heads/'.length)}`;
   for (let attempt = 1; ; attempt += 1) {
     const listed = await listRemote(place, `${here}*`, { remote, signal });
-    const branches = [...listed].filter(([ref]) => ref === `${here}result` || ref.startsWith(`${here}task/`));
+    const branches = [...listed].filter(([ref]) => isWanted(ref));
     const local = await readRefs(place, [here, copyOf(here)], { signal });
     const changed = branches.filter(([ref, to]) => local.get(copyOf(ref))?.commit !== to);
     const refs = changed.map(([ref]) => ref);

@@ -48,6 +48,8 @@ interface Plan {
   readonly level?: number;
   /** Each agent works on a machine of its own, with a clone of the repository. */
   readonly machines?: 'one' | 'several';
+  /** The tasks belong to the shared run `r1`, which all agents help. Needs level 7. */
+  readonly isShared?: true;
 }
 
 /** Workers with scripted agents that share a log, in a real repository. */
@@ -62,6 +64,7 @@ export class WorktreeSwarm {
   /** Of the workers. */
   readonly environment: Record<string, string>;
   readonly #runKey: string | undefined;
+  readonly #prefix: string;
   readonly #agentKeys: string;
   /** The Raft term that the workers see. */
   term = 1;
@@ -82,10 +85,12 @@ export class WorktreeSwarm {
     preHook,
     denied,
     goal,
+    isShared,
     ...steps
   }: Plan = {}) {
     this.#verifyJobs = verifyJobs;
     this.#runKey = goal && 'r1';
+    this.#prefix = goal || isShared ? 'r1/' : '';
     const hooks = preHook === undefined ? '' : `hooks:\n  pre: ${JSON.stringify(preHook)}\n`;
     this.#agentKeys = denied === undefined ? hooks : `${hooks}disallowedTools: ${denied}\n`;
     this.repository = TestRepository.withFiles(files);
@@ -95,14 +100,9 @@ export class WorktreeSwarm {
     if (machines === 'several') this.#makeRemote();
     this.log.at = Date.now();
     this.log.ok({ kind: 'raise-level', level });
-    if (goal)
-      this.log.ok({
-        kind: 'start-run',
-        key: 'r1',
-        name: 'r1',
-        taken: [],
-        plan: { settings: '{}', goal, sharesBudget: true },
-      });
+    const sharing = isShared && { host: 'alpha', helpers: 'all' };
+    const plan = { settings: '{}', sharesBudget: true, ...present({ goal, sharing }) };
+    if (this.#prefix !== '') this.log.ok({ kind: 'start-run', key: 'r1', name: 'r1', taken: [], plan });
     this.#spec = { run: 'r1', base, ...remote, ...steps };
     for (let agent = 1; agent <= agents; agent++) {
       const top = machines === 'one' || agent === 1 ? this.repository.top : this.#clone(agent);
@@ -130,7 +130,7 @@ export class WorktreeSwarm {
     for (const [id, script] of Object.entries(scripts)) this.scripts.set(id, script);
     for (const worker of this.#workers.values()) await worker.join();
     const tasks = Object.keys(scripts).map((id) =>
-      present({ id: this.#runKey ? `r1/${id}` : id, prompt: `do ${id}`, worktree: this.#spec, ...specs[id] }),
+      present({ id: this.#prefix + id, prompt: `do ${id}`, worktree: this.#spec, ...specs[id] }),
     );
     await this.execute(parseCommand({ kind: 'submit', key: `${this.log.index}`, tasks }));
     return this.settled();
@@ -197,6 +197,7 @@ export class WorktreeSwarm {
       capabilities: [PROMPT_WORK, WORKTREE_WORK],
       capacity: 1,
       runKey: this.#runKey,
+      machineName: `host-${instanceId}`,
     };
     return new Worker({
       ...options,

@@ -40,6 +40,14 @@ test.each([
   expect(() => check('', `${key}: ${loose}`)).not.toThrow();
 });
 
+test.each([
+  ['', 'remote: origin'],
+  ['remote: build', 'remote: origin'],
+])('with "%s", a model cannot send a run to other machines with %s', (project, chosen) => {
+  expect(() => check(project, chosen)).toThrow('only the user may set');
+  expect(() => check(chosen, chosen)).not.toThrow();
+});
+
 function checkGoal({ file = '', project = '', saved = '' }): void {
   const besides = { given: {}, otherwise: {}, project: parseProjectFile('p.yaml', project)?.keys ?? {} };
   checkGoalWithin(besides, planWith(`criteria: [A, B], ${file}`, besides).runGoal, planWith(saved).runGoal);

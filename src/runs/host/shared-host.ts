@@ -1,0 +1,55 @@
+/** What the host of a run does about the other machines of its swarm. */
+import { every, systemClock } from '../../node/clock.ts';
+import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
+import type { NodeId } from '../../protocol/ids.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { type ClientIdentity, withClient } from '../../swarm/client/client.ts';
+import type { TaskClient } from '../../swarm/client/run-view.ts';
+import { isSecured } from '../../swarm/data-dir/security-folder.ts';
+import type { RunFence } from '../../tasks/commands/command.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import { hostLeaseMs } from '../../tasks/run/sharing.ts';
+import type { RunStore } from '../land/run-store.ts';
+import type { RunFollower } from './follow.ts';
+
+const RENEWALS_PER_LEASE = 3;
+
+/**
+ * Shows that the host of a shared run is alive. Returns the function that ends it.
+ * A failed renewal is ignored: the host learns from the log if it was replaced.
+ */
+export function renewHostLease(client: TaskClient, held: RunFence, plan: { readonly leaseMs: number }): () => void {
+  const timeoutMs = hostLeaseMs(plan) / RENEWALS_PER_LEASE;
+  const renew = (): void => void client.execute({ kind: 'renew-run', ...held }, { timeoutMs }).catch(ifSwarmError);
+  return every(systemClock, timeoutMs, renew);
+}
+
+/** For a host that was cut off for so long that a user has resumed its run on another machine. */
+export function replacedError({ runId }: RunFence): SwarmError {
+  const message = `run ${runId} was resumed on another machine, which lands it; see "raft-manager runs show ${runId}"`;
+  return new SwarmError('ALREADY_RUNNING', message);
+}
+
+/** The store of a host that may be replaced, and must then record no result. */
+export function fencedStore(store: RunStore, { fence }: RunFence): RunStore {
+  const recordResult: RunStore['recordResult'] = async (result) => {
+    if ((await store.run()).fence === fence) await store.recordResult(result);
+  };
+  return { ...store, recordResult };
+}
+
+/** Only a shared run is stopped through the log; for others that means that their workers have gone. */
+export function isHaltedElsewhere(
+  { sharing, state }: RunJson,
+  follower: Pick<RunFollower, 'isStoppedByOther'>,
+): boolean {
+  return state === 'cancelled' || (sharing !== undefined && follower.isStoppedByOther);
+}
+
+/** As `forgetRunWorkers`, for a run that has ended. Does nothing in a swarm without TLS. */
+export async function forgetWorkers(folder: SwarmFolder, runKey: string, identity: ClientIdentity): Promise<void> {
+  if (!isSecured(folder)) return;
+  const { forgetRunWorkers } = await import('../../siblings/security-manager/run-workers.ts');
+  const asker = { folder, name: 'crew' as NodeId, version: identity.version };
+  await withClient({ ...identity, folder }, (client) => forgetRunWorkers(client, asker, runKey));
+}

@@ -1,0 +1,122 @@
+/** Decides which machines work for a run. */
+import { checkExecutor, createWorkforce, type Workforce } from '../../executors/registry.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { machineName } from '../../shell/machine-name.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import type { TaskClient } from '../../swarm/client/run-view.ts';
+import { joinedSwarmOf } from '../../swarm/data-dir/discovery.ts';
+import { executorOf, loadRoster, type Roster } from '../../swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import type { BootstrapOptions } from '../../swarm/hosting/bootstrap.ts';
+import type { Overview } from '../../swarm/port.ts';
+import type { TaskFile } from '../../task-file/admit.ts';
+import type { Sharing } from '../../tasks/run/sharing.ts';
+import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
+import { agentsByMachine } from '../../views/machines.ts';
+import type { RunContext } from '../context.ts';
+import { settledLevel } from '../unattended-keys.ts';
+import type { RunSettings } from './settings.ts';
+import { remoteOf, type WorktreeOptions } from './worktree-plan.ts';
+
+type Staffing = Pick<RunSettings, 'isEmbedded' | 'worktrees'>;
+
+/** A function cannot run on other machines, so its run only keeps its branches in the remote. */
+export function isShared({ isEmbedded, worktrees }: Staffing): boolean {
+  return worktrees?.remote !== undefined && !isEmbedded;
+}
+
+/**
+ * The swarm that this clone has joined, if the run is shared. Its host then starts no workers, because they would need
+ * certificates from the first machine, which may be lost.
+ */
+export function memberSwarmFor(project: ProjectFolder, settings: Staffing): SwarmFolder | undefined {
+  return isShared(settings) ? joinedSwarmOf(project) : undefined;
+}
+
+/** The workers that a run has on this machine. */
+export function workersHere(project: ProjectFolder, settings: RunSettings): Roster {
+  const swarm = memberSwarmFor(project, settings);
+  return swarm === undefined ? settings.roster : loadRoster(swarm);
+}
+
+/** @throws SwarmError BAD_INPUT if the executor of `workersHere` is not available. */
+export async function checkWorkersHere(
+  { environment, project }: Pick<RunContext, 'environment' | 'project'>,
+  settings: RunSettings,
+): Promise<Workforce> {
+  const roster = workersHere(project, settings);
+  const workforce = await createWorkforce(roster.nodes.map((node) => executorOf(roster, node)));
+  await checkExecutor(workforce, environment);
+  return workforce;
+}
+
+/** For a task without a worktree in a run that a joined machine is to host. @throws SwarmError BAD_INPUT */
+export function rejectSharedWorkspace(id: string): never {
+  const message = `task ${id} works in the checkout of its host, but a machine that has joined only takes tasks in worktrees; use the machine that created the swarm, or \`workspace: worktree\``;
+  throw new SwarmError('BAD_INPUT', message);
+}
+
+/**
+ * The options that describe the workers of a new shared run on a joined machine: its members. Undefined for other runs.
+ *
+ * @throws SwarmError BAD_INPUT if a task has no worktree.
+ */
+export function memberOptions(
+  file: TaskFile,
+  given: BootstrapOptions & WorktreeOptions,
+  { embedWorkers, project, warn }: RunContext,
+): Pick<BootstrapOptions, 'agents' | 'executor' | 'worker'> | undefined {
+  if (embedWorkers !== undefined || remoteOf(file, given) === undefined) return undefined;
+  if (given.agentFile !== undefined || given.requireHooks) {
+    warn('members on other machines use their own agent files and hooks, not those of --agent-file');
+  }
+  const swarm = joinedSwarmOf(project);
+  if (swarm === undefined) return undefined;
+  for (const { spec, steps } of file.origin.tasks) if (steps === undefined) rejectSharedWorkspace(spec.id);
+  if ((given.agents ?? given.executor ?? given.worker) !== undefined) {
+    warn('ignoring --agents, --executor and --worker: this machine works with the agents that have joined');
+  }
+  const roster = loadRoster(swarm);
+  return { worker: roster.nodes.map((node) => executorOf(roster, node)) };
+}
+
+interface Start {
+  readonly settings: RunSettings;
+  /** The host has no workers of its own. */
+  readonly isMember: boolean;
+  warn(text: string): void;
+}
+
+/**
+ * What the log must know to let members work for a run that starts. Tells the user who helps it, or stays idle.
+ *
+ * @throws SwarmError LEVEL_TOO_LOW if the run would have no workers.
+ */
+export async function chooseSharing(client: TaskClient, start: Start): Promise<Sharing | undefined> {
+  const { isMember, settings, warn } = start;
+  if (settings.worktrees === undefined || settings.isEmbedded) return undefined;
+  if (isShared(settings) && (await settledLevel(client)) < UNATTENDED_LEVEL) {
+    const cause = `other machines work for a run from log level ${UNATTENDED_LEVEL}; upgrade all members and let their running tasks end`;
+    if (isMember) throw new SwarmError('LEVEL_TOO_LOW', cause);
+    warn(`this run stays on this machine: ${cause}`);
+    return undefined;
+  }
+  const { instances } = await client.query({ kind: 'overview' });
+  const text = staffText(instances, start);
+  if (text !== undefined) warn(text);
+  return isShared(settings) ? { host: machineName(), helpers: isMember ? 'all' : 'joined' } : undefined;
+}
+
+function staffText(instances: Overview['instances'], { isMember, settings }: Start): string | undefined {
+  const members = instances.filter(
+    (one) => one.capacity !== 0 && one.runKey === undefined && (isMember || one.isJoined),
+  );
+  if (isShared(settings) && members.length > 0) return `members that work for this run: ${agentsByMachine(members)}`;
+  if (isShared(settings)) return 'no other machine is connected; add one with "raft-manager invite"';
+  return members.length === 0 ? undefined : idleText(agentsByMachine(members));
+}
+
+/** `members`: who would work for a shared run. */
+export function idleText(members: string): string {
+  return `this run stays on this machine, and members are idle (${members}); to use them, pass --remote NAME`;
+}

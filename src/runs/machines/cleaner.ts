@@ -1,0 +1,118 @@
+/** Removes what shared runs have left in the clone of a member. The host of a run can only clean its own. */
+import { join } from 'node:path';
+import type { AttemptOptions } from '../../attempt/worker/attempt-options.ts';
+import { resultPlaceOf } from '../../attempt/worker/queue-workspace.ts';
+import { pause } from '../../node/clock.ts';
+import { ifBadInput, isTransient } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { present } from '../../protocol/present.ts';
+import { stateAround } from '../../shell/user-folder.ts';
+import { clearRun, closeRun, hostOf, readRunOrder, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import type { InstancePlugin, PluginHost } from '../../swarm/server/instance-plugin.ts';
+import type { TaskEvent } from '../../tasks/machine/change.ts';
+import { hasEnded } from '../../tasks/run/run.ts';
+import type { RunRecord } from '../../tasks/run/run-record.ts';
+import { toJson } from '../../tasks/task/task.ts';
+import { cleanWorktrees, runsWithLeftovers } from '../../worktree/cleanup/clean-up.ts';
+import { removeRemoteBranches, supersededBranches } from '../../worktree/cleanup/remote-branches.ts';
+import { adoptResult } from '../../worktree/result/local-result.ts';
+
+const FIRST_PAUSE_MS: Millis = 500;
+const MAX_PAUSE_MS: Millis = 300_000;
+
+/** Cleans a run when it ends, again when it lands, and when the instance starts, since it may have been down by then. */
+export class SharedRunCleaner implements InstancePlugin {
+  readonly #host: PluginHost;
+  readonly #attempts: AttemptOptions;
+  readonly #stopping = new AbortController();
+  /** By run: the outcome for which its cleaning has started. */
+  readonly #seen = new Map<string, 'ended' | 'landed'>();
+  readonly #pending = new Set<string>();
+  #working: Promise<void> | undefined;
+  #wake = new AbortController();
+
+  constructor(host: PluginHost, attempts: AttemptOptions) {
+    this.#host = host;
+    this.#attempts = attempts;
+  }
+
+  start(): void {
+    this.onRestored();
+  }
+
+  onRestored(): void {
+    for (const runId of this.#host.machine.runs.keys()) this.#look(runId);
+  }
+
+  onApplied(_index: number, events: readonly TaskEvent[]): void {
+    for (const event of events) if (event.type === 'run') this.#look(event.runId);
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await this.#working;
+  }
+
+  #look(runId: string): void {
+    const run = this.#host.machine.runs.get(runId);
+    if (run === undefined) this.#seen.delete(runId);
+    if (run?.plan.sharing === undefined || !hasEnded(run.phase)) return;
+    const outcome = hasLanded(run) ? 'landed' : 'ended';
+    if (this.#seen.get(runId) === outcome) return;
+    this.#seen.set(runId, outcome);
+    this.#pending.add(runId);
+    this.#wake.abort();
+    this.#working ??= this.#work();
+  }
+
+  async #work(): Promise<void> {
+    const { clock, onTrouble } = this.#host;
+    const { signal } = this.#stopping;
+    for (let pauseMs = FIRST_PAUSE_MS; this.#pending.size > 0 && !signal.aborted; ) {
+      this.#wake = new AbortController();
+      await pause(clock, pauseMs, AbortSignal.any([signal, this.#wake.signal]));
+      pauseMs = this.#wake.signal.aborted ? FIRST_PAUSE_MS : Math.min(2 * pauseMs, MAX_PAUSE_MS);
+      for (const runId of [...this.#pending]) {
+        if (signal.aborted) break;
+        this.#pending.delete(runId);
+        const isDone = await this.#clean(runId).catch((error: unknown) => {
+          if (!signal.aborted) onTrouble(error);
+          return !isTransient(error);
+        });
+        if (!isDone) this.#pending.add(runId);
+      }
+    }
+    this.#working = undefined;
+  }
+
+  /** False if it must be repeated, because a process of this machine still uses the run. */
+  async #clean(runId: string): Promise<boolean> {
+    const { folder, machine } = this.#host;
+    const run = machine.runs.get(runId);
+    if (run === undefined) return true;
+    const directory = runFolderOf({ runs: join(stateAround(folder.root), 'runs') }, run.key);
+    if (hostOf(directory) !== undefined) return false;
+    // This machine has hosted the run, and another one has ended it.
+    const order = readRunOrder(directory);
+    if (order !== undefined) (order.keep === true ? closeRun : clearRun)(directory);
+    const tasks = machine.tasksOfRun(runId);
+    const head = machine.queues.get(runId)?.head;
+    const remote = tasks.find(({ spec }) => spec.worktree)?.spec.worktree?.remote;
+    const place = await resultPlaceOf(this.#attempts, runId).catch(ifBadInput);
+    const { base } = run.plan;
+    if (place === undefined || base === undefined || head === undefined || remote === undefined) return true;
+    if (!(await runsWithLeftovers(place.repository)).includes(runId)) return true;
+    await adoptResult(place, { base, head, remote, signal: this.#stopping.signal });
+    const landed = hasLanded(run) ? head : undefined;
+    if (landed !== undefined) await removeRemoteBranches(place, { head, remote });
+    const superseded = supersededBranches(tasks.map(toJson));
+    const { kept } = await cleanWorktrees(place.repository, { run: runId, superseded, ...present({ landed }) });
+    return kept.every(({ usedBy }) => usedBy === null);
+  }
+}
+
+/** The machine that landed it, or followed its pull request, has checked with git that the target contains the result. */
+function hasLanded({ follow, result }: RunRecord): boolean {
+  // The reason of a merged pull request names the branches that were kept.
+  return result?.into !== undefined || (follow?.status.state === 'merged' && follow.status.reason === '');
+}
