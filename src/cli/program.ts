@@ -87,6 +87,16 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     takes: '[options]',
     load: async () => (await import('./commands/down.ts')).defineDown,
   },
+  invite: {
+    summary: 'make the swarm reachable, and print the command that adds a machine',
+    takes: '[options]',
+    load: async () => (await import('./commands/machines.ts')).defineInvite,
+  },
+  join: {
+    summary: "check this machine, and add its agents to another machine's swarm",
+    takes: '[options] <url> <token>',
+    load: async () => (await import('./commands/machines.ts')).defineJoin,
+  },
   cost: {
     summary: 'show model costs by day, agent, model and task',
     takes: '[options]',

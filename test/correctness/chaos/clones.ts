@@ -1,17 +1,21 @@
 /** A swarm of three voters, each in its own network namespace and clone, and their remote on a fourth host. */
 import { spawn } from 'node:child_process';
-import { readlinkSync, symlinkSync } from 'node:fs';
+import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterStatus } from '../../../src/swarm/client/status.ts';
 import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { bare, describeTasks } from '../../support/merge-queue/invariants.ts';
-import { executorOf, installScripts, planWith } from '../../support/merge-queue/steps.ts';
-import { eventually, json, MAIN, ok, type Project } from '../../support/process/harness.ts';
+import { executorOf, installScripts, planWith, type Scripts } from '../../support/merge-queue/steps.ts';
+import { type Command, eventually, json, MAIN, ok, type Project } from '../../support/process/harness.ts';
 import { openRepositoryProject, type RepositoryProject } from '../../support/runs/repository-project.ts';
-import { attachHost, type Host, openHub } from './namespaces.ts';
+import { attachHost, type Host, namespaceOf, openHub } from './namespaces.ts';
 
-/** Its commands run in its namespace and clone, with its own state directory. */
-export interface Clone extends Project, Host {}
+/** Its commands run in its namespace and clone, with its own home and state directory. */
+export interface Clone extends Project, Host {
+  readonly cwd: string;
+  shell(script: string): Command;
+  git(...args: readonly string[]): string;
+}
 
 export interface Clones {
   readonly project: RepositoryProject;
@@ -24,33 +28,44 @@ export interface Clones {
 /** Nothing else listens in a new namespace. */
 const PORT = 7101;
 
-export async function startClones(): Promise<Clones> {
-  const project = openRepositoryProject();
+/** Three clones of a project, none of which runs anything yet. */
+export async function openClones(project: RepositoryProject, scripts: Scripts): Promise<Omit<Clones, 'submit'>> {
   const { folder, repository } = project;
-  const scripts = installScripts(project);
   const hub = await openHub(project);
   const path = join(folder, 'remote.git');
   repository.git('clone', '--quiet', '--bare', '.', path);
   symlinkSync(scripts['post-receive'], join(path, 'hooks/post-receive'));
-  const [program, ...enter] = hub.enter;
+  const [program, ...intoHub] = hub.enter;
   const daemon = ['git', 'daemon', '--export-all', '--enable=receive-pack', `--base-path=${folder}`, path];
-  spawn(program, [...enter, ...daemon], { env: project.env, stdio: 'ignore' });
+  spawn(program, [...intoHub, ...daemon], { env: project.env, stdio: 'ignore' });
 
   const open = async (name: string, number: number): Promise<Clone> => {
     const host = await attachHost(project, hub, number);
-    const cwd = join(folder, name);
+    const [cwd, home] = [join(folder, name), join(folder, `${name}.home`)];
+    mkdirSync(home);
     repository.git('clone', '--quiet', '-c', `user.name=${name}`, '-c', `user.email=${name}@example.com`, path, cwd);
     repository.in(cwd, 'remote', 'set-url', 'origin', `git://${hub.address}/remote.git`);
-    const state = `RAFT_MANAGER_DIR=${join(folder, `${name}.state`)}`;
-    const place = { cwd, program: [...host.enter, 'env', state, process.execPath, MAIN] } as const;
+    const variables = [`HOME=${home}`, `RAFT_MANAGER_DIR=${cwd}.state`, `RAFT_MANAGER_TRUST_DIR=${home}/trust`];
+    const enter = [...host.enter, 'env', ...variables] as const;
+    const place = { cwd, program: [...enter, process.execPath, MAIN] } as const;
     return {
       ...project,
       ...host,
+      cwd,
+      shell: (script) => project.start([script], { cwd, program: [...enter, 'bash', '-ec'] }),
+      git: (...args) => repository.in(cwd, ...args),
       start: (args) => project.start(args, place),
       run: (args) => project.run(args, place),
     };
   };
   const clones = await Promise.all([open('a', 11), open('b', 12), open('c', 13)]);
+  return { project, clones, remote: { ...hub, git: (...args) => repository.in(path, ...args) } };
+}
+
+export async function startClones(): Promise<Clones> {
+  const project = openRepositoryProject();
+  const scripts = installScripts(project);
+  const { clones, remote } = await openClones(project, scripts);
   const [first, ...others] = clones;
   const agent = project.write('writer.md', '---\nname: writer\ndescription: writes\n---\nYou write files.\n');
   await ok(first, ['security', 'init']);
@@ -76,7 +91,7 @@ export async function startClones(): Promise<Clones> {
   return {
     project,
     clones,
-    remote: { ...hub, git: (...args) => repository.in(path, ...args) },
+    remote,
     async submit() {
       await ok(first, ['task', 'add', '--file', project.plan(planWith(scripts)), '--remote', 'origin']);
     },
@@ -85,8 +100,7 @@ export async function startClones(): Promise<Clones> {
 
 /** The clone in which a process runs. */
 export function cloneOf({ clones }: Clones, pid: number): Clone {
-  const namespace = (of: number): string => readlinkSync(`/proc/${of}/ns/net`);
-  const clone = clones.find((one) => namespace(one.pid) === namespace(pid));
+  const clone = clones.find((one) => namespaceOf(one.pid) === namespaceOf(pid));
   if (clone === undefined) throw new Error(`process ${pid} runs in no clone`);
   return clone;
 }

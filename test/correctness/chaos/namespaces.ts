@@ -1,7 +1,10 @@
 /** Machines in separate network namespaces, on a bridge in a further one. None has a route to any other network. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { Project } from '../../support/process/harness.ts';
+import { readlinkSync } from 'node:fs';
+import { ifCode, orElse } from '../../../src/protocol/errors.ts';
+import { kill, type Project } from '../../support/process/harness.ts';
+import { listProcesses } from '../../support/processes.ts';
 
 export interface Host {
   readonly address: string;
@@ -14,7 +17,8 @@ export interface Host {
 /** Its processes end with the project. */
 async function openHost(project: Project, address: string, unshare: Host['enter']): Promise<Host> {
   const [program, ...args] = unshare;
-  const child = spawn(program, [...args, 'sh', '-c', 'ip link set lo up && echo && exec sleep infinity'], {
+  const script = `hostname host-${address.split('.').at(-1)} && ip link set lo up && echo && exec sleep infinity`;
+  const child = spawn(program, [...args, '--uts', 'sh', '-c', script], {
     env: project.env,
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -23,7 +27,11 @@ async function openHost(project: Project, address: string, unshare: Host['enter'
   if (exitCode !== null || pid === undefined) {
     throw new Error('cannot create a network namespace: install iproute2, and allow user namespaces');
   }
-  return { address, pid, enter: ['nsenter', '--user', '--net', '--preserve-credentials', '--target', `${pid}`] };
+  return {
+    address,
+    pid,
+    enter: ['nsenter', '--user', '--net', '--uts', '--preserve-credentials', '--target', `${pid}`],
+  };
 }
 
 function ip({ enter: [program, ...args] }: Host, ...commands: readonly string[]): void {
@@ -37,13 +45,28 @@ export async function openHub(project: Project): Promise<Host> {
   return hub;
 }
 
-/** `number`: from 2 to 254. */
+/** `number`: from 2 to 254. Its host name is `host-NUMBER`. */
 export async function attachHost(project: Project, hub: Host, number: number): Promise<Host> {
   const host = await openHost(project, `192.0.2.${number}`, [...hub.enter, 'unshare', '--net']);
   const port = `port${number}`;
   ip(hub, `link add name ${port} type veth peer name eth0 netns ${host.pid}`, `link set dev ${port} master hub up`);
   ip(host, `address add ${host.address}/24 dev eth0`, 'link set dev eth0 up');
   return host;
+}
+
+/** Kills all that runs there at once, as a power failure does. The host can be used again. */
+export function crash({ pid }: Host): void {
+  const namespace = namespaceOf(pid);
+  for (;;) {
+    const left = listProcesses().filter((one) => one.pid !== pid && namespaceOf(one.pid) === namespace);
+    if (left.length === 0) return;
+    for (const signal of ['SIGSTOP', 'SIGKILL'] as const) for (const one of left) kill(one.pid, signal);
+  }
+}
+
+/** Undefined for a process that has ended, or belongs to another user. */
+export function namespaceOf(pid: number): string | undefined {
+  return orElse(() => readlinkSync(`/proc/${pid}/ns/net`), ifCode('ENOENT', 'ESRCH', 'EACCES'));
 }
 
 /** Drops all packets between `host` and `others`. New connections fail immediately. Returns a function that ends it. */

@@ -8,6 +8,7 @@ export const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'runs land': ['x'],
   'runs delete': ['x'],
   agent: ['agent.md'],
+  join: ['wss://127.0.0.1:1', 'x'],
   'task add': ['x', '--run', 'true'],
   'task import markdown': ['tasks.md'],
   'task import beads': ['issues.jsonl'],

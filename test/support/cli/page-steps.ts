@@ -34,7 +34,7 @@ function normalized(line: string): string {
 }
 
 /** The first shown line that the output lacks, in order. Lines may be left out, and `…` stands for any text. */
-function firstMissing(shown: readonly string[], output: string): string | undefined {
+export function firstMissing(shown: readonly string[], output: string): string | undefined {
   const lines = output.split('\n').map(normalized);
   let at = 0;
   return shown.find((line) => {

@@ -64,7 +64,7 @@ function leaveSwarmBehind(): void {
 
 /** They start a swarm, show one that is down, or need none. */
 const WITHOUT_A_SWARM =
-  /^(plan|run|land|stop|runs \w+|up|agent|restore|recover|status|cost|board|task (logs|diff|follow-up|revert|answer|grant|drop)|doctor|guard|review \w+|security init)$/;
+  /^(plan|run|land|stop|runs \w+|up|invite|join|agent|restore|recover|status|cost|board|task (logs|diff|follow-up|revert|answer|grant|drop)|doctor|guard|review \w+|security init)$/;
 
 test('every command that needs a running swarm says at once that none is up, and how to start it', async () => {
   enterFolder();

@@ -1,0 +1,101 @@
+/** Chooses where the instances of this machine listen for other machines. */
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { createServer, isIPv6 } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { isCode, isSystemError, messageOf, SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import type { Roster } from '../../swarm/data-dir/roster.ts';
+import { advertisedAt } from '../../swarm/hosting/plan-swarm.ts';
+
+/** Each option has the name of its command-line flag. */
+export interface AddressOptions {
+  readonly host?: string;
+  /** The first of consecutive ports; 0 selects free ones at each start. */
+  readonly port?: number;
+  readonly advertise?: string;
+}
+
+export type Address = Required<Pick<AddressOptions, 'host' | 'port'>> & Pick<AddressOptions, 'advertise'>;
+
+/** Below the ports that systems hand out, so that they are still free after a restart. */
+const FIRST_PORT = 7101;
+const LAST_PORT = 8100;
+/** Reserved for documentation (RFC 5737), so only the default route leads there. */
+const ANYWHERE = '203.0.113.1';
+
+/**
+ * An address with `count` free ports. Default: the one from which this machine reaches `peer`, a host name or address.
+ *
+ * @throws SwarmError BAD_INPUT if there is none, or it is not of this machine; PORT_IN_USE.
+ */
+export async function chooseAddress(
+  options: AddressOptions,
+  { count, peer }: { readonly count: number; readonly peer?: string },
+): Promise<Address> {
+  const { advertise, port: given } = options;
+  const host = options.host ?? (await sourceFor(peer ?? ANYWHERE)) ?? onlyAddress();
+  if (advertise === undefined && ['0.0.0.0', '::'].includes(host)) {
+    throw new SwarmError('BAD_INPUT', `other machines cannot connect to --host ${host}; add --advertise HOST`);
+  }
+  for (let port = given ?? FIRST_PORT; port <= (given ?? LAST_PORT); port += 1) {
+    if (await areFree({ host, port }, port === 0 ? 1 : count)) return { host, port, ...present({ advertise }) };
+  }
+  throw new SwarmError(
+    'PORT_IN_USE',
+    `${host} lacks ${count} free ports from ${given ?? FIRST_PORT}; specify others with --port`,
+  );
+}
+
+/** The roster with its instances at that address. */
+export function withAddress(roster: Roster, { advertise: text, host, port }: Address): Roster {
+  const nodes = roster.nodes.map(({ advertised: _former, ...node }, at) => {
+    const advertised = text === undefined ? undefined : advertisedAt(at, { text, instances: roster.nodes.length });
+    return { ...node, port: port === 0 ? 0 : port + at, ...present({ advertised }) };
+  });
+  return { ...roster, host, nodes };
+}
+
+/** Connecting a UDP socket selects a route, and sends nothing. Undefined if there is none. */
+async function sourceFor(peer: string): Promise<string | undefined> {
+  const socket = createSocket(isIPv6(peer) ? 'udp6' : 'udp4');
+  try {
+    socket.connect(FIRST_PORT, peer);
+    await once(socket, 'connect');
+    return socket.address().address;
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    return undefined;
+  } finally {
+    socket.close();
+  }
+}
+
+function onlyAddress(): string {
+  const all = Object.values(networkInterfaces()).flatMap((infos = []) => infos);
+  const addresses = all.filter(({ family, internal }) => family === 'IPv4' && !internal).map(({ address }) => address);
+  const [first] = addresses;
+  if (first !== undefined && addresses.length === 1) return first;
+  const found =
+    first === undefined
+      ? 'this machine has no network address'
+      : `this machine has the addresses ${addresses.join(', ')}`;
+  throw new SwarmError('BAD_INPUT', `${found}; specify the one that the other machines reach with --host`);
+}
+
+async function areFree({ host, port }: Address, count: number): Promise<boolean> {
+  for (let at = 0; at < count; at += 1) {
+    const server = createServer();
+    try {
+      await once(server.listen({ host, port: port + at }), 'listening');
+      await once(server.close(), 'close');
+    } catch (error) {
+      if (isCode(error, 'EADDRINUSE')) return false;
+      throw new SwarmError(
+        'BAD_INPUT',
+        `cannot listen on ${host}: ${messageOf(error)}; specify an address of this machine with --host`,
+      );
+    }
+  }
+  return true;
+}

@@ -1,0 +1,95 @@
+/** Makes the project's swarm reachable, and lets one further machine join it. */
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { DEFAULT_CERTIFICATE_DAYS, DEFAULT_INSTANCES } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import { shellWord } from '../../shell/processes.ts';
+import { authorityOf, initAuthority } from '../../siblings/security-manager/init-authority.ts';
+import { createJoinToken } from '../../siblings/security-manager/manager.ts';
+import { withClient } from '../../swarm/client/client.ts';
+import { hasLiveNode, isJoined, standingSwarm, swarmFolders } from '../../swarm/data-dir/discovery.ts';
+import { localEndpoints } from '../../swarm/data-dir/endpoints.ts';
+import { isLoopback } from '../../swarm/data-dir/link-credentials.ts';
+import { loadRoster, type Roster, updateRoster } from '../../swarm/data-dir/roster.ts';
+import { isSecured } from '../../swarm/data-dir/security-folder.ts';
+import { isImplicit } from '../../swarm/hosting/reshape.ts';
+import { withStartLock } from '../../swarm/hosting/start-lock.ts';
+import { loadProjectFile } from '../config/project-file.ts';
+import type { RunContext } from '../context.ts';
+import { type AddressOptions, chooseAddress, withAddress } from './address.ts';
+import { describeRemote, type SharedRemote } from './repository.ts';
+import { startSwarm, stopIdleSwarm } from './start.ts';
+import { chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
+
+export interface InviteOptions extends AddressOptions, WorkerOptions {
+  /** Default: that of the project file, else `origin` or the only one. */
+  readonly remote?: string;
+  /** How long the token is valid. */
+  readonly life: Millis;
+}
+
+export interface Invitation extends SharedRemote {
+  /** To be run in a clone on the other machine. */
+  readonly command: string;
+  readonly url: string;
+  /** Valid once. */
+  readonly token: string;
+  /** Wall clock in ms. */
+  readonly expiresAt: number;
+}
+
+/**
+ * A swarm that only this machine can reach gets TLS and an address, and is restarted with its history. It then keeps
+ * running in the background.
+ *
+ * @throws SwarmError BAD_INPUT for an unusable remote or address; ALREADY_RUNNING if a swarm that must restart is in use.
+ */
+export async function invite(options: InviteOptions, context: RunContext): Promise<Invitation> {
+  const { cwd, identity, project } = context;
+  const keys = (await loadProjectFile(context))?.keys ?? {};
+  const shared = await describeRemote(cwd, options.remote ?? keys.remote);
+  const folder = standingSwarm(project);
+  // A swarm that `run` created has nothing of the user's but its history.
+  const roster = existsSync(folder.roster) && !isImplicit(folder) ? loadRoster(folder) : undefined;
+  const workers = roster === undefined ? await chooseWorkers(options, keys, context) : workerOptionsOf(options);
+  const isReachable = roster !== undefined && isSecured(folder) && hasAddress(roster, options);
+  const address = isReachable ? undefined : await open(roster, { ...options, ...workers }, context);
+  await startSwarm(context, { founding: { ...workers, ...address }, given: roster === undefined ? {} : workers });
+  const { expiresAt, token } = await withClient({ ...identity, folder }, (swarm) =>
+    createJoinToken({ by: identity.name, folder, swarm }, options.life),
+  );
+  const url = localEndpoints(folder)[0]?.url;
+  if (url === undefined) throw new SwarmError('NOT_RUNNING', `no instance of ${folder.root} is running`);
+  const flags = Object.entries({ ...shared, ...present({ engine: loadRoster(folder).engine }) });
+  const words = ['raft-manager', 'join', url, token, ...flags.flatMap(([name, value]) => [`--${name}`, value])];
+  return { command: words.map(shellWord).join(' '), url, token, expiresAt, ...shared };
+}
+
+/** Whether it listens as the options say, and without `host`, beyond this machine. */
+function hasAddress({ host, nodes: [first] }: Roster, options: AddressOptions): boolean {
+  const { advertise = first?.advertised, port = first?.port } = options;
+  const isSameHost = options.host === undefined ? host !== undefined && !isLoopback(host) : options.host === host;
+  return isSameHost && port === first?.port && advertise === first?.advertised;
+}
+
+/** Stops the swarm, and gives it an authority and an address. Returns the address, which a new swarm gets at its start. */
+async function open(roster: Roster | undefined, options: InviteOptions, context: RunContext): Promise<AddressOptions> {
+  const { project } = context;
+  const folder = standingSwarm(project);
+  const count = roster?.nodes.length ?? options.agents ?? Math.max(DEFAULT_INSTANCES, options.agentFile?.length ?? 0);
+  // Before anything stops. Its own instances may still have the ports.
+  const { host } = await chooseAddress({ ...options, port: 0 }, { count });
+  const guest = swarmFolders(project).find((one) => dirname(one.root) === project.joined && hasLiveNode(one));
+  if (guest !== undefined) {
+    throw new SwarmError('ALREADY_RUNNING', `the instance in ${guest.root} would lose its swarm; stop it first`);
+  }
+  await stopIdleSwarm(context, 'accept other machines');
+  const address = await chooseAddress({ ...options, host }, { count });
+  if (authorityOf(project) === undefined && !isJoined(roster))
+    await initAuthority({ dir: project.state }, DEFAULT_CERTIFICATE_DAYS);
+  if (roster !== undefined)
+    await withStartLock(project, async () => updateRoster(folder, withAddress(loadRoster(folder), address)));
+  return address;
+}

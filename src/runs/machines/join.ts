@@ -1,0 +1,204 @@
+/** Adds the agents of this machine to the swarm of another one. */
+import { existsSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import { loadAgentFile } from '../../agents/load.ts';
+import { DEFAULT_AGENT } from '../../agents/places.ts';
+import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
+import type { Millis, NodeId } from '../../protocol/ids.ts';
+import { present } from '../../protocol/present.ts';
+import { renameSync } from '../../shell/files.ts';
+import { machineName } from '../../shell/machine-name.ts';
+import { isJoinToken, parseJoinToken } from '../../siblings/security-manager/authorization.ts';
+import { prepareToJoin } from '../../siblings/security-manager/join.ts';
+import { type ClusterClient, withClient } from '../../swarm/client/client.ts';
+import { isJoined, outlineOf, runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { isLeftDown, memberIdOf } from '../../swarm/data-dir/identity.ts';
+import { loadRoster, type Roster, updateRoster } from '../../swarm/data-dir/roster.ts';
+import { isUnfinished, keyOfRun } from '../../swarm/data-dir/run-folder.ts';
+import { BOOTSTRAP_DEFAULTS, planFromOptions } from '../../swarm/hosting/bootstrap.ts';
+import { idStem } from '../../swarm/hosting/plan-swarm.ts';
+import { isInUse } from '../../swarm/hosting/reshape.ts';
+import { withStartLock } from '../../swarm/hosting/start-lock.ts';
+import { putAside } from '../../swarm/hosting/take-over.ts';
+import type { ProjectKeys } from '../../task-file/project-keys.ts';
+import { TRUST_NOTICE } from '../../views/machines.ts';
+import { loadProjectFile } from '../config/project-file.ts';
+import type { RunContext } from '../context.ts';
+import { trySetup } from '../init/trial.ts';
+import { type AddressOptions, chooseAddress, withAddress } from './address.ts';
+import { checkSameRemote } from './repository.ts';
+import { startSwarm, stopIdleSwarm } from './start.ts';
+import { spreadVoters, type Tolerance } from './voters.ts';
+import { checkClients, chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
+
+/** `url`, `token`, `remote`, `commit` and `engine` are those of the invitation. */
+export interface JoinOptions extends AddressOptions, WorkerOptions {
+  readonly url: string;
+  readonly token: string;
+  readonly remote: string;
+  readonly commit?: string;
+  readonly engine?: string;
+  /** The command to try; false tries none. Default: that of the project file. */
+  readonly setup?: string | false;
+  /** Aborts `setup`. */
+  readonly signal: AbortSignal;
+}
+
+export interface Joined {
+  readonly machine: string;
+  /** The member ids of its agents. */
+  readonly members: readonly string[];
+  /** Null if the log is in etcd. */
+  readonly tolerance: Tolerance | null;
+}
+
+const REGISTRATION_TIMEOUT_MS: Millis = 60_000;
+const POLL_MS: Millis = 200;
+/** Leaves room for a number in the name of an instance. */
+const MAX_STEM_CHARS = 40;
+
+/**
+ * Checks this machine, and only then spends the token. Repeating it starts the agents that have joined.
+ *
+ * @throws SwarmError BAD_INPUT if a check fails; UNAUTHORIZED for a used or expired token; NOT_RUNNING; ALREADY_RUNNING or
+ *   WRONG_STATE if this clone has a swarm of its own that is still needed; TIMEOUT.
+ */
+export async function joinMachine(options: JoinOptions, context: RunContext): Promise<Joined> {
+  const { identity, project, warn, inform = warn } = context;
+  const clusterId = checkInvitation(options);
+  const folder = standingSwarm(project);
+  inform(TRUST_NOTICE);
+  const keys = (await loadProjectFile(context))?.keys ?? {};
+  await checkSameRemote(context.cwd, options);
+  const known = outlineOf(folder);
+  if (known?.clusterId === clusterId && !isJoined(known)) {
+    throw new SwarmError(
+      'BAD_INPUT',
+      'this clone has created the swarm; run the command in a clone on the other machine',
+    );
+  }
+  const isMember = known?.clusterId === clusterId && !known.nodes.every(({ id }) => isLeftDown(folder, id as NodeId));
+  if (isMember) await rejoin(options, context);
+  else await enrol(options, keys, context);
+  await startSwarm(context, { given: isMember ? workerOptionsOf(options) : {} });
+  return withClient({ ...identity, folder }, async (client) => ({
+    machine: machineName(),
+    members: await untilRegistered(client, context),
+    tolerance: loadRoster(folder).engine === undefined ? await spreadVoters(client) : null,
+  }));
+}
+
+/** Returns the id of the swarm. */
+function checkInvitation({ commit, token, url }: JoinOptions): string {
+  const isValid =
+    /^wss:\/\/[^\s/]+:\d{1,5}$/.test(url) &&
+    URL.canParse(url) &&
+    isJoinToken(token) &&
+    /^[0-9a-f]{40,64}$|^$/.test(commit ?? '');
+  if (isValid) return parseJoinToken(token).clusterId;
+  throw new SwarmError(
+    'BAD_INPUT',
+    'expected the wss:// address, token and commit that "raft-manager invite" prints; copy its whole line',
+  );
+}
+
+function peerOf({ url }: JoinOptions): string {
+  return new URL(url).hostname.replace(/^\[|\]$/g, '');
+}
+
+/** The invitation has the current address of the swarm, and the options may have a new one for this machine. */
+async function rejoin(options: JoinOptions, context: RunContext): Promise<void> {
+  const folder = standingSwarm(context.project);
+  const roster = { ...loadRoster(folder), seeds: [options.url] };
+  if ((options.host ?? options.port ?? options.advertise) === undefined) return updateRoster(folder, roster);
+  await stopIdleSwarm(context, 'change its address');
+  const address = await chooseAddress(options, { count: roster.nodes.length, peer: peerOf(options) });
+  updateRoster(folder, withAddress(roster, address));
+}
+
+/** The first instance spends the token, and vouches for the others when they start. */
+async function enrol(options: JoinOptions, keys: ProjectKeys, context: RunContext): Promise<void> {
+  const { project } = context;
+  const workers = await chooseWorkers(options, keys, context);
+  await checkClients(workers, context);
+  const planned = await planFromOptions(
+    { ...BOOTSTRAP_DEFAULTS, ...workers },
+    { ...context, name: 'swarm', secured: true },
+  );
+  checkReplaceable(context);
+  const address = await chooseAddress(options, { count: planned.nodes.length, peer: peerOf(options) });
+  await checkSetup(options, keys, context);
+  const stem = idStem(machineName().split('.')[0] ?? '').slice(0, MAX_STEM_CHARS);
+  const nodes = planned.nodes.map((node, at) => ({ ...node, id: `${stem}-${at + 1}`, voter: false }));
+  const first = await prepareToJoin({
+    ...present({ engine: options.engine }),
+    name: `${stem}-1` as NodeId,
+    seeds: [options.url],
+    token: options.token,
+    voter: false,
+    requireHooks: false,
+    definition: await loadAgentFile(DEFAULT_AGENT),
+    project,
+  });
+  const { engine: _ofEnvironment, level: _ofFounders, ...settings } = planned;
+  const { clusterId, engine, name, seeds } = loadRoster(first);
+  const roster: Roster = { ...settings, clusterId, name, nodes, ...present({ engine, seeds }) };
+  await withStartLock(project, async () => {
+    const folder = standingSwarm(project);
+    checkReplaceable(context);
+    // Its paths are those for the directory's new place.
+    updateRoster({ ...folder, roster: first.roster }, withAddress(roster, address));
+    if (existsSync(folder.root)) {
+      const kept = await putAside(project.state, [folder.root]);
+      context.warn(`the earlier swarm of this clone is kept; for its history, pass --dir ${kept}`);
+    }
+    renameSync(first.root, folder.root);
+  });
+}
+
+function checkReplaceable({ project }: RunContext): void {
+  const folder = standingSwarm(project);
+  if (!existsSync(folder.roster)) return;
+  if (isInUse(folder)) {
+    throw new SwarmError(
+      'ALREADY_RUNNING',
+      'this clone is running a swarm of its own; stop it with "raft-manager stop --all"',
+    );
+  }
+  const run = runFolders(project).find((one) => isUnfinished(one) && !existsSync(one.roster));
+  if (run === undefined || isJoined(outlineOf(folder))) return;
+  const message = `this clone has an unfinished run of its own; resume it, or run "raft-manager runs cancel ${keyOfRun(run)}"`;
+  throw new SwarmError('WRONG_STATE', message);
+}
+
+async function checkSetup({ setup, signal }: JoinOptions, keys: ProjectKeys, context: RunContext): Promise<void> {
+  const { warn, inform = warn } = context;
+  const command = setup ?? keys.setup;
+  if (command === undefined)
+    return inform('no `setup` was tried, because the project file has none; --setup names one');
+  if (!command) return;
+  const failure = await trySetup({ ...keys, setup: command }, { onPhase: inform, signal }, context);
+  if (failure === undefined) return;
+  const output = failure.output?.trim() ? `\n${failure.output.trimEnd()}\n` : '; ';
+  throw new SwarmError(
+    'BAD_INPUT',
+    `${failure.reason}${output}this machine has not joined, and the token is still valid`,
+  );
+}
+
+async function untilRegistered(client: ClusterClient, { project }: RunContext): Promise<readonly string[]> {
+  const folder = standingSwarm(project);
+  const { host, nodes } = loadRoster(folder);
+  const names = nodes.map(({ id }) => id as NodeId).filter((name) => !isLeftDown(folder, name));
+  for (
+    const deadline = performance.now() + REGISTRATION_TIMEOUT_MS;
+    performance.now() < deadline;
+    await delay(POLL_MS)
+  ) {
+    const overview = await client.query({ kind: 'overview' }).catch(ifSwarmError);
+    const ids = names.map((name) => memberIdOf(folder, name));
+    if (ids.every((id) => overview?.instances.some((instance) => instance.id === id))) return ids;
+  }
+  const message = `the agents have started, but receive no log; allow connections from the other machines to ${host}, from port ${nodes[0]?.port}`;
+  throw new SwarmError('TIMEOUT', message);
+}

@@ -1,0 +1,49 @@
+/** Chooses the agents that a machine contributes to a swarm. */
+
+import { loginAdvice } from '../../executors/agent-cli/login-status.ts';
+import { checkExecutor, createExecutor } from '../../executors/registry.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, workerExecutors } from '../../swarm/hosting/bootstrap.ts';
+import type { ProjectKeys } from '../../task-file/project-keys.ts';
+import type { RunContext } from '../context.ts';
+import { detectClient } from '../planning/detect/client.ts';
+import { executorOf, noClient } from '../planning/executor-choice.ts';
+
+/** Each option has the name of its command-line flag. */
+export type WorkerOptions = Pick<BootstrapOptions, 'agentFile' | 'agents' | 'executor' | 'maxTurns' | 'model'>;
+
+/** Only those that are set. */
+export function workerOptionsOf({ agentFile, agents, executor, maxTurns, model }: WorkerOptions): WorkerOptions {
+  return present({ agentFile, agents, executor, maxTurns, model });
+}
+
+/** The options, completed from the agent files, the project file and the installed client. There may be no executor. */
+export async function chooseWorkers(
+  given: WorkerOptions,
+  keys: ProjectKeys,
+  { environment }: RunContext,
+): Promise<WorkerOptions> {
+  const options = { ...present({ agents: keys.agents }), ...workerOptionsOf(given) };
+  if (given.executor !== undefined || (await executorsOf(options)).some((name) => name !== 'command')) return options;
+  return { ...options, ...present({ executor: keys.executor ?? executorOf(await detectClient(environment)) }) };
+}
+
+/** @throws SwarmError BAD_INPUT unless the workers have a client that is logged in, or the user has asked for none. */
+export async function checkClients(workers: WorkerOptions, { environment, warn }: RunContext): Promise<void> {
+  const executors = new Set(await executorsOf(workers));
+  if (workers.executor === undefined && executors.has('command')) throw noClient(await detectClient(environment));
+  for (const executor of executors) {
+    await checkExecutor(await createExecutor(executor), environment);
+    const advice = await loginAdvice(executor, environment);
+    if (advice === undefined) continue;
+    const problem = `${executor} is not logged in; ${advice}`;
+    // Codex may be configured for a provider that needs no login.
+    if (executor !== 'codex') throw new SwarmError('BAD_INPUT', problem);
+    warn(problem);
+  }
+}
+
+function executorsOf(options: WorkerOptions): ReturnType<typeof workerExecutors> {
+  return workerExecutors({ ...BOOTSTRAP_DEFAULTS, ...options });
+}

@@ -1,0 +1,39 @@
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Invitation } from '../../../src/runs/machines/invite.ts';
+import type { TaskJson } from '../../../src/tasks/task/task.ts';
+import { EtcdMembers } from '../../support/etcd/cluster.ts';
+import { json, MAIN, ok } from '../../support/process/harness.ts';
+import { openRepositoryProject } from '../../support/runs/repository-project.ts';
+import { addRemote, cloneOf } from '../../support/worktree/queue.ts';
+
+test('a member that joined by invitation works for a run whose log is in etcd', async () => {
+  const etcd = await EtcdMembers.start({ size: 1 });
+  onTestFinished(() => etcd.stop());
+  const project = openRepositoryProject();
+  const { folder, repository } = project;
+  addRemote(repository);
+  const cwd = cloneOf(repository).repository;
+  for (const key of ['name', 'email']) repository.in(cwd, 'config', `user.${key}`, 'member@example.com');
+  const program = ['env', `RAFT_MANAGER_DIR=${join(folder, 'member')}`, process.execPath, MAIN] as const;
+  const member = { run: (args: readonly string[]) => project.run(args, { cwd, program }) };
+  const options = ['--host', '127.0.0.1', '--port', '0', '--agents', '1', '--executor', 'command'];
+
+  await ok(project, ['up', '--agents', '1', '--engine', etcd.engine]);
+  const { command } = await json<Invitation>(project, ['invite', ...options]);
+  expect(command).toContain('--engine');
+  await ok(member, [...command.replaceAll("'", '').split(' ').slice(1), ...options]);
+
+  // Each task waits for the other, so one agent cannot do both.
+  const meet = (id: string, other: string) => ({ id, run: `touch ${folder}/${id} ${id}.txt; ${project.until(other)}` });
+  const plan = project.plan({
+    into: 'main',
+    verify: 'true',
+    remote: 'origin',
+    tasks: [meet('a', 'b'), meet('b', 'a')],
+  });
+  const { tasks } = await json<{ tasks: readonly TaskJson[] }>(project, ['run', plan, '--agents', '1']);
+  expect(new Set(tasks.map(({ agent }) => agent)).size).toBe(2);
+  expect(project.files('main')).toEqual(['a.txt', 'b.txt', 'base.txt']);
+  expect(await ok(member, ['runs'])).toContain('merged into main');
+});
