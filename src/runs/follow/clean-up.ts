@@ -1,8 +1,9 @@
 /** What happens to the branches of a pull request that is no longer open. */
-import { commitOf, type RunPlace } from '../../git/place.ts';
+import { commitOf, isAncestor, type RunPlace } from '../../git/place.ts';
 import { fetchObjects, hasObjects, pushRefs } from '../../git/remote-refs.ts';
 import type { PullRequestState } from '../../integrations/forge.ts';
 import { ifSwarmError } from '../../protocol/errors.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
 import { cleanRuns } from '../act/clean-branches.ts';
 import { fetchPullBase, fetchPullBranch, firstWithWork } from '../land/pull-branch.ts';
 import type { NamedRun } from '../run.ts';
@@ -35,6 +36,7 @@ export async function removeBranches(runs: readonly NamedRun[], ended: Ended): P
   for (const { context, record } of runs) {
     const { keptRuns } = await cleanRuns(context, place.repository, { run: record.id, landed: head });
     if (keptRuns.length > 0) kept.push(`run ${record.id} keeps its branches, because it has work that was not merged`);
+    else await removeSharedResult(record, ended);
   }
   const fetch = () => fetchPullBranch(place, { branch, remote }, signal);
   const tip = await fetch();
@@ -43,4 +45,14 @@ export async function removeBranches(runs: readonly NamedRun[], ended: Ended): P
   if (hasDependents) return [...kept, `${tip.name} stays, because another pull request builds on it`];
   await pushRefs(place, [{ ref: `refs/heads/${branch}`, from: head, to: undefined }], { remote, signal });
   return (await fetch()) === undefined ? kept : [...kept, `${tip.name} stays, because it has later commits`];
+}
+
+/** A later run of the pull request has shared a result branch of its own. */
+async function removeSharedResult(
+  { branch, queue, sharing }: RunJson,
+  { place, pull, remote, signal }: Ended,
+): Promise<void> {
+  if (sharing === undefined || branch === null || branch === pull.branch || queue == null) return;
+  if (!(await isAncestor(place, queue.head, pull.head))) return;
+  await pushRefs(place, [{ ref: `refs/heads/${branch}`, from: queue.head, to: undefined }], { remote, signal });
 }

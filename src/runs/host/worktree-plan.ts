@@ -2,6 +2,7 @@
 
 import { basename, extname } from 'node:path';
 import { checkBranchName, currentBranch } from '../../git/branches.ts';
+import { hasPrePushHook } from '../../git/git-hooks.ts';
 import { commitOf, resultBranch } from '../../git/place.ts';
 import { checkRemote } from '../../git/remote-refs.ts';
 import { toolNamed } from '../../integrations/import/tool.ts';
@@ -90,7 +91,7 @@ export async function planWorktrees(
   for (const note of notes) warn(note);
   const { prePush } = options;
   const remote = remoteOf(file, options);
-  if (remote !== undefined) await checkRemote({ repository }, remote);
+  if (remote !== undefined) await checkSharing(repository, remote, warn);
   const delivery = options.noInto ? undefined : file;
   const { into = delivery?.into, pr = delivery?.pr } = options;
   if (into !== undefined) await checkBranchName({ repository }, into);
@@ -114,6 +115,11 @@ export async function planWorktrees(
     },
     ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
   };
+}
+
+async function checkSharing(repository: string, remote: string, warn: (text: string) => void): Promise<void> {
+  await checkRemote({ repository }, remote);
+  if (await hasPrePushHook(repository)) warn(`the run pushes its work to ${remote} without your pre-push hook`);
 }
 
 /** Undefined if the run stays on this machine. */

@@ -45,7 +45,12 @@ export class SharedRunCleaner implements InstancePlugin {
   }
 
   onApplied(_index: number, events: readonly TaskEvent[]): void {
-    for (const event of events) if (event.type === 'run') this.#look(event.runId);
+    for (const event of events) {
+      if (event.type !== 'run') continue;
+      // The repairs of a pull request land with it.
+      if (isMerged(this.#host.machine.runs.get(event.runId))) this.onRestored();
+      else this.#look(event.runId);
+    }
   }
 
   async stop(): Promise<void> {
@@ -57,7 +62,7 @@ export class SharedRunCleaner implements InstancePlugin {
     const run = this.#host.machine.runs.get(runId);
     if (run === undefined) this.#seen.delete(runId);
     if (run?.plan.sharing === undefined || !hasEnded(run.phase)) return;
-    const outcome = hasLanded(run) ? 'landed' : 'ended';
+    const outcome = hasLanded(run, this.#host.machine.runs) ? 'landed' : 'ended';
     if (this.#seen.get(runId) === outcome) return;
     this.#seen.set(runId, outcome);
     this.#pending.add(runId);
@@ -103,7 +108,7 @@ export class SharedRunCleaner implements InstancePlugin {
     if (place === undefined || base === undefined || head === undefined || remote === undefined) return true;
     if (!(await runsWithLeftovers(place.repository)).includes(runId)) return true;
     await adoptResult(place, { base, head, remote, signal: this.#stopping.signal });
-    const landed = hasLanded(run) ? head : undefined;
+    const landed = hasLanded(run, machine.runs) ? head : undefined;
     if (landed !== undefined) await removeRemoteBranches(place, { head, remote });
     const superseded = supersededBranches(tasks.map(toJson));
     const { kept } = await cleanWorktrees(place.repository, { run: runId, superseded, ...present({ landed }) });
@@ -112,7 +117,13 @@ export class SharedRunCleaner implements InstancePlugin {
 }
 
 /** The machine that landed it, or followed its pull request, has checked with git that the target contains the result. */
-function hasLanded({ follow, result }: RunRecord): boolean {
-  // The reason of a merged pull request names the branches that were kept.
-  return result?.into !== undefined || (follow?.status.state === 'merged' && follow.status.reason === '');
+function hasLanded({ result }: RunRecord, runs: ReadonlyMap<string, RunRecord>): boolean {
+  if (result?.into !== undefined) return true;
+  if (result?.pullRequest === undefined) return false;
+  return [...runs.values()].some((run) => isMerged(run) && run.follow?.status.url === result.pullRequest);
+}
+
+/** The reason of a merged pull request names the branches that were kept. */
+function isMerged(run: RunRecord | undefined): boolean {
+  return run?.follow?.status.state === 'merged' && run.follow.status.reason === '';
 }

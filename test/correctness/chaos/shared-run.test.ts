@@ -169,6 +169,16 @@ test('a run outlives a partition and the machine that started it', async () => {
   for (const id of onA) expect(readFileSync(join(archives, id, 'superseded.patch'), 'utf8')).toContain(`+${id}`);
 });
 
+test('run --host needs "security init" only until that is done', async () => {
+  const { clones } = await openMachines(() => ({ tasks: [{ id: 'one', run: 'touch one.txt' }] }));
+  const [a] = clones;
+  const args = ['run', 'plan.yaml', '--host', a.address];
+  expect((await a.run(args)).stderr).toContain('security init');
+  await ok(a, ['security', 'init']);
+  await ok(a, args);
+  expect(a.git('ls-tree', '--name-only', 'main')).toContain('one.txt');
+});
+
 test('members host, review, test, steer, follow up and revert as one machine does', async () => {
   const { clones, project } = await openMachines((opened) => ({
     criteria: ['unsure.txt exists.'],

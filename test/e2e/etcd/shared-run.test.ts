@@ -1,11 +1,10 @@
-import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Invitation } from '../../../src/runs/machines/invite.ts';
 import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
-import { json, MAIN, ok } from '../../support/process/harness.ts';
+import { json, ok } from '../../support/process/harness.ts';
+import { addMember } from '../../support/runs/member.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
-import { addRemote, cloneOf } from '../../support/worktree/queue.ts';
+import { addRemote } from '../../support/worktree/queue.ts';
 
 test('a member that joined by invitation works for a run whose log is in etcd', async () => {
   const etcd = await EtcdMembers.start({ size: 1 });
@@ -13,16 +12,8 @@ test('a member that joined by invitation works for a run whose log is in etcd', 
   const project = openRepositoryProject();
   const { folder, repository } = project;
   addRemote(repository);
-  const cwd = cloneOf(repository).repository;
-  for (const key of ['name', 'email']) repository.in(cwd, 'config', `user.${key}`, 'member@example.com');
-  const program = ['env', `RAFT_MANAGER_DIR=${join(folder, 'member')}`, process.execPath, MAIN] as const;
-  const member = { run: (args: readonly string[]) => project.run(args, { cwd, program }) };
-  const options = ['--host', '127.0.0.1', '--port', '0', '--agents', '1', '--executor', 'command'];
-
   await ok(project, ['up', '--agents', '1', '--engine', etcd.engine]);
-  const { command } = await json<Invitation>(project, ['invite', ...options]);
-  expect(command).toContain('--engine');
-  await ok(member, [...command.replaceAll("'", '').split(' ').slice(1), ...options]);
+  const member = await addMember(project, repository, 'command');
 
   // Each task waits for the other, so one agent cannot do both.
   const meet = (id: string, other: string) => ({ id, run: `touch ${folder}/${id} ${id}.txt; ${project.until(other)}` });

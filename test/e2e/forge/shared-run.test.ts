@@ -1,0 +1,27 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { FollowedProject } from '../../support/forge/followed-project.ts';
+import { eventually } from '../../support/process/harness.ts';
+import { addMember } from '../../support/runs/member.ts';
+
+test('the pull request of a shared run is repaired, and leaves no branch after its merge', async () => {
+  const it = await FollowedProject.open();
+  const { model, project, repository } = it;
+  const member = await addMember(project, repository, it.executor);
+  it.hook(join(repository.top, '.git'), 'pre-push', 'echo ran >> "$here/hook"');
+  const run = project.start(it.runArguments('--follow', '--remote', 'origin'));
+  await it.status('an open pull request', ({ state }) => state === 'following');
+  expect(project.read('hook')).toBe('ran\n');
+  expect(run.stderr()).toContain('without your pre-push hook');
+  expect(run.stderr()).toContain('members that work for this run');
+
+  await it.reply(model.comment('me', 'do: echo renamed > b.txt'), /addressed/);
+  expect(['a.txt', 'b.txt'].map((path) => it.file(path))).toEqual(['a', 'renamed']);
+  expect((await it.merge(run)).exitCode).toBe(0);
+  const left = () =>
+    [member.git, repository.git, model.git.bind(model)].map((git) => git('branch', '--list', 'raft/*'));
+  await eventually(
+    () => `the removal of ${left()}`,
+    () => left().join('') === '',
+  );
+});
