@@ -95,6 +95,27 @@ function mayTake({ runs }: MachineState, instance: Instance, { requires, runId }
   return instance.runKey === run?.key || (worksFor(instance, run) && requires.includes(WORKTREE_WORK));
 }
 
+/**
+ * The machine that has the task's worktree and conversation, as long as it can continue them. Undefined if any may take
+ * the task, which includes the automatic retry of a failure: its cause may be the machine.
+ */
+function homeMachineOf(state: MachineState, record: TaskRecord | undefined, at: number): string | undefined {
+  const { machine, outcome } = record?.last ?? {};
+  if (record?.spec.worktree?.remote === undefined || machine === undefined) return undefined;
+  if (outcome === 'failed' && record.failures > 0) return undefined;
+  const demand = demandOf(record);
+  const workers = [...state.instances.values()].filter((one) => one.machine === machine && mayTake(state, one, demand));
+  const { plan: { sharing } = {}, renewedAt } = state.runs.get(record.runId ?? '') ?? {};
+  // The workers of a host register after it has resumed the run.
+  const isStarting = sharing?.helpers === 'joined' && sharing.host === machine && renewedAt !== undefined;
+  if (workers.length === 0) return isStarting && outcome !== 'lost' ? machine : undefined;
+  const canWork = ({ account, capabilities, capacity }: Instance): boolean =>
+    capacity > 0 &&
+    isCapable(capabilities, demand.requires) &&
+    (!usesWorkerModel(record.spec) || roomOf(state, account, at) !== 0);
+  return workers.some(canWork) ? machine : undefined;
+}
+
 function leaseMsOf({ runs, settings }: MachineState, { runId }: TaskRecord): number {
   return (runId === undefined ? undefined : runs.get(runId)?.plan.leaseMs) ?? settings.leaseMs;
 }
@@ -116,21 +137,24 @@ export function plan(state: MachineState, at: number, absent = NO_INSTANCES): Co
     const best = bestQueue(queues);
     if (best === undefined) break;
     const { queue, slot } = best;
-    const worker = leastLoaded(queue);
-    if (worker === undefined) {
+    const home = homeMachineOf(state, state.tasks.get(slot.id), at);
+    const worker = leastLoaded(queue, home);
+    if (worker === undefined && home === undefined) {
       queues.delete(queue);
       continue;
     }
+    queue.candidates.take(slot);
+    if (worker === undefined) continue;
     assignments.push({ taskId: slot.id, instanceId: worker.id });
     worker.load++;
     if (queue.usesAccount && worker.account !== undefined) worker.account.room--;
-    queue.candidates.take(slot);
   }
   return assignments;
 }
 
 interface Worker {
   readonly id: string;
+  readonly machine: string | undefined;
   readonly capacity: number;
   /** Shared with the other workers of the account, if it cannot take any number of prompts. */
   readonly account: { room: number } | undefined;
@@ -155,8 +179,14 @@ function openQueues(state: MachineState, at: number, absent: ReadonlySet<string>
   const open = [...state.instances.values()]
     .filter((instance) => hasRoom(state, instance) && !absent.has(instance.id))
     .map((instance) => {
-      const { account = '', id, capacity } = instance;
-      const worker: Worker = { id, capacity, account: accounts.get(account), load: state.index.merges.loadOf(id) };
+      const { account = '', id, capacity, machine } = instance;
+      const worker: Worker = {
+        id,
+        capacity,
+        machine,
+        account: accounts.get(account),
+        load: state.index.merges.loadOf(id),
+      };
       return { worker, instance };
     });
   const queues = new Set<Queue>();
@@ -186,10 +216,11 @@ function bestQueue(queues: ReadonlySet<Queue>): (Candidate & { readonly queue: Q
 }
 
 /** By the used share of their capacity; equal ones by registration. */
-function leastLoaded({ usesAccount, workers }: Queue): Worker | undefined {
+function leastLoaded({ usesAccount, workers }: Queue, machine: string | undefined): Worker | undefined {
   let best: Worker | undefined;
   for (const worker of workers) {
     if (worker.load >= worker.capacity || (usesAccount && worker.account?.room === 0)) continue;
+    if (machine !== undefined && worker.machine !== machine) continue;
     if (best === undefined || worker.load * best.capacity < best.load * worker.capacity) best = worker;
   }
   return best;
@@ -286,6 +317,7 @@ export function grantNext(
 function wouldAssign({ at, state }: Change, record: TaskRecord, instance: Instance): boolean {
   if (!mayTake(state, instance, demandOf(record)) || !hasRoom(state, instance)) return false;
   if (hasFreerInstance(state, record, instance)) return false;
+  if ((homeMachineOf(state, record, at) ?? instance.machine) !== instance.machine) return false;
   return !usesWorkerModel(record.spec) || roomOf(state, instance.account, at) !== 0;
 }
 

@@ -70,6 +70,58 @@ describe('the tasks of a run', () => {
   });
 });
 
+describe('a task that has begun on a machine', () => {
+  /** `r/a` has ended an attempt on beta, whose only worker is now busy. Gamma is idle. */
+  function afterAttempt(end: Readonly<Record<string, unknown>>, worker: object = JOINED) {
+    const { log } = sharedRun('joined');
+    log.register('b', { ...worker, capacity: 1 });
+    log.submit(IN_WORKTREE);
+    const [task] = log.ok({ kind: 'assign', assignments: log.machine.plan(log.at) }).assigned;
+    log.ok({ kind: 'start', ...task });
+    log.ok({ kind: 'fail', reason: 'why', ...task, ...end });
+    log.submit({ ...IN_WORKTREE, id: 'r/b' });
+    const [other] = log.ok({ kind: 'assign', assignments: [{ taskId: 'r/b', instanceId: 'b' }] }).assigned;
+    if (log.state('r/a') !== 'queued') log.ok({ kind: 'retry', taskId: 'r/a' });
+    log.register('c', { ...JOINED, machine: 'gamma' });
+    log.at += 120_000;
+    return { log, other };
+  }
+
+  test.each([
+    { why: 'a decision', end: { next: 'park' } },
+    { why: "a user's retry", end: { next: 'final' } },
+    { why: 'a stop', end: { kind: 'release' } },
+  ])('waits for that machine after $why, and holds up no other task', ({ end }) => {
+    const { log, other } = afterAttempt(end);
+    log.submit({ ...IN_WORKTREE, id: 'r/c' });
+    expect(log.machine.plan(log.at)).toEqual([{ taskId: 'r/c', instanceId: 'c' }]);
+    log.ok({ kind: 'cancel', taskId: other?.taskId });
+    expect(log.machine.plan(log.at)).toContainEqual({ taskId: 'r/a', instanceId: 'b' });
+  });
+
+  test('may move for the automatic retry of a failure', () => {
+    expect(assignees(afterAttempt({}).log)).toEqual(['c']);
+  });
+
+  test('moves when that machine has gone', () => {
+    const { log } = afterAttempt({ next: 'park' });
+    log.ok({ kind: 'unregister', instanceId: 'b', life: 'first', cause: 'stopped' });
+    expect(assignees(log)).toEqual(['c', 'c']);
+  });
+
+  test('waits for the workers of its host until that is lost', () => {
+    const { log } = afterAttempt(
+      { next: 'park' },
+      { capabilities: [WORKTREE_WORK], machine: 'alpha', runKey: 'key-r' },
+    );
+    log.ok({ kind: 'unregister', instanceId: 'b', life: 'first', cause: 'stopped' });
+    expect(assignees(log)).toEqual([]);
+    const { fence } = log.run('r');
+    log.ok({ kind: 'expire-run', runId: 'r', fence, renewedAt: fence });
+    expect(assignees(log)).toEqual(['c', 'c']);
+  });
+});
+
 describe('the host of a shared run', () => {
   test('is lost when its lease expires, while the tasks continue, and can return', () => {
     const { held, log } = sharedRun('joined');
