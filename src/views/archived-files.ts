@@ -5,6 +5,9 @@ import type { ArchivedFiles } from '../tasks/task/worktree.ts';
 
 const MAX_NAMED = 5;
 
+/** In an archive: the changes of an attempt whose task another machine has completed. */
+export const SUPERSEDED_PATCH = 'superseded.patch';
+
 /** How many days an archive of this size is kept. */
 export function retentionDays(bytes: number): number {
   return bytes > LARGE_ARCHIVE_BYTES ? LARGE_ARCHIVE_DAYS : ARCHIVE_DAYS;
@@ -15,6 +18,6 @@ export function archiveText({ bytes, files, location, paths }: ArchivedFiles, mo
   const named = paths.slice(0, most).map(asPath);
   const more = files > named.length ? ` and ${files - named.length} more` : '';
   const size = bytes < 1e6 ? '' : `${Math.round(bytes / 1e6)} MB, `;
-  const count = counted(files, 'ignored file');
+  const count = counted(files, paths.includes(SUPERSEDED_PATCH) ? 'file' : 'ignored file');
   return `${count} in ${asPath(location)} (${size}kept for ${retentionDays(bytes)} days): ${named.join(', ')}${more}`;
 }

@@ -32,7 +32,7 @@ export function missingTranscriptText({ machine }: Placed): string {
 /** Why a shared run without a host does not land. */
 export function lostHostText({ id, sharing, state }: Pick<RunJson, 'id' | 'sharing' | 'state'>): string {
   const meanwhile = state === 'running' ? ', and other machines continue its tasks' : '';
-  return `its host on ${sharing?.host} is gone${meanwhile}; it lands when that returns, or after "raft-manager runs resume ${id}" on any member`;
+  return `its host on ${sharing?.host} is gone${meanwhile}; to land it, run "raft-manager runs resume ${id}" on any member`;
 }
 
 /** Said wherever a machine is added. */

@@ -5,6 +5,7 @@ import { durationText, elapsed } from '../../protocol/duration.ts';
 import { counted } from '../../protocol/text.ts';
 import type { RunPreview } from '../../runs/host/plan.ts';
 import { finalStateText } from '../../runs/host/report.ts';
+import { otherMachine } from '../../shell/machine-name.ts';
 import { lastPlainLine, plain } from '../../shell/plain-text.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { isGoalOpen } from '../../tasks/goal/goal.ts';
@@ -73,7 +74,8 @@ function resultAndGoal(run: RunJson): string {
 
 function resultText(run: RunJson): string {
   const { branch, follow, result, state } = run;
-  if (result?.into != null) return `merged into ${result.into}`;
+  const machine = otherMachine(result?.machine);
+  if (result?.into != null) return `merged into ${result.into}${machine === undefined ? '' : ` on ${machine}`}`;
   if (follow !== undefined) return `${followStateText(follow)}: ${follow.url}`;
   if (result?.pullRequest != null) return result.pullRequest;
   if (isResultEmpty(run)) return 'no changes';

@@ -3,13 +3,15 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ifCode, orElse, SwarmError } from '../../protocol/errors.ts';
-import type { NodeId } from '../../protocol/ids.ts';
+import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { DEFAULT_LEASE_MS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { members } from '../../protocol/state.ts';
 import { renameSync, rmSync } from '../../shell/files.ts';
 import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { withClient } from '../../swarm/client/client.ts';
+import { fetchClusterStatus } from '../../swarm/client/fetch-status.ts';
+import { votersDownElsewhere } from '../../swarm/client/status.ts';
 import { hasLiveNode, isJoined, joinedSwarmOf, outlineOf, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import { isLeftDown, memberIdOf, standingOf } from '../../swarm/data-dir/identity.ts';
@@ -35,6 +37,8 @@ import type { RunContext } from '../context.ts';
 import { settledLevel } from '../unattended-keys.ts';
 import type { PlannedRun } from './plan.ts';
 import { idleText, isShared, memberSwarmFor } from './sharing.ts';
+
+const STATUS_TIMEOUT_MS: Millis = 2_000;
 
 export interface Placement {
   readonly folder: SwarmFolder;
@@ -120,7 +124,9 @@ async function findConflict(run: PlannedRun, context: RunContext): Promise<strin
     if (flag !== undefined) return `${flag} conflicts with the project's swarm`;
     return supervisorOf(folder) === undefined
       ? await whyNotStart(run, context, current)
-      : ((await whyNotJoin(context, current)) ?? (await whyNoGoal(run, context)));
+      : ((await whyNotWait(run, context, current)) ??
+          (await whyNotJoin(context, current)) ??
+          (await whyNoGoal(run, context)));
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     return `the project's swarm is unavailable (${error.message})`;
@@ -145,6 +151,18 @@ function conflictingFlag(
 
 const LEFT_DOWN = "an instance of the project's swarm is removed or quarantined";
 const OLDER_LEVEL = "a member of the project's swarm may run an older release, or a task of one is in progress";
+
+/** A run that stays on this machine does not wait for the others. */
+async function whyNotWait(
+  { settings }: PlannedRun,
+  { identity, project }: RunContext,
+  { host }: Roster,
+): Promise<string | undefined> {
+  if (host === undefined || isShared(settings) || settings.sharesBudget) return undefined;
+  const { nodes, quorum } = await fetchClusterStatus(standingSwarm(project), identity.version, STATUS_TIMEOUT_MS);
+  const missing = votersDownElsewhere(nodes);
+  return quorum || missing.length === 0 ? undefined : `the project's swarm has no quorum without ${missing.join(', ')}`;
+}
 
 async function whyNotJoin({ identity, project }: RunContext, { level = 1 }: Roster): Promise<string | undefined> {
   if (level >= RUN_LEVEL) return undefined;

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Workforce } from '../../executors/registry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { otherMachine } from '../../shell/machine-name.ts';
 import { runListText } from '../../swarm/client/run-scope.ts';
 import { isJoined, outlineOf, realPathOf } from '../../swarm/data-dir/discovery.ts';
 import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
@@ -155,10 +156,12 @@ async function checkHostable({ log, run }: RunEntry, { project }: RunContext): P
   for (const { id } of open) if ((await log.spec(id))?.worktree === undefined) rejectSharedWorkspace(id);
 }
 
-export function stillRunning({ id }: Pick<RunJson, 'id'>): SwarmError {
+export function stillRunning({ id, sharing }: Pick<RunJson, 'id' | 'sharing'>): SwarmError {
+  const host = otherMachine(sharing?.host);
+  const hint = host === undefined ? '' : `. If ${host} is lost, try again in half a minute`;
   return new SwarmError(
     'ALREADY_RUNNING',
-    `run ${id} is still running; monitor it with "raft-manager runs show ${id}"`,
+    `run ${id} is still running; monitor it with "raft-manager runs show ${id}"${hint}`,
   );
 }
 

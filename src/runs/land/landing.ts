@@ -7,12 +7,14 @@ import { type Tool, toolNamed } from '../../integrations/import/tool.ts';
 import { waitOutOutage } from '../../node/outage-wait.ts';
 import { hasCode, ifSwarmError, isTransient, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { machineName } from '../../shell/machine-name.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
-import type { RunResult, TaskSpec } from '../../tasks/commands/command.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { validNotices } from '../../tasks/queue/queue-record.ts';
 import { isFinal } from '../../tasks/run/completion.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
+import type { RunResult } from '../../tasks/run/run-result.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { archiveText } from '../../views/archived-files.ts';
 import { setupLines } from '../../views/run-result.ts';
@@ -149,7 +151,8 @@ export class Lander {
     const { context, hasEnded, store } = this.#options;
     const shown = new Set(hasEnded ? (await store.queue())?.notices : []);
     const landing = await this.#deliver(delivery);
-    if (landing.record !== undefined) await store.recordResult(landing.record);
+    const machine = landing.record?.into !== undefined && this.#options.run.sharing ? machineName() : undefined;
+    if (landing.record !== undefined) await store.recordResult({ ...landing.record, ...present({ machine }) });
     const notices = new Set([
       ...validNotices((await store.queue()) ?? { notices: [] }).filter((one) => !shown.has(one)),
       ...this.#notices,

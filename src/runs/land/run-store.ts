@@ -1,9 +1,10 @@
 import { findRun } from '../../swarm/client/run-scope.ts';
 import { type TaskClient, withBareIds } from '../../swarm/client/run-view.ts';
-import type { RunResult, TaskSpec } from '../../tasks/commands/command.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
 import type { FollowRecord } from '../../tasks/run/follow.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
+import type { RunResult } from '../../tasks/run/run-result.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { qualifiedId } from '../../tasks/task/task-id.ts';
 import { PATIENT } from '../host/start.ts';

@@ -1,7 +1,7 @@
 /** Makes the project's swarm reachable, and lets one further machine join it. */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { SwarmError } from '../../protocol/errors.ts';
+import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { DEFAULT_CERTIFICATE_DAYS, DEFAULT_INSTANCES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
@@ -21,7 +21,7 @@ import type { RunContext } from '../context.ts';
 import { type AddressOptions, chooseAddress, withAddress } from './address.ts';
 import { describeRemote, type SharedRemote } from './repository.ts';
 import { startSwarm, stopIdleSwarm } from './start.ts';
-import { chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
+import { checkClients, chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
 
 export interface InviteOptions extends AddressOptions, WorkerOptions {
   /** Default: that of the project file, else `origin` or the only one. */
@@ -54,6 +54,9 @@ export async function invite(options: InviteOptions, context: RunContext): Promi
   // A swarm that `run` created has nothing of the user's but its history.
   const roster = existsSync(folder.roster) && !isImplicit(folder) ? loadRoster(folder) : undefined;
   const workers = roster === undefined ? await chooseWorkers(options, keys, context) : workerOptionsOf(options);
+  // Only runs that other machines host need the agents of this one.
+  if (roster === undefined)
+    await checkClients(workers, context).catch((error: unknown) => warnOfClients(error, context));
   const isReachable = roster !== undefined && isSecured(folder) && hasAddress(roster, options);
   const address = isReachable ? undefined : await open(roster, { ...options, ...workers }, context);
   await startSwarm(context, { founding: { ...workers, ...address }, given: roster === undefined ? {} : workers });
@@ -65,6 +68,11 @@ export async function invite(options: InviteOptions, context: RunContext): Promi
   const flags = Object.entries({ ...shared, ...present({ engine: loadRoster(folder).engine }) });
   const words = ['raft-manager', 'join', url, token, ...flags.flatMap(([name, value]) => [`--${name}`, value])];
   return { command: words.map(shellWord).join(' '), url, token, expiresAt, ...shared };
+}
+
+function warnOfClients(error: unknown, { warn }: RunContext): void {
+  if (!hasCode(error, 'BAD_INPUT')) throw error;
+  warn(`this machine cannot take prompts from runs that others host: ${error.message}`);
 }
 
 /** Whether it listens as the options say, and without `host`, beyond this machine. */

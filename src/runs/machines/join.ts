@@ -1,5 +1,6 @@
 /** Adds the agents of this machine to the swarm of another one. */
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { loadAgentFile } from '../../agents/load.ts';
 import { DEFAULT_AGENT } from '../../agents/places.ts';
@@ -20,13 +21,14 @@ import { idStem } from '../../swarm/hosting/plan-swarm.ts';
 import { isInUse } from '../../swarm/hosting/reshape.ts';
 import { withStartLock } from '../../swarm/hosting/start-lock.ts';
 import { putAside } from '../../swarm/hosting/take-over.ts';
-import type { ProjectKeys } from '../../task-file/project-keys.ts';
+import { PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
 import { TRUST_NOTICE } from '../../views/machines.ts';
+import { checkRepository } from '../../worktree/open/check.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
 import { trySetup } from '../init/trial.ts';
 import { type AddressOptions, chooseAddress, withAddress } from './address.ts';
-import { checkSameRemote } from './repository.ts';
+import { checkSameRemote, hasFileAt } from './repository.ts';
 import { startSwarm, stopIdleSwarm } from './start.ts';
 import { spreadVoters, type Tolerance } from './voters.ts';
 import { checkClients, chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
@@ -68,8 +70,9 @@ export async function joinMachine(options: JoinOptions, context: RunContext): Pr
   const clusterId = checkInvitation(options);
   const folder = standingSwarm(project);
   inform(TRUST_NOTICE);
-  const keys = (await loadProjectFile(context))?.keys ?? {};
+  const file = await loadProjectFile(context);
   await checkSameRemote(context.cwd, options);
+  if (file === undefined) await checkPulled(options, context);
   const known = outlineOf(folder);
   if (known?.clusterId === clusterId && !isJoined(known)) {
     throw new SwarmError(
@@ -79,7 +82,7 @@ export async function joinMachine(options: JoinOptions, context: RunContext): Pr
   }
   const isMember = known?.clusterId === clusterId && !known.nodes.every(({ id }) => isLeftDown(folder, id as NodeId));
   if (isMember) await rejoin(options, context);
-  else await enrol(options, keys, context);
+  else await enrol(options, file?.keys ?? {}, context);
   await startSwarm(context, { given: isMember ? workerOptionsOf(options) : {} });
   return withClient({ ...identity, folder }, async (client) => ({
     machine: machineName(),
@@ -100,6 +103,15 @@ function checkInvitation({ commit, token, url }: JoinOptions): string {
     'BAD_INPUT',
     'expected the wss:// address, token and commit that "raft-manager invite" prints; copy its whole line',
   );
+}
+
+/** For a clone without a project file. Otherwise it would join without the user's consent to that file, and try no `setup`. */
+async function checkPulled({ commit, remote }: JoinOptions, { cwd }: RunContext): Promise<void> {
+  const { repository } = await checkRepository(cwd);
+  if (commit === undefined || existsSync(join(repository, PROJECT_FILE_NAME))) return;
+  if (!(await hasFileAt(cwd, { commit, remote }, PROJECT_FILE_NAME))) return;
+  const message = `this checkout lacks the ${PROJECT_FILE_NAME} that remote ${remote} has; pull it, and repeat the command`;
+  throw new SwarmError('BAD_INPUT', message);
 }
 
 function peerOf({ url }: JoinOptions): string {
@@ -174,8 +186,7 @@ function checkReplaceable({ project }: RunContext): void {
 async function checkSetup({ setup, signal }: JoinOptions, keys: ProjectKeys, context: RunContext): Promise<void> {
   const { warn, inform = warn } = context;
   const command = setup ?? keys.setup;
-  if (command === undefined)
-    return inform('no `setup` was tried, because the project file has none; --setup names one');
+  if (command === undefined) return inform('no `setup` was tried, because no project file has one; --setup names one');
   if (!command) return;
   const failure = await trySetup({ ...keys, setup: command }, { onPhase: inform, signal }, context);
   if (failure === undefined) return;
@@ -197,7 +208,8 @@ async function untilRegistered(client: ClusterClient, { project }: RunContext): 
   ) {
     const overview = await client.query({ kind: 'overview' }).catch(ifSwarmError);
     const ids = names.map((name) => memberIdOf(folder, name));
-    if (ids.every((id) => overview?.instances.some((instance) => instance.id === id))) return ids;
+    const own = overview?.instances.filter(({ id }) => ids.includes(id as NodeId)) ?? [];
+    if (own.length === ids.length) return own.filter(({ capacity }) => capacity !== 0).map(({ id }) => id);
   }
   const message = `the agents have started, but receive no log; allow connections from the other machines to ${host}, from port ${nodes[0]?.port}`;
   throw new SwarmError('TIMEOUT', message);

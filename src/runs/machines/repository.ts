@@ -1,8 +1,9 @@
 /** Checks that two clones can share branches through a remote. */
-import { isInAny, type RunPlace, settingsAt } from '../../git/place.ts';
+import { gitAt, isInAny, type RunPlace, settingsAt } from '../../git/place.ts';
 import { checkPush, checkRemote, fetchObjects, hasObjects, listRemote } from '../../git/remote-refs.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { checkRepository } from '../../worktree/open/check.ts';
+import { fetchCommits } from '../../worktree/result/result-branch.ts';
 
 /** What an invitation says about the repository. */
 export interface SharedRemote {
@@ -82,4 +83,11 @@ async function defaultRemote(clone: RunPlace): Promise<string> {
       ? 'add one with "git remote add origin URL"'
       : `choose one of ${[...names].join(', ')} with --remote`;
   throw new SwarmError('BAD_INPUT', `machines share their branches through a git remote; ${remedy}`);
+}
+
+/** Whether `commit`, which the remote has, has a file at `path`. */
+export async function hasFileAt(cwd: string, { commit, remote }: SharedRemote, path: string): Promise<boolean> {
+  const clone = await cloneAt(cwd);
+  await fetchCommits(clone, [commit], { remote });
+  return (await gitAt(clone, ['ls-tree', '--full-tree', '--name-only', commit, '--', path])).stdout !== '';
 }

@@ -170,7 +170,8 @@ export function parseJoinToken(text: string): JoinToken {
   const encoded = isJoinToken(text) ? text.slice(JOIN_PREFIX.length) : '';
   const parts = soundJson(Buffer.from(encoded, 'base64url').toString('utf8'), joinTokenParts);
   if (parts === undefined) {
-    const message = 'invalid or incomplete join token; copy the whole line printed by "raft-manager security token"';
+    const message =
+      'invalid or incomplete join token; copy the whole line printed by "raft-manager security token" or "raft-manager invite"';
     throw new SwarmError('BAD_INPUT', message);
   }
   const [clusterId, pin, name, secret] = parts;

@@ -132,3 +132,8 @@ function nodeJson({ id, agent, url, endpoint, quarantined, status }: Seen, view:
     repairing: status?.repairing ?? null,
   };
 }
+
+/** The ids of the voters that do not respond, and are no instances of this machine. */
+export function votersDownElsewhere(nodes: ClusterStatus['nodes']): readonly string[] {
+  return nodes.filter(({ agent, role, voter }) => voter && role === 'down' && agent === null).map(({ id }) => id);
+}

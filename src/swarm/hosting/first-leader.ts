@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
-import type { ClusterStatus } from '../client/status.ts';
+import { type ClusterStatus, votersDownElsewhere } from '../client/status.ts';
 import { isSecured } from '../data-dir/security-folder.ts';
 import type { Keeper } from './keeper.ts';
 
@@ -54,8 +54,7 @@ export async function waitForLeader(
 /** After a power failure the machines start one by one, and each must stay up for the next. */
 function noCoordinator(folder: SwarmFolder, { nodes }: ClusterStatus): SwarmError {
   const problem = `no coordinator was elected within ${READY_TIMEOUT_MS / 1_000} s`;
-  const needsOtherMachines =
-    isSecured(folder) && nodes.some(({ agent, role, voter }) => voter && role === 'down' && agent === null);
+  const needsOtherMachines = isSecured(folder) && votersDownElsewhere(nodes).length > 0;
   if (!needsOtherMachines) {
     return new SwarmError('NO_QUORUM', `${problem}; see the node.log files in ${folder.root}/nodes`);
   }
@@ -72,5 +71,9 @@ function areAdmitted(learners: readonly string[], { nodes }: ClusterStatus, dead
 function describeDelay({ nodes }: ClusterStatus, folder: SwarmFolder): string {
   const down = nodes.filter(({ role, voter }) => voter && role === 'down').map(({ id }) => id);
   const cause = down.length === 0 ? 'the election is taking longer than usual' : `no response from ${down.join(', ')}`;
-  return `waiting for a coordinator: ${cause}; see the node.log files in ${folder.root}/nodes`;
+  const remedy =
+    isSecured(folder) && votersDownElsewhere(nodes).length > 0
+      ? 'run "raft-manager up" on the other machines too'
+      : `see the node.log files in ${folder.root}/nodes`;
+  return `waiting for a coordinator: ${cause}; ${remedy}`;
 }

@@ -1,4 +1,5 @@
 import { Packr } from 'msgpackr/pack';
+import type { RunResult } from '../run/run-result.ts';
 import type { Sharing } from '../run/sharing.ts';
 import { GRANT_SCOPES, type Ungrantable } from '../task/denial.ts';
 import { SANDBOX_MODES } from '../task/sandbox.ts';
@@ -145,7 +146,7 @@ const runPlan = record<command.RunPlan>(
     sharing,
   },
 );
-const runResult = record<command.RunResult>({}, { into: text, pullRequest: text, error: text, setup: text });
+const runResult = record<RunResult>({}, { into: text, pullRequest: text, error: text, setup: text, machine: text });
 
 const queueFence = { queue: text, fence: positive };
 const requestId = { taskId: text, index: positive };

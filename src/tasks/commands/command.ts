@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../protocol/errors.ts';
 import type { RunGoal, TaskRole } from '../goal/goal.ts';
 import type { FollowRecord } from '../run/follow.ts';
+import type { RunResult } from '../run/run-result.ts';
 import type { Sharing, WorkerRole } from '../run/sharing.ts';
 import type { GrantScope, Ungrantable } from '../task/denial.ts';
 import type { AgentResult } from '../task/evidence.ts';
@@ -138,18 +139,6 @@ export interface RunPlan {
   readonly sharing?: Sharing;
   /** How its workers are started, as JSON that only `runs/host/settings.ts` reads. */
   readonly settings: string;
-}
-
-/** The outcome of an attempt to land a run. */
-export interface RunResult {
-  /** The branch that now contains the result. */
-  readonly into?: string;
-  /** The URL of the pull request. */
-  readonly pullRequest?: string;
-  /** See `RunJson.result`. Since level 7. */
-  readonly setup?: string;
-  /** Why the result did not land. */
-  readonly error?: string;
 }
 
 /** Identifies the host of a run. The fence is the log index of its `start-run`. */

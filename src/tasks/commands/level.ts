@@ -131,7 +131,7 @@ function usesUnattendedFields(command: TaskCommand): boolean {
     case 'report-queue':
       return 'verifyTime' in command;
     case 'land-run':
-      return 'setup' in command.result;
+      return 'setup' in command.result || 'machine' in command.result;
     default:
       return false;
   }

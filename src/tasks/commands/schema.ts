@@ -194,6 +194,7 @@ const runPlan = z.strictObject({
 });
 const runResult = z.strictObject({
   into: line.exactOptional(),
+  machine: line.exactOptional(),
   pullRequest: line.exactOptional(),
   error: output.exactOptional(),
   setup: output.exactOptional(),

@@ -1,8 +1,9 @@
 /** A run as the log stores it. */
 
-import type { RunPlan, RunResult } from '../commands/command.ts';
+import type { RunPlan } from '../commands/command.ts';
 import type { Usage } from '../task/usage.ts';
 import type { FollowRecord } from './follow.ts';
+import type { RunResult } from './run-result.ts';
 
 /**
  * - `running`: a host runs its workers. Tasks are granted only in this phase.

@@ -2,7 +2,6 @@
 
 import { present } from '../../protocol/present.ts';
 import { isOutageReason } from '../../protocol/reasons.ts';
-import type { RunResult } from '../commands/command.ts';
 import type { GoalJson, RunGoal } from '../goal/goal.ts';
 import { toGoalJson } from '../goal/status.ts';
 import type { MachineState } from '../machine/state.ts';
@@ -23,6 +22,7 @@ import {
 import { canProgress, isActive } from './completion.ts';
 import type { FollowRecord, FollowStatus } from './follow.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
+import type { RunResult } from './run-result.ts';
 import { helps, type SharingJson } from './sharing.ts';
 
 /** First level with runs. */
@@ -75,6 +75,8 @@ export interface RunJson {
     readonly error: string | null;
     /** The script that the user should run at the top of their checkout, if the landing has changed dependency files. */
     readonly setup?: string;
+    /** Of a shared run: the machine in whose clone it has landed. */
+    readonly machine?: string;
   } | null;
   /** Absent unless its pull request has been followed. */
   readonly follow?: FollowStatus;
@@ -218,8 +220,8 @@ export function outageAmong(tasks: readonly TaskRecord[]): string | undefined {
   return tasks.find(({ phase, reason }) => !isSettled(phase.state) && isOutageReason(reason))?.reason;
 }
 
-export function resultJson({ error, into, pullRequest, setup }: RunResult): RunJson['result'] {
-  return { into: into ?? null, pullRequest: pullRequest ?? null, error: error ?? null, ...present({ setup }) };
+export function resultJson({ error, into, machine, pullRequest, setup }: RunResult): RunJson['result'] {
+  return { into: into ?? null, pullRequest: pullRequest ?? null, error: error ?? null, ...present({ setup, machine }) };
 }
 
 export function followJson(record: FollowRecord | undefined): Pick<RunJson, 'follow' | 'follower'> {

@@ -12,7 +12,7 @@ import { ARCHIVE_DAYS, LARGE_ARCHIVE_DAYS, MAX_ARCHIVED_PATHS, MAX_LINE_CHARS } 
 import { clip } from '../../protocol/text.ts';
 import { cp, linkSync, mkdir, rename, rm, rmdir, syncFolder, utimesSync, withFile } from '../../shell/files.ts';
 import type { ArchivedFiles } from '../../tasks/task/worktree.ts';
-import { retentionDays } from '../../views/archived-files.ts';
+import { retentionDays, SUPERSEDED_PATCH } from '../../views/archived-files.ts';
 import { parentsOf } from '../commit/dependency-folders.ts';
 import { ignoredInNested } from '../commit/nested-repositories.ts';
 import { uncommittedWork } from '../commit/provenance.ts';
@@ -102,8 +102,14 @@ async function openArchive(record: string): Promise<string> {
   return archive;
 }
 
+/** Where to write the patch of a superseded attempt: beside the files of its worktree, and never over an earlier patch. */
+export async function supersededPatchPath(record: string): Promise<string> {
+  const own = (await readRecord(record)) === undefined ? undefined : join(await openArchive(record), SUPERSEDED_PATCH);
+  return own !== undefined && !existsSync(own) ? own : join(await createArchive(record), SUPERSEDED_PATCH);
+}
+
 /** Returns a new, empty archive for the task of `record`: `TASK`, then `TASK=2`, so that no earlier file is replaced. */
-export async function createArchive(record: string): Promise<string> {
+async function createArchive(record: string): Promise<string> {
   const run = runFolderOf(record);
   await mkdir(run, { recursive: true, mode: 0o700 });
   for (let number = 1; ; number += 1) {

@@ -20,7 +20,7 @@ import { poolOf, removeSpares, runsWithSpares, STOP_WAIT_MS } from '../spares/po
 import { endAbandonedDaemons, endDaemons } from '../steps/daemons.ts';
 import { taskOf } from '../task-start.ts';
 import { MERGE_FOLDER, stateOf, type TaskWorktree } from '../worktree.ts';
-import { archiveWork, createArchive, pruneArchives, type TaskArchive } from './archive.ts';
+import { archiveWork, pruneArchives, supersededPatchPath, type TaskArchive } from './archive.ts';
 import { isUndeletable } from './remove-all.ts';
 import { removeCheckout } from './remove-checkout.ts';
 import { deleteRefs, foreignBranches, isPrivate, type Refs, readRunRefs } from './run-refs.ts';
@@ -299,7 +299,7 @@ async function archiveIfSuperseded(
   if (task === null || !superseded.has(branch) || (risk !== undefined && risk !== UNCOMMITTED.risk)) return false;
   const attempt = { id: task, commit: refs.get(`refs/heads/${branch}`) ?? null, worktree: { run } };
   try {
-    return await savePatch(attempt, repository, join(await createArchive(record), 'superseded.patch'));
+    return await savePatch(attempt, repository, await supersededPatchPath(record));
   } catch (error) {
     if (!(error instanceof SwarmError || isSystemError(error))) throw error;
     return false;

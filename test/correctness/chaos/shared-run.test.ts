@@ -1,4 +1,4 @@
-import { chmodSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
@@ -158,6 +158,7 @@ test('a run outlives a partition and the machine that started it', async () => {
   expect([a, b].map(({ git }) => git('rev-parse', 'HEAD'))).toEqual([base, base]);
   expect(clones.map(({ git }) => git('status', '--porcelain'))).toEqual(['', '', '']);
   expect(await ok(a, ['task', 'diff', 'last'])).toContain('+last');
+  expect(await ok(a, ['runs'])).toContain('merged into main on host-13');
 
   await untilClean(clones);
   expect(remote.git('branch', '--format=%(refname:short)').split('\n')).toEqual([
@@ -166,7 +167,16 @@ test('a run outlives a partition and the machine that started it', async () => {
   ]);
   expect(await ok(b, ['security', 'status'])).not.toContain('coder-');
   const archives = join(a.cwd, '.git/raft-manager/archive', `${view?.run.id}`);
+  expect(readdirSync(archives).sort()).toEqual(onA.toSorted());
   for (const id of onA) expect(readFileSync(join(archives, id, 'superseded.patch'), 'utf8')).toContain(`+${id}`);
+
+  for (const clone of [b, c]) crash(clone);
+  await eventually('the loss of the others', async () => (await a.run(['status'])).stdout.includes('NO QUORUM'));
+  const alone = await a.run([
+    'run',
+    project.write('alone.json', JSON.stringify({ tasks: [{ id: 'x', run: 'touch x' }] })),
+  ]);
+  expect(alone).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('uses a separate swarm') });
 });
 
 test('run --host needs "security init" only until that is done', async () => {
@@ -191,6 +201,11 @@ test('members host, review, test, steer, follow up and revert as one machine doe
     project.write(`${id}.json`, JSON.stringify({ tasks: [{ id, run: `echo >${id}.txt` }] }));
   await ok(a, ['run', local('early')]);
   const invitation = await follow(a, INVITE);
+  c.git('rm', '--quiet', 'raft-manager.yaml');
+  expect((await paste(c, JOIN, invitation).ended).stderr).toContain(
+    'lacks the raft-manager.yaml that remote origin has',
+  );
+  c.git('reset', '--quiet', '--hard');
   project.write('b.home/broken', '');
   expect(await paste(b, JOIN, invitation).ended).toMatchObject({
     exitCode: 2,
@@ -219,6 +234,7 @@ test('members host, review, test, steer, follow up and revert as one machine doe
     Array(3).fill({ merged: true, failures: 0, evidence: { reviews: [{ verdict: 'approve' }] } }),
   );
   expect(new Set(calls(project).map(([, machine]) => machine))).toEqual(new Set(['host-11', 'host-12']));
+  expect(new Set(calls(project).map(String)).size, 'no task has moved to another machine').toBe(3);
 
   await ok(b, ['task', 'follow-up', `${run.id}/one`, 'add more']);
   await ok(b, ['task', 'revert', `${run.id}/two`]);
