@@ -1,7 +1,7 @@
 /** Reads all logs of a project: that of its swarm, and those of runs with a private swarm. */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { SwarmError } from '../../protocol/errors.ts';
+import { ifCode, SwarmError } from '../../protocol/errors.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { findRun } from '../../swarm/client/run-scope.ts';
 import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '../../swarm/data-dir/discovery.ts';
@@ -49,9 +49,12 @@ export class Catalog {
     ).entry;
   }
 
-  /** The ids of the runs in all logs except that of the swarm in `root`. */
+  /** The ids of the runs in all logs except that of the swarm in `root`, and one whose other machines are down. */
   namesOutside(root: string): Promise<readonly string[]> {
-    return this.collect(async (log) => (log.folder.root === root ? [] : (await log.runs()).map(({ id }) => id)));
+    return this.collect(async (log) => {
+      const runs = log.folder.root === root ? [] : await log.runs().catch(ifCode('NO_QUORUM', 'OUTCOME_UNKNOWN'));
+      return (runs ?? []).map(({ id }) => id);
+    });
   }
 
   /** All tasks, with full ids. */
