@@ -149,15 +149,13 @@ class QuorumPlugin implements InstancePlugin {
   #factsOf(id: NodeId): MemberFacts {
     const { machine, id: self } = this.#host;
     const isSelf = id === self;
-    const { capacity = 0, runKey } = machine.instances.get(id) ?? {};
     const report = this.#reports.of(id);
     const domain = readDomain(machine.records, id) ?? (isSelf ? ownDomain() : report?.domain);
     return {
       domain,
       writeMs: report?.writeMs ?? undefined,
       uptimeMs: isSelf ? this.#uptimeMs() : report?.uptimeMs,
-      // An instance without capacity ends with a client's session, and a run's worker with its run.
-      transient: capacity === 0 || runKey !== undefined,
+      transient: isTransient(machine.instances, id),
       weight: readWeight(machine.records, id),
     };
   }
@@ -231,4 +229,11 @@ class MemberReports {
     const parsed = reportSchema.safeParse(answer);
     if (parsed.success) this.#reports.set(id, { ...parsed.data, at: this.#host.clock.now() });
   }
+}
+
+/** An instance without capacity ends with a client's session. A run's worker ends before the swarm, if that has others. */
+function isTransient(instances: PluginHost['machine']['instances'], id: NodeId): boolean {
+  const { capacity = 0, runKey } = instances.get(id) ?? {};
+  if (capacity === 0) return true;
+  return runKey !== undefined && [...instances.values()].some((one) => one.runKey === undefined && one.capacity > 0);
 }
