@@ -213,8 +213,8 @@ export const TASK_MUTANTS: readonly Mutant[] = [
     id: 'worker-serves-any-run',
     bug: 'a worker takes the tasks of another run, with the wrong executor and environment',
     file: 'tasks/machine/scheduler.ts',
-    find: 'return runKey === (runId === undefined ? undefined : runs.get(runId)?.key);',
-    replace: 'return (runKey === undefined) === (runId === undefined);',
+    find: 'return instance.runKey === run?.key ||',
+    replace: 'return (instance.runKey === undefined) === (runId === undefined) ||',
     killedBy: 'unit/tasks/run/run-scheduling.test.ts',
   },
   {

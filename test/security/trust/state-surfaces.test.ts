@@ -17,7 +17,7 @@ import { clone, homeIn, OTHER_CONTENTS, type Stranger, strangerIn, WAYS } from '
 const OTHERS = /^(agents|bench|completion|config|demo|hooks|init|mcp|node|run-host|schema|trust|worktrees)( |$)/;
 
 /** Commands that start a swarm or a server. */
-const STARTERS = /^(board|demo|run|run-host|up|agent|mcp|node)$/;
+const STARTERS = /^(board|demo|run|run-host|up|invite|join|agent|mcp|node)$/;
 
 const AGENT = '---\nname: guest\ndescription: joins\n---\n';
 const REFUSAL = /^2 \S+\.raft-manager was not created by you on this machine, so nothing in it was read or executed: /;
