@@ -32,6 +32,8 @@ export class RunLedger {
     }
     this.#follow(body, result.value, machine);
     for (const event of events) if (event.type === 'task') this.#onTask(event, body, machine);
+    // After its events, which cancel the tasks that are still claimed.
+    if (body.kind === 'delete-run') this.#onDeleted(body.runId, machine);
     if (this.#runs.size > 0 && ('usage' in body || body.kind === 'configure')) this.#checkUsage(machine);
   }
 
@@ -48,8 +50,6 @@ export class RunLedger {
       case 'cancel-run':
         this.#known(body.runId).phase = 'cancelled';
         return checkNoneOpen(body.runId, tasksOf(machine, body.runId));
-      case 'delete-run':
-        return this.#onDeleted(body.runId, machine);
       case 'pause':
       case 'resume':
         for (const [id, run] of this.#runs) {

@@ -159,6 +159,19 @@ test('after any commands the runs keep their promises, and their counts are thos
   ]);
 });
 
+test('deleting a stopped run cancels its claimed task within those promises', () => {
+  const [log, ledger] = [new RunLog(), new RunLedger()];
+  const commands = [
+    { kind: 'start-run', key: 'k', name: 'r', plan: { settings: '{}' } },
+    { kind: 'submit', key: 's', tasks: [{ id: 'r/a' }] },
+    { kind: 'claim', requestId: 'c', claimant: { id: 'c', capabilities: [] }, runId: 'r' },
+    { kind: 'stop-run', runId: 'r', fence: log.index + 1 },
+    { kind: 'delete-run', runId: 'r' },
+  ] as const;
+  for (const command of commands) ledger.onApplied(parseCommand(command), log.apply(command), log.machine);
+  expect([log.runIds, log.machine.tasks.size]).toEqual([[], 0]);
+});
+
 test('a machine with runs that is restored from a snapshot continues like the original', () => {
   fc.assert(
     fc.property(steps, fc.nat(), (all, at) => {
