@@ -36,6 +36,11 @@ const experimental = { fsModuleCache: true };
 process.env.RAFT_MANAGER_NO_SANDBOX = '1';
 const withSandbox: Options = { env: { RAFT_MANAGER_NO_SANDBOX: '' } };
 
+// Node parses these certificates at every start, which can double its duration. Only installations need them.
+const { NODE_EXTRA_CA_CERTS } = process.env;
+delete process.env.NODE_EXTRA_CA_CERTS;
+const withRegistry: Options = NODE_EXTRA_CA_CERTS === undefined ? {} : { env: { NODE_EXTRA_CA_CERTS } };
+
 const all = testFiles();
 const filesOf = (name: string): string[] => all.filter(({ project }) => project === name).map(({ path }) => path);
 
@@ -68,7 +73,7 @@ const projects: Record<ProjectName, Options> = {
   // Needs the public files in the directory CONFORMANCE_DATA.
   conformance: {},
   // Needs the npm registry and Claude Code. An installation from git compiles the package.
-  install: { testTimeout: 600_000 },
+  install: { ...withRegistry, testTimeout: 600_000 },
   // Each test has a process of its own.
   mutants: { maxConcurrency: availableParallelism() },
   chaos: { fileParallelism: false, sequence: { groupOrder: 2 } },
