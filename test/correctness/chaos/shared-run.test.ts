@@ -179,6 +179,30 @@ test('a run outlives a partition and the machine that started it', async () => {
   expect(alone).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('uses a separate swarm') });
 });
 
+test('a host that was replaced while it was cut off exits, and lands nothing', async () => {
+  const { clones, project, remote } = await openMachines(() => ({
+    review: false,
+    tasks: [{ id: 'one', prompt: 'write' }],
+  }));
+  const [a, b, c] = clones;
+  const base = a.git('rev-parse', 'HEAD');
+  for (const clone of [b, c]) await follow(clone, JOIN, await follow(a, INVITE));
+  const host = a.start(['run', 'plan.yaml', '--remote', 'origin', '--lease', '5s']);
+  await eventually('an agent to work', () => journal(project, 'call').length > 0);
+
+  const heal = partition(a, [b, c, remote]);
+  for (const number of [11, 12, 13]) project.write(`go-host-${number}`, '');
+  await eventually('the host to be missed', async () => (await b.run(['runs'])).stdout.includes('host-11 is gone'));
+  await follow(b, RESUME);
+  heal();
+  expect(await host.ended).toMatchObject({
+    exitCode: 2,
+    stderr: expect.stringContaining('resumed on another machine'),
+  });
+  expect([a, b].map(({ git }) => git('rev-list', '--count', `${base}..main`))).toEqual(['0', '1']);
+  expect((await show(a)).run).toMatchObject({ state: 'finished', sharing: { host: 'host-12' } });
+});
+
 test('run --host needs "security init" only until that is done', async () => {
   const { clones } = await openMachines(() => ({ tasks: [{ id: 'one', run: 'touch one.txt' }] }));
   const [a] = clones;
