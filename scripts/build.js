@@ -17,10 +17,10 @@ const inputs = inputsHash();
 if (isCurrent(inputs)) process.exit(0);
 
 const tsc = join(root, 'node_modules/typescript/bin/tsc');
-// tsc uses only one core. After a type error there is no stamp, so the next build reports it again.
-const typeCheck = once(spawn(process.execPath, [tsc, '-p', root], { stdio: 'inherit' }), 'exit');
-const scripts = await writeBundles(dist).finally(() => typeCheck);
-const [status] = await typeCheck;
+// tsc uses only one core. Checking the types would triple its time, so that is left to `npm run check:static`.
+const declarations = once(spawn(process.execPath, [tsc, '-p', root, '--noCheck'], { stdio: 'inherit' }), 'exit');
+const scripts = await writeBundles(dist).finally(() => declarations);
+const [status] = await declarations;
 if (status !== 0) process.exit(status ?? 1);
 
 await writeTypes(join(dist, 'types/index.d.ts'), join(dist, 'index.d.ts'));
