@@ -56,7 +56,7 @@ describe('the scripts of package.json', () => {
     const calls = [...readFileSync('.ci/run', 'utf8').matchAll(/^( *)run_(?:tests|suite) (\S+) \d+\b/gm)];
     expect(new Set(calls.map(([, , name]) => name))).toEqual(new Set([...testScripts, 'test:old-git']));
     const conditional = calls.filter(([, indent]) => indent !== '').map(([, , name]) => name);
-    expect(conditional.toSorted()).toEqual(['test:conformance', 'test:old-git']);
+    expect(conditional).toEqual(['test:conformance', 'test:old-git']);
   });
 });
 
