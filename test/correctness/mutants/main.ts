@@ -1,9 +1,8 @@
 import { MUTANTS } from './list.ts';
-import { createPlanter } from './planter.ts';
+import { createPlanter, type Target } from './planter.ts';
 
-/** What a parent process asks for: to run `file` with a mutant, or without one. */
-export interface Order {
-  readonly file: string;
+/** What a parent process asks for: to run tests with a mutant, or without one. */
+export interface Order extends Target {
   readonly mutant: string | undefined;
 }
 
@@ -11,9 +10,9 @@ export interface Order {
 process.once('disconnect', () => process.exit());
 
 const planter = await createPlanter();
-process.on('message', async ({ file, mutant }: Order) => {
+process.on('message', async ({ mutant, ...target }: Order) => {
   const verdict = await planter.run(
-    file,
+    target,
     MUTANTS.find(({ id }) => id === mutant),
   );
   process.send?.(verdict);

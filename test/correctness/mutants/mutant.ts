@@ -10,6 +10,8 @@ export interface Mutant {
   readonly replace: string;
   /** The cheapest test file that fails with it, below `test/`. */
   readonly killedBy: string;
+  /** A part of the title of the test that fails. Only that test runs. Default: all tests of the file. */
+  readonly test?: string;
   /** Must be found by the simulator, too. */
   readonly isSimulated?: true;
 }

@@ -1,6 +1,8 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { sample } from '../../support/seed.ts';
 import { MUTANTS } from './list.ts';
+import type { Mutant } from './mutant.ts';
+import type { Target } from './planter.ts';
 import { PlanterPool } from './planter-pool.ts';
 
 const SIMULATOR = 'correctness/mutants/simulator.test.ts';
@@ -16,16 +18,22 @@ afterAll(() => {
 
 // Otherwise a test that always fails would kill every mutant.
 describe.concurrent('without a bug no test fails', () => {
-  for (const file of new Set([...CHOSEN.map(({ killedBy }) => killedBy), SIMULATOR])) {
-    test(file, async () => {
-      expect(await planters.run({ file, mutant: undefined })).toEqual({ kind: 'survived' });
+  const targets = [...CHOSEN.map(targetOf), { file: SIMULATOR }];
+  for (const [title, target] of new Map(targets.map((one) => [Object.values(one).join(' ').trim(), one]))) {
+    test(title, async () => {
+      expect(await planters.run({ ...target, mutant: undefined })).toEqual({ kind: 'survived' });
     });
   }
 });
 
-async function kill({ bug, id }: (typeof MUTANTS)[number], file: string): Promise<void> {
+function targetOf(mutant: Mutant): Target {
+  return { file: mutant.killedBy, test: mutant.test };
+}
+
+async function kill({ bug, id }: Mutant, target: Target): Promise<void> {
+  const { file } = target;
   const begun = performance.now();
-  const verdict = await planters.run({ file, mutant: id });
+  const verdict = await planters.run({ ...target, mutant: id });
   expect(verdict).toMatchObject({ kind: 'killed' });
   const seconds = ((performance.now() - begun) / 1_000).toFixed(1);
   const { test: title = '', message = '' } = verdict.kind === 'killed' ? verdict : {};
@@ -34,7 +42,7 @@ async function kill({ bug, id }: (typeof MUTANTS)[number], file: string): Promis
 }
 
 describe.concurrent('a test fails when', () => {
-  for (const mutant of CHOSEN) test(`${mutant.bug} (${mutant.id})`, () => kill(mutant, mutant.killedBy));
+  for (const mutant of CHOSEN) test(`${mutant.bug} (${mutant.id})`, () => kill(mutant, targetOf(mutant)));
 });
 
 describe.concurrent('the simulator notices when', () => {
@@ -42,5 +50,5 @@ describe.concurrent('the simulator notices when', () => {
     MUTANTS.filter(({ isSimulated }) => isSimulated),
     9,
   );
-  for (const mutant of simulated) test(`${mutant.bug} (${mutant.id})`, () => kill(mutant, SIMULATOR));
+  for (const mutant of simulated) test(`${mutant.bug} (${mutant.id})`, () => kill(mutant, { file: SIMULATOR }));
 });

@@ -9,9 +9,16 @@ export type Verdict =
   /** Neither is certain. */
   | { readonly kind: 'unclear'; readonly why: string };
 
+export interface Target {
+  /** Below `test/`. */
+  readonly file: string;
+  /** Selects the tests whose title contains it. Default: all. */
+  readonly test?: string | undefined;
+}
+
 export interface Planter {
-  /** Runs a file below `test/` until one of its tests fails, with `mutant` planted in the source. */
-  run(file: string, mutant: Mutant | undefined): Promise<Verdict>;
+  /** Runs the tests until one fails, with `mutant` planted in the source. */
+  run(target: Target, mutant: Mutant | undefined): Promise<Verdict>;
 }
 
 /** Only a limit. */
@@ -50,10 +57,11 @@ export async function createPlanter(): Promise<Planter> {
     },
   );
   return {
-    async run(file, mutant) {
+    async run({ file, test = '' }, mutant) {
       for (const one of [planted, mutant]) if (one !== undefined) vitest.invalidateFile(pathOf(one));
       planted = mutant;
       isLoaded = false;
+      vitest.setGlobalTestNamePattern(new RegExp(test.replace(/[^\w\s]/g, '\\$&')));
       const path = resolve('test', file);
       const { testModules } = await vitest.runTestSpecifications(await vitest.globTestSpecifications([path]));
       if (mutant !== undefined && !isLoaded) return unclear(`${file} does not load src/${mutant.file}`);
@@ -64,7 +72,7 @@ export async function createPlanter(): Promise<Planter> {
 }
 
 function verdictOf(module: TestModule | undefined): Verdict {
-  const tests = [...(module?.children.allTests() ?? [])];
+  const tests = [...(module?.children.allTests() ?? [])].filter((test) => test.result().state !== 'skipped');
   const failed = tests.find((test) => test.result().state === 'failed');
   const [error] = failed?.result().errors ?? module?.errors() ?? [];
   // A busy machine is slow, too.
