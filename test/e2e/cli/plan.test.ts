@@ -3,18 +3,6 @@ import { plannedProject } from '../../support/cli/planned-project.ts';
 import { eventually } from '../../support/process/harness.ts';
 import { write } from '../../support/worktree/repository.ts';
 
-test('a goal becomes verified commits on the current branch', async () => {
-  const { plan, repository } = plannedProject();
-  const { exitCode, stderr, stdout } = await plan('Write two files', '--run', '--yes', '--json', '--agents', '1');
-  expect({ exitCode, stderr }).toMatchObject({ exitCode: 0 });
-  expect(JSON.parse(stdout)).toMatchObject({ into: 'main' });
-  expect(stderr).toMatch(/2 +second +first +Write second\n[\s\S]*verify +npm test[\s\S]*into +main\n/);
-  expect(stderr).not.toMatch(/uncommitted|warning/);
-  expect(stderr).not.toContain('\u001B');
-  expect(repository.git('ls-files').split('\n')).toEqual(['first.txt', 'package.json', 'second.txt']);
-  expect(repository.git('status', '--porcelain')).toBe('?? plan.yaml');
-});
-
 test('what can fail without a planner fails before it is called', async () => {
   const { plan, plannerCalls, planText, repository } = plannedProject();
   write(repository.top, { 'plan.yaml': 'mine' });

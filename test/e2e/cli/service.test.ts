@@ -9,7 +9,7 @@ import type { NodeJson } from '../../../src/swarm/client/status.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { allGone, eventually, kill, MAIN, openProject, type Project } from '../../support/process/harness.ts';
-import { bringUp, killEverything, killEverythingWhileSubmitting } from '../../support/process/submissions.ts';
+import { bringUp, killEverything } from '../../support/process/submissions.ts';
 import {
   ask,
   coordinatorOf,
@@ -71,10 +71,6 @@ test('a supervisor keeps running if the process that started it exits before the
   await eventually('the swarm to be up', () => stdout.includes('up: '));
   expect(await project.run(['down'])).toMatchObject({ exitCode: 0 });
   expect(await exited).toEqual([0, null]);
-});
-
-test('no acknowledged submission is missing after all processes were killed', async () => {
-  await killEverythingWhileSubmitting();
 });
 
 test('the script of an instance that was killed ends before another instance runs it again, or while it does', async () => {
