@@ -10,7 +10,10 @@ export interface Mutant {
   readonly replace: string;
   /** The cheapest test file that fails with it, below `test/`. */
   readonly killedBy: string;
-  /** A part of the title of the test that fails. Only that test runs. Default: all tests of the file. */
+  /**
+   * Part of the title of the test that fails, and of no other. Only that test runs, and every sample has the mutant.
+   * Vitest shortens the `$why` of a row to 40 characters. Default: all tests of the file.
+   */
   readonly test?: string;
   /** Must be found by the simulator, too. */
   readonly isSimulated?: true;

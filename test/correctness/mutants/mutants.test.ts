@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, test } from 'vitest';
-import { sample } from '../../support/seed.ts';
+import { IS_SAMPLE, sample } from '../../support/seed.ts';
 import { MUTANTS } from './list.ts';
 import type { Mutant } from './mutant.ts';
 import type { Target } from './planter.ts';
@@ -7,7 +7,14 @@ import { PlanterPool } from './planter-pool.ts';
 
 const SIMULATOR = 'correctness/mutants/simulator.test.ts';
 
-const CHOSEN = sample(MUTANTS, 9);
+/** Those that name their test are cheap, so every sample has them. */
+const CHOSEN = [
+  ...MUTANTS.filter((mutant) => mutant.test !== undefined),
+  ...sample(
+    MUTANTS.filter((mutant) => mutant.test === undefined),
+    9,
+  ),
+];
 
 const planters = new PlanterPool();
 const rows: string[] = [];
@@ -18,12 +25,22 @@ afterAll(() => {
 
 // Otherwise a test that always fails would kill every mutant.
 describe.concurrent('without a bug no test fails', () => {
-  const targets = [...CHOSEN.map(targetOf), { file: SIMULATOR }];
+  // A sample is part of the gate, which runs the named tests itself.
+  const controlled = CHOSEN.filter((mutant) => !IS_SAMPLE || mutant.test === undefined);
+  const targets = [...controlled.map(targetOf), { file: SIMULATOR }];
   for (const [title, target] of new Map(targets.map((one) => [Object.values(one).join(' ').trim(), one]))) {
     test(title, async () => {
       expect(await planters.run({ ...target, mutant: undefined })).toEqual({ kind: 'survived' });
     });
   }
+});
+
+test.concurrent.each([
+  { why: 'no test', title: 'no test has this title' },
+  { why: 'several tests', title: 'a ' },
+])('a title that matches $why kills no mutant', async ({ title }) => {
+  const order = { file: 'unit/tasks/goal/status.test.ts', test: title, mutant: 'verdict-outlives-its-commit' };
+  expect(await planters.run(order)).toEqual({ kind: 'unclear', why: expect.stringContaining('not one') });
 });
 
 function targetOf(mutant: Mutant): Target {

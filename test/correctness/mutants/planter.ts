@@ -12,7 +12,7 @@ export type Verdict =
 export interface Target {
   /** Below `test/`. */
   readonly file: string;
-  /** Selects the tests whose title contains it. Default: all. */
+  /** Selects the one test whose title contains it. Default: all tests. */
   readonly test?: string | undefined;
 }
 
@@ -33,7 +33,8 @@ export async function createPlanter(): Promise<Planter> {
     {
       config: false,
       watch: false,
-      pool: 'threads',
+      // A thread that ends closes the descriptors that it has opened, even if their numbers were reused.
+      pool: 'forks',
       maxWorkers: 1,
       bail: 1,
       reporters: [{}],
@@ -41,6 +42,9 @@ export async function createPlanter(): Promise<Planter> {
       setupFiles: ['test/support/setup.ts'],
       testTimeout: TEST_TIMEOUT_MS,
       hookTimeout: TEST_TIMEOUT_MS,
+      // With the default of a second, a slow machine would kill mutants.
+      expect: { poll: { timeout: 2 * TEST_TIMEOUT_MS } },
+      env: { RAFT_MANAGER_NO_SANDBOX: '1' },
     },
     {
       plugins: [
@@ -57,16 +61,21 @@ export async function createPlanter(): Promise<Planter> {
     },
   );
   return {
-    async run({ file, test = '' }, mutant) {
+    async run({ file, test }, mutant) {
       for (const one of [planted, mutant]) if (one !== undefined) vitest.invalidateFile(pathOf(one));
       planted = mutant;
       isLoaded = false;
-      vitest.setGlobalTestNamePattern(new RegExp(test.replace(/[^\w\s]/g, '\\$&')));
+      vitest.setGlobalTestNamePattern(new RegExp((test ?? '').replace(/[^\w\s]/g, '\\$&')));
       const path = resolve('test', file);
       const { testModules } = await vitest.runTestSpecifications(await vitest.globTestSpecifications([path]));
-      if (mutant !== undefined && !isLoaded) return unclear(`${file} does not load src/${mutant.file}`);
       // The result has the modules of earlier runs, too.
-      return verdictOf(testModules.find(({ moduleId }) => moduleId === path));
+      const module = testModules.find(({ moduleId }) => moduleId === path);
+      const count = [...(module?.children.allTests() ?? [])].filter(({ options }) => options.mode !== 'skip').length;
+      const [error] = module?.errors() ?? [];
+      if (test !== undefined && count !== 1)
+        return unclear(error?.message ?? `${count} tests of ${file} have "${test}" in their title, not one`);
+      if (mutant !== undefined && !isLoaded) return unclear(`${file} does not load src/${mutant.file}`);
+      return verdictOf(module);
     },
   };
 }
