@@ -73,8 +73,20 @@ function commentState(comment: Comment, facts: Facts, sent: ReadonlySet<string>)
   return isTrusted(author, facts) ? 'waiting' : 'untrusted';
 }
 
+const MAX_EARLIER_COMMENTS = 10;
+
+/** The latest comments before `comment` in its thread that its agent may read, without those that it is `sent` anyway. */
+export function earlierComments(comment: Comment, sent: readonly Comment[], facts: Facts): readonly Comment[] {
+  const { comments } = facts.pull;
+  return comments
+    .slice(0, comments.indexOf(comment))
+    .filter((one) => one.thread?.id === comment.thread?.id && !sent.includes(one))
+    .filter(({ author, isResolved }) => !isResolved && isTrusted(author, facts))
+    .slice(-MAX_EARLIER_COMMENTS);
+}
+
 /** Whether the words of this author may reach an agent. */
-export function isTrusted({ kind, login }: Author, { journal, writers }: Pick<Facts, 'journal' | 'writers'>): boolean {
+function isTrusted({ kind, login }: Author, { journal, writers }: Pick<Facts, 'journal' | 'writers'>): boolean {
   if (kind === 'bot') return journal.bots.some((listed) => botName(listed) === botName(login));
   return kind === 'viewer' || kind === 'writer' || (kind === 'user' && writers.has(login));
 }

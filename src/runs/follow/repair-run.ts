@@ -17,7 +17,7 @@ import { planLaterRun, validated } from '../submit/continuation.ts';
 import { type CommitRange, changedByBoth, tasksBehind } from './authors.ts';
 import { CONFLICT_KEY, checkKey, type RoundItem } from './journal.ts';
 import { checkNoToken } from './options.ts';
-import { type Facts, isTrusted, type Work } from './policy.ts';
+import { earlierComments, type Facts, type Work } from './policy.ts';
 import { MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt, repairTitle } from './prompt.ts';
 import { type MergedTask, mergedTasksOf, runsOfPullRequest } from './pull-request-runs.ts';
 
@@ -31,8 +31,6 @@ export interface RepairRequest {
   /** The repository has both commits. */
   readonly range: CommitRange;
 }
-
-const MAX_EARLIER_COMMENTS = 10;
 
 /** The part of the work that one task gets. */
 interface Share extends Pick<Repair, 'checks' | 'hasConflict'> {
@@ -130,16 +128,9 @@ async function divide(
 }
 
 function repairOf(share: Share, facts: Facts, situation: Pick<Repair, 'hasSiblings' | 'mergesBase'>): Repair {
-  const { base, comments } = facts.pull;
-  const earlierThan = (comment: Comment): readonly Comment[] =>
-    comments
-      .slice(0, comments.indexOf(comment))
-      .filter((one) => one.thread?.id === comment.thread?.id && !share.comments.includes(one))
-      .filter(({ author, isResolved }) => !isResolved && isTrusted(author, facts))
-      .slice(-MAX_EARLIER_COMMENTS);
   return {
-    ...{ ...share, ...situation, base: base.name, earlierPrompt: share.author?.spec.prompt },
-    comments: share.comments.map((comment) => ({ comment, earlier: earlierThan(comment) })),
+    ...{ ...share, ...situation, base: facts.pull.base.name, earlierPrompt: share.author?.spec.prompt },
+    comments: share.comments.map((comment) => ({ comment, earlier: earlierComments(comment, share.comments, facts) })),
   };
 }
 

@@ -2,7 +2,14 @@ import { describe, expect, test } from 'vitest';
 import type { Author, PullRequestState } from '../../../../src/integrations/forge.ts';
 import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '../../../../src/protocol/limits.ts';
 import { encodeJournal, type Journal, journalOf } from '../../../../src/runs/follow/journal.ts';
-import { assess, bareFacts, countRound, endedStreaks, isRoundDue } from '../../../../src/runs/follow/policy.ts';
+import {
+  assess,
+  bareFacts,
+  countRound,
+  earlierComments,
+  endedStreaks,
+  isRoundDue,
+} from '../../../../src/runs/follow/policy.ts';
 import { observationOf } from '../../../../src/runs/follow/status.ts';
 import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
 import type { RunJson } from '../../../../src/tasks/run/run.ts';
@@ -74,6 +81,21 @@ test.each([
 ])('a comment is $state if $why', ({ fields, journal, state }) => {
   const { comments, work } = assess(factsOf({ comments: [comment(fields)] }, journal));
   expect([comments[0]?.state, work.comments.length]).toEqual([state, Number(state === 'waiting')]);
+});
+
+test('the context of a comment has only the earlier, open and trusted comments of its thread', () => {
+  const inThread = (id: string, more = {}) => comment({ id, thread: { id: 'T', path: 'a', diff: '' }, ...more });
+  const [sibling, asked] = [inThread('in the same task'), inThread('asked')];
+  const comments = [
+    inThread('of a writer', by('bob', 'user')),
+    inThread('of a reader', by('eve', 'user')),
+    inThread('resolved', { isResolved: true }),
+    comment({ id: 'outside the thread' }),
+    sibling,
+    asked,
+    inThread('later'),
+  ];
+  expect(earlierComments(asked, [sibling, asked], factsOf({ comments })).map(({ id }) => id)).toEqual(['of a writer']);
 });
 
 describe('a round', () => {
