@@ -11,6 +11,11 @@ test.each(MUTANTS)('mutant $id can be planted in src/$file', (mutant) => {
   expect(existsSync(join('test', mutant.killedBy))).toBe(true);
 });
 
+test('the tests that mutants name are part of the gate', () => {
+  const files = MUTANTS.flatMap((mutant) => (mutant.test === undefined ? [] : mutant.killedBy));
+  expect(files.filter((file) => file.endsWith('.full.test.ts'))).toEqual([]);
+});
+
 test('every mutant has an id of its own', () => {
   const ids = MUTANTS.map(({ id }) => id);
   expect(ids.filter((id, at) => ids.indexOf(id) !== at)).toEqual([]);

@@ -98,6 +98,12 @@ test('a line that only disables a failing test of the base is held', async () =>
   expect(tasks.a).toMatchObject(HELD);
 });
 
+test('an added test that fails is not merged, although the earlier tests pass', async () => {
+  const a = writes({ a: 'good too\n', 'a_test.sh': `grep -q new a || exit\n${testOf('a')}` });
+  const tasks = await swarmOf().work({ a }, { a: { prompt: undefined, run: 'generate' } });
+  expect(tasks.a).toMatchObject({ state: 'parked', code: 'VERIFY_FAILED', merged: false });
+});
+
 test('a flaky run of the earlier tests holds nothing', async () => {
   const swarm = swarmOf({ verify: `grep -q new a && mkdir "$HOME/failed" && exit 1; ${VERIFY}` });
   expect([(await swarm.work({ a: honest('a') })).a, swarm.calls]).toMatchObject([PASSED, ['a']]);

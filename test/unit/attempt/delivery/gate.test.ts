@@ -115,6 +115,18 @@ test('approving a changed test does not accept that another one is skipped', asy
   expect((await approve(swarm))?.state).toBe('completed');
 });
 
+test('an approval does not cover the commit with which the agent then repairs verify', async () => {
+  const swarm = new WorktreeSwarm({ verify: '! grep -q first new.test.js' });
+  await swarm.work({
+    a: ({ cwd }, round) => {
+      write(cwd, { 'new.test.js': `test.only('${round === 1 ? 'first' : 'second'}', () => {});\n` });
+      return 'done';
+    },
+  });
+  expect(await approve(swarm)).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL', merged: false });
+  expect(swarm.calls).toEqual(['a', 'a']);
+});
+
 test('a block that is followed by further text is not merged', async () => {
   const swarm = new WorktreeSwarm(plan);
   const { a } = await swarm.work({

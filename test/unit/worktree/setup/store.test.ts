@@ -1,4 +1,4 @@
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { cleanWorktrees, closeWorktree } from '../../../../src/worktree/cleanup/clean-up.ts';
@@ -37,6 +37,12 @@ test('after a failed install, those that waited run at the same time', async () 
   const tasks = [await openTask('a'), await openTask('b'), await openTask('c')];
   const results = await Promise.all(tasks.map((task) => runSetup(task, step)));
   expect(results.map(({ kind }) => kind).sort()).toEqual(['failed', 'passed', 'passed']);
+});
+
+test('the output of a failed install is not reused', async () => {
+  const { openTask, setUpQueue, step } = await project('if mkdir ~/first; then exit 1; fi');
+  expect((await runSetup(await openTask('a'), step)).kind).toBe('failed');
+  expect(await setUpQueue()).toBe('ran');
 });
 
 test('nothing that a test has done to the output is reused', async () => {
@@ -84,6 +90,7 @@ test('setup runs again for other inputs or variables, and for a commit that has 
   const { commit, setUpQueue, step } = await project();
   await setUpQueue();
   expect(await setUpQueue({ environment: { ...step.environment, NODE_ENV: 'production' } })).toBe('ran');
+  expect(await setUpQueue({ environment: { ...step.environment, NODE_ENV: 'test' } })).toBe('ran');
   commit('echo v2 >lock');
   expect(await setUpQueue()).toBe('ran');
   commit('mkdir lib/out; touch lib/out/tracked');
@@ -153,7 +160,7 @@ test('the store is private and bounded, and goes with the checkouts', async () =
   const store = bash(queue.path, 'cd ../setup=*; mkdir 1 2 3 4 5 6 7 8 9; touch -t 200106150000 ?; pwd');
   const task = await openTask('a');
   await setUp(task, { command: INSTALL });
-  expect([statSync(store).mode & 0o777, bash(store, 'ls | wc -l'), await setUpQueue()]).toEqual([0o700, '8', 'reused']);
+  expect([statSync(store).mode & 0o777, readdirSync(store).length, await setUpQueue()]).toEqual([0o700, 8, 'reused']);
   await closeWorktree(task);
   queue.release();
   await cleanWorktrees(repository.top);

@@ -1,0 +1,42 @@
+import type { Mutant } from './mutant.ts';
+
+const STORE = 'unit/worktree/setup/store.test.ts';
+
+export const SETUP_REUSE_MUTANTS: readonly Mutant[] = [
+  {
+    id: 'setup-key-ignores-values',
+    bug: 'the output of setup is reused although a variable has another value',
+    file: 'worktree/setup/key.ts',
+    find: 'variables.sort()',
+    replace: 'variables.map(([name]) => name).sort()',
+    killedBy: STORE,
+    test: 'setup runs again for other inputs or variables',
+  },
+  {
+    id: 'edited-output-is-reused',
+    bug: 'the output of setup is reused although a test has edited it',
+    file: 'worktree/setup/store.ts',
+    find: 'changed.length > 0 || before.size === 0',
+    replace: 'before.size === 0',
+    killedBy: STORE,
+    test: 'nothing that a test has done to the output is reused',
+  },
+  {
+    id: 'failed-setup-is-stored',
+    bug: 'the partial output of a failed setup is reused',
+    file: 'worktree/setup/reuse.ts',
+    find: "result.kind === 'passed' && watch !== undefined",
+    replace: 'watch !== undefined',
+    killedBy: STORE,
+    test: 'the output of a failed install is not reused',
+  },
+  {
+    id: 'spare-keeps-its-process',
+    bug: "a directory in which a process still works becomes the next task's worktree",
+    file: 'worktree/spares/create.ts',
+    find: 'isDirectoryInUse(trash)',
+    replace: 'isDirectoryInUse(draft.path)',
+    killedBy: 'unit/worktree/spares/spares.test.ts',
+    test: 'works in it',
+  },
+];

@@ -1,0 +1,41 @@
+import type { Mutant } from './mutant.ts';
+
+/** The part of the merge queue that the simulator replaces with a model: git, and the commands in a clean checkout. */
+export const VERIFICATION_MUTANTS: readonly Mutant[] = [
+  {
+    id: 'added-tests-never-run',
+    bug: 'a batch that passes its earlier tests is merged without running the tests that it adds',
+    file: 'merge-queue/git-workspace.ts',
+    find: 'const outcome = await this.#verify(checkout, { ...candidate, isFresh, task }, options);',
+    replace: 'const outcome = await this.#verify(checkout, { ...base, isFresh, task }, options);',
+    killedBy: 'unit/merge-queue/added-tests.test.ts',
+    test: 'an added test that fails',
+  },
+  {
+    id: 'foreign-server-passes-verify',
+    bug: 'verify counts as passed although the server of another worktree has answered it',
+    file: 'merge-queue/clean-check.ts',
+    find: 'if (foreign.length === 0) return outcome;',
+    replace: "if (foreign.length === 0 || outcome.kind === 'passed') return outcome;",
+    killedBy: 'unit/worktree/steps/daemons.test.ts',
+    test: 'a fixed port ends',
+  },
+  {
+    id: 'setup-outage-is-blamed',
+    bug: 'work is rejected for a setup that also fails on files with which it has passed',
+    file: 'merge-queue/setup-outage.ts',
+    find: 'if (unexpected !== undefined) throw',
+    replace: 'if (unexpected !== undefined && network !== undefined) throw',
+    killedBy: 'unit/attempt/setup-outages.test.ts',
+    test: 'setup fails without saying why',
+  },
+  {
+    id: 'missing-report-passes',
+    bug: 'verify passes without writing its test report',
+    file: 'checks/verify.ts',
+    find: "{ ...result, kind: 'failed', reason: outcome.error }",
+    replace: '{ ...result, reason: outcome.error }',
+    killedBy: 'unit/checks/test-results/verify.test.ts',
+    test: 'reads only the reports that the command has written',
+  },
+];
