@@ -21,7 +21,7 @@ function repair(message) {
   appendFileSync(`${here}/environments`, JSON.stringify(process.env));
   bash('[ ! -e "$here/during-repair" ] || . "$here/during-repair"');
   bash(`for file in $(git diff --name-only --diff-filter=U); do
-    sed -i -e '/^|||||||/,/^=======/d' -e '/^[<>]\\{7\\}/d' "$file"; done`);
+    sed -i.old -e '/^|||||||/,/^=======/d' -e '/^[<>]\\{7\\}/d' "$file"; rm "$file.old"; done`);
   let ending;
   const blocks = /^===== BEGIN (?:comment (\d+)|failed check) (\S+)\n(.*?)\n===== END [^\n]* \2$/gms;
   for (const [, number, , text] of prompt.matchAll(blocks)) {

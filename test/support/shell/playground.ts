@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { type BashRun, runBash } from '../../../src/shell/bash.ts';
 import type { ProgramResult } from '../../../src/shell/program.ts';
@@ -12,7 +12,8 @@ export function ownFolder(): string {
   return folder;
 }
 
-export const PATH = '/usr/local/bin:/usr/bin:/bin';
+/** Homebrew and version managers install Node outside the system's directories. */
+export const PATH = [...new Set(['/usr/local/bin', '/usr/bin', '/bin', dirname(process.execPath)])].join(':');
 
 /** Runs a script in `/` with only a PATH, and without a timeout. */
 export function bash(script: string, changed: Partial<BashRun> = {}): Promise<ProgramResult> {

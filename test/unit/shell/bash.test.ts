@@ -74,7 +74,8 @@ describe('a script that cannot run', () => {
   });
 
   test('is reported with its reason: an environment larger than the system allows', async () => {
-    const environment = { PATH, MUCH: 'x'.repeat(200 * 1024) };
+    // Linux allows 128 KiB for one variable, and macOS 1 MiB for all.
+    const environment = { PATH, MUCH: 'x'.repeat(2 * 1024 * 1024) };
     const { end } = await bash('echo on', { environment });
     expect(end).toMatchObject({ kind: 'could-not-start', reason: expect.stringContaining('E2BIG') });
   });

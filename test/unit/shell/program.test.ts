@@ -26,7 +26,7 @@ describe('a program', () => {
   });
 
   test.each([
-    { why: 'all of it', script: 'wc -c', input: MUCH, said: '1000000\n' },
+    { why: 'all of it', script: 'wc -c | tr -d " "', input: MUCH, said: '1000000\n' },
     { why: 'text as UTF-8', script: 'cat', input: 'größer\n', said: 'größer\n' },
     { why: 'empty input', script: 'cat; echo end', input: '', said: 'end\n' },
     { why: 'no input at all', script: 'cat; echo end', input: undefined, said: 'end\n' },

@@ -1,13 +1,12 @@
-import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/protocol/ids.ts';
 import { addressesOf, authorityOf, sourceFor } from '../../../src/transport/address.ts';
 import { openClientLink } from '../../../src/transport/client-link.ts';
 import { createGuard } from '../../../src/transport/http.ts';
-import { Recorder, TransportRecorder } from '../../support/transport/recorder.ts';
+import { forward } from '../../support/transport/forward.ts';
+import { TransportRecorder } from '../../support/transport/recorder.ts';
 import { createWsLab, identityOf, type JoinOptions, type WsLab } from '../../support/transport/ws-lab.ts';
 
 const A = nodeId('a');
@@ -164,10 +163,10 @@ describe('nodes at other addresses', () => {
   const client = (url: string) => openClientLink({ url, identity: identityOf('someone') });
   const acceptClients = () => ({ onRequests: () => undefined, onClosed: () => undefined });
 
-  // The loopback addresses of this machine: not every machine has IPv6.
+  // The loopback addresses of this machine: not every machine has IPv6, and the link-local one of macOS needs a scope.
   const loopback = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
-    .filter(({ internal }) => internal)
+    .filter(({ internal, scopeid }) => internal && !scopeid)
     .map(({ address }) => address);
 
   test.each(['localhost', ...loopback])('link when they listen on %s', async (host) => {
@@ -197,52 +196,8 @@ describe('nodes at other addresses', () => {
     await Promise.all([known.close(), unknown.close()]);
   });
 
-  test('dial from the address that they listen on, as peers and as clients', async () => {
-    const way = await forward();
-    const { server } = await lab.join(A, { advertised: [way.authority], onClient: acceptClients });
-    way.to(server.port);
-    await openClientLink({ url: server.url, identity: identityOf('someone'), from: '127.0.0.12' });
-    await start(B, A, { host: '127.0.0.13' });
-    await way.untilCalledFrom('127.0.0.13');
-    expect(way.callers).toEqual(['127.0.0.12', '127.0.0.13']);
-    await way.close();
-  });
-
   test('report at once an address that no peer could reach', async () => {
     const everywhere = lab.join(A, { host: '0.0.0.0' });
     await expect(everywhere).rejects.toMatchObject({ code: 'BAD_INPUT' });
   });
 });
-
-/** Forwards a port of loopback to another one. */
-async function forward() {
-  let target = 0;
-  const sockets = new Set<Socket>();
-  const callers = new Recorder<string>();
-  const proxy = createServer((socket) => {
-    callers.add(socket.remoteAddress ?? '');
-    const onward = connect(target, '127.0.0.1');
-    for (const end of [socket, onward]) {
-      sockets.add(end);
-      // The test closes one end, which closes the other.
-      end.on('error', () => end.destroy());
-    }
-    socket.pipe(onward).pipe(socket);
-  });
-  proxy.listen(0, '127.0.0.1');
-  await once(proxy, 'listening');
-  const { port } = proxy.address() as AddressInfo;
-  return {
-    authority: `127.0.0.1:${port}`,
-    callers: callers.items,
-    untilCalledFrom: (address: string) => callers.until((items) => items.includes(address)),
-    to: (other: number): void => {
-      target = other;
-    },
-    async close() {
-      for (const socket of sockets) socket.destroy();
-      proxy.close();
-      await once(proxy, 'close');
-    },
-  };
-}

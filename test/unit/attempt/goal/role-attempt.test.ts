@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import type { Execution } from '../../../../src/executors/port.ts';
 import { findMarked } from '../../../../src/shell/processes.ts';
 import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
-import { PATH } from '../../../support/shell/playground.ts';
+import { PATH, SETSID } from '../../../support/shell/playground.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 
@@ -44,9 +44,9 @@ test("the tester gets the result after setup, with the user's instructions and t
   swarm.environment.PATH = `${bin}:${PATH}`;
   let mark = {};
   const task = await check(swarm, (call) => {
-    expect(shell(call, 'command -v own-tool; cat built CLAUDE.md; setsid tail -f a.txt >/dev/null 2>&1 &')).toBe(
-      'b\nuser\n',
-    );
+    // Node, because macOS hides the environment of its own programs.
+    const daemon = `${SETSID} node -e 'setTimeout(() => {}, 300000)' >/dev/null 2>&1 &`;
+    expect(shell(call, `command -v own-tool; cat built CLAUDE.md; ${daemon}`)).toBe('b\nuser\n');
     expect(call.prompt).toContain('code#1: b is short');
     expect(call.prompt).not.toContain('perfect');
     expect(call.agent.tools.denied).toEqual(['Bash(rm *)']);

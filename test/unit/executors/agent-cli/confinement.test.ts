@@ -51,11 +51,11 @@ describe('the shell script', () => {
     'printenv WHERE `true`',
     'printenv WHERE 2>/dev/null',
     'A=b printenv WHERE',
-    'true; printenv WHERE OTHER',
+    'true; printenv WHERE # more',
   ])('confines %j', (command) => expect(run(command)).toBe('inside\n'));
 
   test('passes the directory and the variables, without itself in PATH', () => {
-    expect(run('pwd; printenv ODD PATH')).toBe(`/usr\na'b\nEND\n$c\n${PATH}\n`);
+    expect(run('pwd; printenv ODD; printenv PATH')).toBe(`/usr\na'b\nEND\n$c\n${PATH}\n`);
   });
 });
 

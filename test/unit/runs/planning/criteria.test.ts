@@ -55,7 +55,7 @@ test("the criteria reach the run, and survive revisions with the user's edits", 
 
 test('a tester that could run nothing is turned off, but only in a plan with criteria', async () => {
   const bench = new PlanningBench(FILES);
-  const environment = { ...process.env, [NO_SANDBOX]: '1', RAFT_MANAGER_CLAUDE: '/bin/true' };
+  const environment = { ...process.env, [NO_SANDBOX]: '1', RAFT_MANAGER_CLAUDE: '/usr/bin/true' };
   const plan = (answer: object) => {
     const { executor: planner, ...request } = bench.request([answer]);
     return draftPlan({ ...request, planner }, bench.context({ environment }));

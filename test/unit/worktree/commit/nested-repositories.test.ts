@@ -79,7 +79,7 @@ test('untouched repositories, published commits and dependencies are no work', a
 
 test('what setup does is no work, and a later setup takes none of the work', async () => {
   const { found, sh, top, worktree } = await opened();
-  const setup = `${INIT}; date +%N >lib/built; git init -q tmp/a; git -C tmp/a commit -q --allow-empty -m setup`;
+  const setup = `${INIT}; echo $$ >lib/built; git init -q tmp/a; git -C tmp/a commit -q --allow-empty -m setup`;
   await attributeRepositories(worktree, async () => sh(setup));
   expect(await found()).toEqual([]);
   const commit = sh(`${COMMIT}; echo edit >>lib/built; git -C lib rev-parse HEAD`);
