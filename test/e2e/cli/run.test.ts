@@ -74,47 +74,6 @@ test('what a person reads: lines while it runs, a report at the end, nothing lef
   expect(resumed).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('no unfinished run') });
 });
 
-test('what failed is tried again by --resume, and what depends on it comes along', async () => {
-  const project = openProject();
-  const file = project.write(
-    'gate.yaml',
-    `tasks:
-  - { id: before, run: 'echo "$TASK_ID" >>done' }
-  - { id: gate, run: 'test -e open; echo "$TASK_ID" >>done', dependsOn: [before] }
-  - { id: after, run: 'echo "$TASK_ID" >>done', dependsOn: [gate] }
-`,
-  );
-  const first = await project.run(['run', file, '--agents', '1', '--json']);
-  expect(first).toMatchObject({ exitCode: 1, stderr: '' });
-  expect(JSON.parse(first.stdout).summary).toMatchObject({ completed: 1, failed: 1, blocked: 1 });
-  project.write('open', '');
-  const second = await project.run(['run', '--resume', '--json']);
-  expect(second).toMatchObject({ exitCode: 0, stderr: '' });
-  expect(JSON.parse(second.stdout).summary).toMatchObject({ completed: 3, failed: 0, blocked: 0 });
-  expect(project.read('done')).toBe('before\ngate\nafter\n');
-});
-
-test('--resume takes over what was corrected in the task file, and names it', async () => {
-  const project = openProject();
-  const fileOf = (broken: string, done = 'first') =>
-    project.write(
-      'deploy.yaml',
-      `retries: 0
-tasks:
-  - { id: build, run: 'echo ${done} >>done' }
-  - { id: deploy, run: '${broken}', dependsOn: [build] }
-`,
-    );
-  const first = await project.run(['run', fileOf('exit 3'), '--agents', '1', '--json']);
-  expect(JSON.parse(first.stdout)).toMatchObject({ summary: { failed: 1 }, tasks: [{}, { attempts: 1 }] });
-  fileOf('echo second >>done', 'changed');
-  const second = await project.run(['run', '--resume', '--json']);
-  expect(JSON.parse(second.stdout).summary).toMatchObject({ completed: 2 });
-  expect(second.stderr).toContain('build changed in the task file but is already completed');
-  expect(second.stderr).toContain('deploy was updated from the task file');
-  expect(project.read('done')).toBe('first\nsecond\n');
-});
-
 describe('any number of instances', () => {
   test.each([
     { instances: 1, voters: 1, why: 'alone' },

@@ -61,13 +61,3 @@ test('"stop --all" stops every run and the background swarm', async () => {
   });
   await allGone(project);
 });
-
-test('resuming says that a task continues without an answer to its question', async () => {
-  const project = openProject();
-  const executor = "exec: sh -c 'echo QUESTION: which one?' {promptFile}";
-  project.write('plan.yaml', JSON.stringify({ agents: 1, tasks: [{ id: 'a', prompt: 'Choose.' }] }));
-  expect(await project.run(['run', '--executor', executor])).toMatchObject({ exitCode: 1 });
-  expect((await project.run(['runs', 'resume'])).stderr).toMatch(
-    /a continues without an answer.*task tell plan-\S+\/a/,
-  );
-});

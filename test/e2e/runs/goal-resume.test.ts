@@ -8,6 +8,8 @@ const RESUME = ['run', '--resume'];
 
 test('both checks and the replanning survive a kill, and the loss of the task file', async () => {
   const story = new GoalProject();
+  const preview = await story.command('run', story.file, '--dry-run');
+  expect(preview.stdout).toContain('criteria (checked by a tester):\n  c1: connect.txt exists.');
   await story.killDuring('check', ['run', story.file]);
   await story.killDuring('replan', RESUME);
   rmSync(story.file);
@@ -19,6 +21,7 @@ test('both checks and the replanning survive a kill, and the loss of the task fi
   const { run, tasks } = await story.show();
   expect(tasks.map(({ state }) => state)).toEqual(Array(5).fill('completed'));
   expect(run.goal).toMatchObject({ status: 'met', rounds: 1 });
+  expect(run).not.toHaveProperty('plannedGoal');
   expect(story.filesOnMain()).toEqual(['base.txt', 'connect.txt', 'library.txt']);
 });
 
@@ -39,16 +42,6 @@ test('an unmet goal lands when the user accepts it, but not when a model turns t
   await eventually('the landing', () => story.filesOnMain().includes('library.txt'));
   expect((await story.show()).run.goal?.status).toBe('accepted');
   expect(story.calls()).toEqual(['library 1', 'check 1']);
-});
-
-test('a resumed run applies edited criteria, and remembers --no-tester', async () => {
-  const story = new GoalProject();
-  await story.killDuring('library', ['run', story.file]);
-  story.writePlan({ criteria: ['It is fast.'] });
-  expect((await story.killDuring('library', RESUME)).stderr).toMatch(/removed or reworded in .*: c1/);
-  await story.killDuring('library', [...RESUME, '--no-tester']);
-  expect(await story.command(...RESUME)).toMatchObject({ exitCode: 0 });
-  expect((await story.show()).run.goal).toMatchObject({ status: 'off', criteria: [{ text: 'It is fast.' }] });
 });
 
 test('--no-tester lands a run that was killed during its check', async () => {

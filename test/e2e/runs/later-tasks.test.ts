@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runPlan } from '../../../src/index.ts';
 import type { TaskDetail } from '../../../src/tasks/task/task.ts';
-import { json, ok } from '../../support/process/harness.ts';
+import { ok } from '../../support/process/harness.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
 
 const RESULT = 'raft/tasks/result';
@@ -67,19 +67,4 @@ test('a task that is added to a run inherits its history and batch, and starts f
   expect(await run.result()).toMatchObject({ succeeded: true });
   expect(project.files('main')).toEqual(['a', 'b', 'base.txt', 'new.txt']);
   expect(repository.git('log', '--first-parent', '--format=%s', 'main')).toMatch(/Merge task b.*Merge task a/s);
-});
-
-test('a resumed run keeps its history, and takes an edit of batch', async () => {
-  const project = openRepositoryProject();
-  const tasks = [{ id: 'a', run: `test -e ${project.folder}/go && touch a`, retries: 0 }];
-  const failed = await project.run(['run', project.plan({ history: 'merge', batch: 3, tasks }), '--agents', '1']);
-  expect(failed.exitCode).toBe(1);
-  project.plan({ batch: 1, tasks });
-  project.write('go', '');
-  const resumed = await project.run(['run', '--resume']);
-  expect(resumed).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('the run keeps `history: merge`') });
-  expect((await json<TaskDetail>(project, ['task', 'show', 'a'])).worktree).toMatchObject({
-    history: 'merge',
-    batch: 1,
-  });
 });

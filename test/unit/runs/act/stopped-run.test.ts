@@ -1,0 +1,69 @@
+/** Which changes resume a stopped run. */
+import { expect, test } from 'vitest';
+import { changeTask } from '../../../../src/runs/act/change-task.ts';
+import { decideTask } from '../../../../src/runs/act/decide.ts';
+import { addFollowUp } from '../../../../src/runs/act/follow-up.ts';
+import { tellTask } from '../../../../src/runs/act/tell.ts';
+import type { Project } from '../../../../src/runs/project.ts';
+import { submitTasks } from '../../../../src/runs/submit/submit.ts';
+import { ASKS, FAILS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
+
+const CHANGES = {
+  message: (services) => tellTask(services, 'blocked', { by: 'ann', text: 'Hello.' }),
+  submission: (services, run) => submitTasks(services, { run, tasks: [{ prompt: 'More.' }] }),
+  'follow-up': (services) => addFollowUp(services, { task: 'done', text: 'Again.' }),
+  command: async (services) => changeTask(await services.task('fails'), { kind: 'retry', taskId: 'fails' }),
+  decision: async (services) => decideTask(await services.task('fails'), { choice: 'retry' }, 'ann'),
+} satisfies Record<string, (services: Project, run: string) => Promise<unknown>>;
+
+/** Each row starts where the previous one ends. A stopped run with a task that could start is `interrupted`. */
+const ROWS: readonly { from: string; change: keyof typeof CHANGES; resumes: boolean; why: string }[] = [
+  { from: 'needs-review', change: 'message', resumes: false, why: 'no task can start' },
+  { from: 'needs-review', change: 'command', resumes: true, why: 'it lets a task start' },
+  { from: 'needs-review', change: 'follow-up', resumes: true, why: 'the user waits for its response' },
+  { from: 'needs-review', change: 'decision', resumes: true, why: 'the run has waited for it' },
+  { from: 'needs-review', change: 'submission', resumes: false, why: 'more may follow' },
+  { from: 'interrupted', change: 'message', resumes: false, why: 'the user may have stopped the run' },
+  { from: 'interrupted', change: 'follow-up', resumes: false, why: 'the user may have stopped the run' },
+  { from: 'interrupted', change: 'decision', resumes: true, why: 'a decision always does' },
+  { from: 'needs-review', change: 'submission', resumes: false, why: 'more may follow' },
+  { from: 'interrupted', change: 'command', resumes: false, why: 'the user may have stopped the run' },
+];
+
+test('a change resumes a stopped run only if it is meant to, and retries no other task', async () => {
+  const project = await HostedProject.open();
+  project.work.set('fails', FAILS).set('untouched', FAILS);
+  const tasks = [task('done'), task('fails'), task('blocked', 'fails'), task('untouched')];
+  const { id } = (await project.run(project.writePlan({ tasks }))).run;
+  const recordNow = async () => (await project.services.run(id)).record;
+
+  for (const row of ROWS) {
+    const before = await recordNow();
+    await CHANGES[row.change](project.services, id);
+    await project.idle();
+    expect({ ...row, from: before.state, resumes: (await recordNow()).fence !== before.fence }).toEqual(row);
+  }
+  expect(project.calls.filter((called) => called === 'untouched')).toHaveLength(1);
+});
+
+test('an answer reaches its task, a drop ends the run, and an ended run takes no change', async () => {
+  const project = await HostedProject.open();
+  project.work.set('asks', ASKS).set('fails', FAILS);
+  const { id } = (await project.run(project.writePlan({ tasks: [task('asks'), task('fails')] }))).run;
+  const decide = async (name: string, decision: Parameters<typeof decideTask>[1]) => {
+    await decideTask(await project.services.task(name), decision, 'ann');
+    await project.idle();
+    return statesOf(await (await project.services.run(id)).read());
+  };
+
+  await expect(decide('asks', { choice: 'approve' })).rejects.toThrow('options: answer, retry, drop');
+  const answered = await decide('asks', { choice: 'answer', text: 'Use 8080.' });
+  expect(answered).toEqual({ run: 'needs-review', asks: 'completed', fails: 'failed' });
+  await expect(decide('asks', { choice: 'retry' })).rejects.toThrow('it is completed and does not need review');
+  expect(await decide('fails', { choice: 'drop' })).toEqual({ run: 'finished', asks: 'completed', fails: 'cancelled' });
+
+  for (const change of [CHANGES.command, CHANGES.decision, CHANGES.submission]) {
+    await expect(change(project.services, id)).rejects.toMatchObject({ code: 'WRONG_STATE' });
+  }
+  expect(project.calls.toSorted()).toEqual(['asks', 'asks', 'fails']);
+});

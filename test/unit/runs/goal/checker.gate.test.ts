@@ -1,0 +1,109 @@
+/** How the host of a run has its goal checked, also after a resumption. */
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import type { Assignment, Work } from '../../../../src/api/work.ts';
+import { decideTask } from '../../../../src/runs/act/decide.ts';
+import { FAILS, HostedProject, task } from '../../../support/runs/hosted-project.ts';
+import { TestRepository } from '../../../support/worktree/repository.ts';
+
+const pathIn = ({ worktree }: Assignment, name: string): string => join(worktree?.path ?? '/nonexistent', name);
+
+const TESTER: Work = (assignment) => {
+  const [, marker] = /starts with `(VERDICT [^`]+)`/.exec(assignment.prompt ?? '') ?? [];
+  const status = existsSync(pathIn(assignment, 'connect.txt')) ? 'met' : 'unmet';
+  return `${marker} ${JSON.stringify({ criteria: [{ id: 'c1', status, evidence: 'ran ls' }] })}`;
+};
+
+/** A plan whose task `library` leaves its criterion unmet. The planner adds `connect`, which meets it. */
+async function openGoal() {
+  const repository = TestRepository.withFiles({ 'base.txt': '1\n2\n3\n' });
+  const project = await HostedProject.open(repository);
+  project.work.set('check', TESTER).set('check-2', TESTER);
+  project.work.set('replan', () =>
+    JSON.stringify({ tasks: [{ id: 'connect', title: 'Connect', prompt: 'Connect.' }] }),
+  );
+  const goal = { workspace: 'worktree', into: 'main', criteria: ['connect.txt exists.'], tasks: [task('library')] };
+  return {
+    project,
+    repository,
+    writePlan: (keys: object = {}) => project.writePlan({ ...goal, ...keys }),
+    filesOnMain: () => repository.git('ls-tree', '--name-only', 'main').split('\n'),
+    async decide(decision: Parameters<typeof decideTask>[1]) {
+      await decideTask(await project.services.task('check'), decision, 'ann');
+      await project.idle();
+      return (await project.services.run('plan')).record;
+    },
+  };
+}
+
+test('an unmet criterion becomes a task, and nothing lands before the second check', async () => {
+  const { filesOnMain, project, writePlan } = await openGoal();
+  let beforeVerdict: readonly string[] = [];
+  project.work.set('check-2', (assignment) => {
+    beforeVerdict = filesOnMain();
+    return TESTER(assignment);
+  });
+  const { run } = await project.run(writePlan());
+  expect(run.goal).toMatchObject({ status: 'met', rounds: 1, criteria: [{ evidence: 'ran ls' }] });
+  expect(project.calls).toEqual(['library', 'check', 'replan', 'connect', 'check-2']);
+  expect([beforeVerdict, filesOnMain()]).toEqual([['base.txt'], ['base.txt', 'connect.txt', 'library.txt']]);
+});
+
+test('a blocked task continues with its uncommitted work and that of its new prerequisite in one file', async () => {
+  const { filesOnMain, project, repository, writePlan } = await openGoal();
+  project.work.set('connect', (assignment) => {
+    writeFileSync(pathIn(assignment, 'connect.txt'), '');
+    writeFileSync(pathIn(assignment, 'base.txt'), '0\n1\n2\n3\n');
+    return 'DONE';
+  });
+  project.work.set('library', (assignment) => {
+    if (existsSync(pathIn(assignment, 'connect.txt'))) {
+      writeFileSync(pathIn(assignment, 'seen.txt'), readFileSync(pathIn(assignment, 'base.txt')));
+      return 'DONE';
+    }
+    appendFileSync(pathIn(assignment, 'base.txt'), '4\n');
+    writeFileSync(pathIn(assignment, 'draft.txt'), '');
+    return 'BLOCKED: connect.txt is missing';
+  });
+  await project.run(writePlan());
+  expect(repository.git('show', 'main:seen.txt')).toBe('0\n1\n2\n3\n4');
+  expect(filesOnMain()).toContain('draft.txt');
+});
+
+test('an unmet goal lands only when the user accepts it', async () => {
+  const { decide, filesOnMain, project, writePlan } = await openGoal();
+  const { run } = await project.run(writePlan({ planner: false }));
+  expect([run, filesOnMain()]).toMatchObject([{ state: 'needs-review', goal: { status: 'unmet' } }, ['base.txt']]);
+
+  expect((await decide({ choice: 'approve' })).goal).toMatchObject({ status: 'accepted', acceptedBy: 'ann' });
+  expect(filesOnMain()).toEqual(['base.txt', 'library.txt']);
+  expect(project.calls).toEqual(['library', 'check']);
+});
+
+test('a retried check gets a fix on the target, even one that conflicts with the result', async () => {
+  const { decide, project, repository, writePlan } = await openGoal();
+  await project.run(writePlan({ planner: false }));
+  repository.commit({ 'connect.txt': 'fix\n', 'library.txt': 'mine\n' });
+  project.otherwise = (assignment) => {
+    writeFileSync(pathIn(assignment, 'library.txt'), 'both\n');
+    return 'DONE';
+  };
+  expect(await decide({ choice: 'retry' })).toMatchObject({ state: 'finished', goal: { status: 'met' } });
+  expect(repository.git('show', 'main:library.txt')).toBe('both');
+});
+
+test('a resumed run applies edited criteria, and remembers that the tester is off', async () => {
+  const { filesOnMain, project, writePlan } = await openGoal();
+  project.work.set('library', FAILS);
+  await project.run(writePlan());
+  writePlan({ criteria: ['It is fast.'] });
+  await project.resume();
+  expect(project.warnings).toContainEqual(expect.stringMatching(/removed or reworded in .*: c1/));
+  await project.resume({ tester: false });
+
+  project.work.delete('library');
+  expect((await project.resume()).run.goal).toMatchObject({ status: 'off', criteria: [{ text: 'It is fast.' }] });
+  expect(project.calls).not.toContain('check');
+  expect(filesOnMain()).toEqual(['base.txt', 'library.txt']);
+});
