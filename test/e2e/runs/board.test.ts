@@ -5,7 +5,7 @@ import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { runContract } from '../../support/runs/contract.ts';
 
-runContract('the HTTP routes of the board', async ({ project, repository }) => {
+runContract('the board', async ({ project, repository }) => {
   const board = await startBoard(project, [], { cwd: repository.top });
   const call = async <T>(path: string, body?: object): Promise<T> => {
     const response = await board.send(`/api/runs${path}`, body);
@@ -14,12 +14,9 @@ runContract('the HTTP routes of the board', async ({ project, repository }) => {
   };
   // An open page must not disturb any of this.
   await board.follow();
-  let starts = 0;
   return {
-    async start({ agents, executor, path, tasks }) {
-      const plan = starts++ === 0 ? { file: path } : { name: 'plan', tasks };
-      return (await call<RunJson>('', { ...plan, agents, executor })).id;
-    },
+    start: async ({ agents, executor, tasks }) =>
+      (await call<RunJson>('', { name: 'plan', tasks, agents, executor })).id,
     list: () => call<RunJson[]>(''),
     async get(name) {
       const { run, tasks } = await call<{ run: RunJson; tasks: TaskJson[] }>(`/${name}`);
