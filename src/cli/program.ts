@@ -268,7 +268,8 @@ Exit codes: 0 success, 1 failure, 2 invalid input or usage, 3 no quorum or no sw
   if (completes) (await import('./completion.ts')).addCompletion(program);
   else program.command('completion').arguments('<shell>').description('print a shell completion script');
   const completion = program.commands.find((command) => command.name() === 'completion');
-  completion?.addHelpText('after', '\nExample, for ~/.bashrc:\n  source <(raft-manager completion bash)');
+  // The bash of macOS reads nothing from `source <(…)`.
+  completion?.addHelpText('after', '\nExample, for ~/.bashrc:\n  eval "$(raft-manager completion bash)"');
   const listsAll = args?.includes('--all') ?? true;
   // Added last, or subcommands would inherit them.
   return inherit(program)

@@ -32,6 +32,7 @@ const RULES = [
     pattern: /\$\{?(?:BASHPID|EPOCHSECONDS|EPOCHREALTIME)\b|\$\{\w+(?:,,|\^\^)\}| &>>| \|& |\bexec \{\w+\}[<>]/,
     example: 'make &>>log',
   },
+  { why: 'bash 3.2 reads nothing from it', pattern: /\bsource <\(/, example: 'source <(tool completion)' },
   {
     why: 'an endless loop that forks fills the process table if one of its commands fails',
     pattern: /\bwhile (?::|true); do (?:(?!done).)*[^&>]& /,

@@ -12,7 +12,7 @@ test('bash completes commands, options and file names, without its package for t
   write('tasks.yaml', '');
   // "compgen -o default" would not tell: it is bash that falls back to file names, when nothing is suggested.
   const script = `
-source <(raft-manager completion bash)
+eval "$(raft-manager completion bash)"
 press() { COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)) COMPREPLY=(); __raft_manager_complete; echo "\${COMPREPLY[*]}"; }
 press raft-manager ta
 press raft-manager task cl
