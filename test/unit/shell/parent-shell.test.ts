@@ -46,7 +46,8 @@ describe('a program ends with its own exit code or signal', () => {
       end: { kind: 'exited', exitCode },
     })),
     ...['HUP', 'INT', 'QUIT', 'KILL', 'SEGV', 'PIPE', 'TERM'].map((name) => ({
-      script: `ulimit -c 0; exec sh -c 'kill -s ${name} $$'`,
+      // Perl, because bash ignores SIGQUIT, and is the sh of macOS.
+      script: `ulimit -c 0; exec perl -e 'kill ${name} => $$; sleep 1000'`,
       end: { kind: 'signalled', signal: `SIG${name}` },
     })),
     { script: 'kill -s TERM -- -$$; sleep 1000', end: { kind: 'signalled', signal: 'SIGTERM' } },
