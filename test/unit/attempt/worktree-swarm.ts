@@ -50,6 +50,8 @@ interface Plan {
   readonly machines?: 'one' | 'several';
   /** The tasks belong to the shared run `r1`, which all agents help. Needs level 7. */
   readonly isShared?: true;
+  /** The tasks belong to the run `r1`, which the caller starts with the key `r1`. */
+  readonly hasOwnRun?: true;
 }
 
 /** Workers with scripted agents that share a log, in a real repository. */
@@ -86,11 +88,12 @@ export class WorktreeSwarm {
     denied,
     goal,
     isShared,
+    hasOwnRun,
     ...steps
   }: Plan = {}) {
     this.#verifyJobs = verifyJobs;
-    this.#runKey = goal && 'r1';
-    this.#prefix = goal || isShared ? 'r1/' : '';
+    this.#runKey = (goal ?? hasOwnRun) && 'r1';
+    this.#prefix = goal || isShared || hasOwnRun ? 'r1/' : '';
     const hooks = preHook === undefined ? '' : `hooks:\n  pre: ${JSON.stringify(preHook)}\n`;
     this.#agentKeys = denied === undefined ? hooks : `${hooks}disallowedTools: ${denied}\n`;
     this.repository = TestRepository.withFiles(files);
@@ -102,7 +105,7 @@ export class WorktreeSwarm {
     this.log.ok({ kind: 'raise-level', level });
     const sharing = isShared && { host: 'alpha', helpers: 'all' };
     const plan = { settings: '{}', sharesBudget: true, ...present({ goal, sharing }) };
-    if (this.#prefix !== '') this.log.ok({ kind: 'start-run', key: 'r1', name: 'r1', taken: [], plan });
+    if (goal || isShared) this.log.ok({ kind: 'start-run', key: 'r1', name: 'r1', taken: [], plan });
     this.#spec = { run: 'r1', base, ...remote, ...steps };
     for (let agent = 1; agent <= agents; agent++) {
       const top = machines === 'one' || agent === 1 ? this.repository.top : this.#clone(agent);

@@ -1,0 +1,84 @@
+import { chmodSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test, vi } from 'vitest';
+import { cleanWorktrees } from '../../../../src/worktree/cleanup/clean-up.ts';
+import { write } from '../../../support/worktree/repository.ts';
+import { type MergedRun, mergedRun } from './merged-run.ts';
+
+test.each([
+  { why: 'while it holds the queue', crashAfter: 'take-queue', before: ['user'] },
+  {
+    why: 'between the decision to restack and the update of the branches',
+    crashAfter: 'decide-merge',
+    before: ['user'],
+  },
+  { why: 'between the decision to land and the update of the target', crashAfter: 'decide-landing', before: ['user'] },
+  { why: 'after the target has moved', crashAfter: 'land-run', before: ['user', 'a', 'b'] },
+] as const)('the successor of a host that crashes $why lands exactly once', async ({ before, crashAfter }) => {
+  const run = await mergedRun();
+  run.commit({ 'user.txt': '' });
+  await expect(run.host({ crashAfter })).rejects.toThrow('crashed');
+  expect(run.history()).toEqual(before);
+  run.resume();
+  expect(await run.host()).toMatchObject({ into: 'main' });
+  expect([run.history(), run.verified, run.refs()]).toEqual([['user', 'a', 'b'], ['.'], ['refs/heads/main']]);
+});
+
+/** Aborts the signal during the first `verify`, which would never end. */
+async function interruptedRun(): Promise<{ readonly run: MergedRun; readonly signal: AbortSignal }> {
+  const run = await mergedRun({ verify: 'test -e "$HOME/go" || exec sleep 600' });
+  run.commit({ 'user.txt': '' });
+  const interrupt = new AbortController();
+  run.onVerify = () => interrupt.abort();
+  return { run, signal: interrupt.signal };
+}
+
+test('an interrupt leaves the target alone, and the run lands when it is resumed', async () => {
+  const { run, signal } = await interruptedRun();
+  expect((await run.host({ signal })).lines.at(-1)).toBe('to continue: raft-manager runs resume r1');
+  expect([run.history(), (await run.store.run()).state]).toEqual([['user'], 'interrupted']);
+  run.setFlag('go', 'on');
+  run.resume();
+  await run.host();
+  expect(run.history()).toEqual(['user', 'a', 'b']);
+});
+
+test('a cancel leaves the target alone, and the user can land the merged work', async () => {
+  const { run, signal } = await interruptedRun();
+  const lander = await run.lander();
+  signal.addEventListener('abort', () => run.swarm.log.ok({ kind: 'cancel-run', runId: 'r1' }));
+  await lander.prepare(signal);
+  const { lines } = await lander.cleanUp(await lander.land('none'), 'none');
+  expect([run.history(), lines.at(-1)]).toEqual([['user'], 'to land the merged work: raft-manager land r1']);
+  run.setFlag('go', 'on');
+  await run.land();
+  expect(run.history()).toEqual(['user', 'a', 'b']);
+});
+
+test.each(['index.lock', 'refs/heads/main.lock'])('landing waits for %s, and says so', async (name) => {
+  const run = await mergedRun();
+  const gitFolder = join(run.repository.top, '.git');
+  write(gitFolder, { [name]: '' });
+  run.onOutage = vi.fn(() => rmSync(join(gitFolder, name)));
+  await run.host();
+  expect(run.onOutage).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(name));
+  expect([run.history(), run.git('status', '--porcelain')]).toEqual([['a', 'b'], '']);
+});
+
+test('a git that is killed during the clean-up does not hide that the result has landed', async () => {
+  const run = await mergedRun();
+  const { folder, top } = run.repository;
+  const lander = await run.lander();
+  const landing = await lander.land('all');
+  const { PATH } = process.env;
+  const git = `#!/bin/sh\ncase "$*" in *'refs/heads/raft refs/raft-manager') kill -KILL $$ ;; esac\nPATH='${PATH}' exec git "$@"`;
+  write(folder, { 'bin/git': git });
+  chmodSync(join(folder, 'bin/git'), 0o755);
+  vi.stubEnv('PATH', `${folder}/bin:${PATH}`);
+  const warning = expect.stringMatching(/warning: cannot clean up: git for-each-ref .* was killed by SIGKILL/);
+  expect(await lander.cleanUp(landing, 'all')).toMatchObject({ into: 'main', lines: [warning, ...landing.lines] });
+
+  vi.stubEnv('PATH', PATH);
+  await cleanWorktrees(top);
+  expect([run.history(), run.refs()]).toEqual([['a', 'b'], ['refs/heads/main']]);
+});

@@ -1,0 +1,323 @@
+/** A run whose tasks are merged, in a real repository and the real state machine, but without a swarm of processes. */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { loadAgentFile } from '../../../../src/agents/load.ts';
+import { DEFAULT_AGENT } from '../../../../src/agents/places.ts';
+import { type Hosting, openHosting } from '../../../../src/api/run-hosting.ts';
+import type { Work } from '../../../../src/api/work.ts';
+import { headRef } from '../../../../src/git/place.ts';
+import { updateRefs } from '../../../../src/git/refs.ts';
+import { present } from '../../../../src/protocol/present.ts';
+import type { RunContext } from '../../../../src/runs/context.ts';
+import type { RunEvent } from '../../../../src/runs/host/events.ts';
+import { encodeSettings, type RunSettings, worktreesOf } from '../../../../src/runs/host/settings.ts';
+import { type LandOptions, landEndedRun } from '../../../../src/runs/land/land-ended.ts';
+import { type Delivery, Lander, type Landing } from '../../../../src/runs/land/landing.ts';
+import { logStore, type RunStore } from '../../../../src/runs/land/run-store.ts';
+import { SwarmLog } from '../../../../src/runs/read/log-reader.ts';
+import { liveLog } from '../../../../src/runs/read/run-log.ts';
+import { Run } from '../../../../src/runs/run.ts';
+import { swarmFolder } from '../../../../src/shell/state-layout.ts';
+import type { TaskClient } from '../../../../src/swarm/client/run-view.ts';
+import { type RunArchive, runFolderOf, saveArchive } from '../../../../src/swarm/data-dir/run-folder.ts';
+import { openProject, prepareStateFolder } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { planSwarm } from '../../../../src/swarm/hosting/plan-swarm.ts';
+import { answerOf } from '../../../../src/swarm/server/queries.ts';
+import type { RunFence, TaskCommand, TaskSpec } from '../../../../src/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
+import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
+import { isFinal } from '../../../../src/tasks/run/completion.ts';
+import { toJson } from '../../../../src/tasks/task/task.ts';
+import type { WorktreeSpec } from '../../../../src/tasks/task/worktree.ts';
+import { commitOn } from '../../../support/worktree/queue.ts';
+import { type TestRepository, write } from '../../../support/worktree/repository.ts';
+import { type Script, WorktreeSwarm } from '../../attempt/worktree-swarm.ts';
+
+type Files = Readonly<Record<string, string>>;
+type Place = Partial<NonNullable<RunSettings['worktrees']>>;
+
+export const RESULT = 'raft/r1/result';
+
+export interface MergedTask {
+  readonly files: Files;
+  /** Replaces that of the plan. Null: it has none. */
+  readonly verify?: string | null;
+  readonly directory?: string;
+  readonly subject?: string;
+  readonly dependsOn?: readonly string[];
+}
+
+export interface Plan {
+  /** Default: `a` and then `b`, which have added `a.txt` and `b.txt`. */
+  readonly tasks?: Readonly<Record<string, MergedTask>>;
+  /** A shell script. */
+  readonly verify?: string;
+  /** Default: `main`. Null: the run has no target. */
+  readonly into?: string | null;
+  /** Of the workers in the settings. Default: one that takes prompts. */
+  readonly executor?: 'command';
+  /** What the user does before the run starts at HEAD. May return further settings. */
+  before?(repository: TestRepository): Place | undefined | Promise<Place>;
+}
+
+const TASKS = { a: { files: { 'a.txt': 'a\n' } }, b: { files: { 'b.txt': 'b\n' } } };
+
+/** Starts the run `r1` on a repository whose `main` has `base.txt`, and merges its tasks. */
+export async function mergedRun(plan: Plan = {}): Promise<MergedRun> {
+  const swarm = new WorktreeSwarm({ files: { 'base.txt': 'base\n' }, hasOwnRun: true, level: LATEST_LEVEL });
+  const { place, top } = swarm.repository;
+  const worktrees = { repository: top, root: place.root, branch: 'main', continues: [] };
+  const roster = planSwarm({
+    ...{ name: 'r1', instances: 1, port: 0, workspace: top, requireHooks: false, leaseMs: 300_000 },
+    definitions: [await loadAgentFile(DEFAULT_AGENT)],
+    work: { executor: plan.executor ?? 'exec: true {promptFile}' },
+  });
+  const besides = { given: {}, otherwise: {} };
+  const settings = { roster, besides, worktrees: { ...worktrees, ...(await plan.before?.(swarm.repository)) } };
+  const run = new MergedRun(swarm, settings, plan);
+  for (const [id, task] of Object.entries(plan.tasks ?? TASKS)) await run.merge(id, task);
+  return run;
+}
+
+/** The same for a run without a target, after its end. */
+export async function endedRun(plan: Plan = {}): Promise<MergedRun> {
+  const run = await mergedRun({ into: null, ...plan });
+  run.finish();
+  return run;
+}
+
+export class MergedRun {
+  readonly swarm: WorktreeSwarm;
+  readonly repository: TestRepository;
+  readonly git: TestRepository['git'];
+  readonly context: RunContext;
+  readonly store: RunStore;
+  readonly base: string;
+  /** The name of the directory of each `verify` that landing has run; `.` for the top. */
+  readonly verified: string[] = [];
+  /** Called during each `verify` of a landing, with its number from 1. */
+  onVerify: (count: number) => void = () => undefined;
+  onOutage: (reason: string) => void = () => undefined;
+  readonly #plan: Plan;
+  readonly #settings: RunSettings;
+  #held: RunFence;
+
+  constructor(swarm: WorktreeSwarm, settings: RunSettings, plan: Plan) {
+    const { folder, git, top } = swarm.repository;
+    this.swarm = swarm;
+    this.repository = swarm.repository;
+    this.git = git;
+    this.base = git('rev-parse', 'HEAD');
+    this.#plan = plan;
+    this.#settings = settings;
+    this.context = {
+      project: openProject({ dir: join(folder, '.raft-manager'), cwd: top }),
+      cwd: top,
+      environment: swarm.environment,
+      identity: { name: 'test', version: 'test' },
+      warn: () => undefined,
+      removeLog: async () => undefined,
+    };
+    this.store = logStore(this.#connect(), 'r1');
+    this.#held = this.resume();
+    swarm.log.ok({ kind: 'start-queue', queue: 'r1', head: this.base });
+  }
+
+  /** Gives the run a new host. */
+  resume(): RunFence {
+    const { into = 'main' } = this.#plan;
+    const settings = encodeSettings(this.context.project, 'r1', this.#settings);
+    const plan = { settings, base: this.base, ...present({ into: into ?? undefined }) };
+    this.#held = this.swarm.log.ok({ kind: 'start-run', key: 'r1', name: 'r1', plan });
+    return this.#held;
+  }
+
+  worktree({ directory, verify = this.#plan.verify ?? 'true' }: Omit<MergedTask, 'files'> = {}): WorktreeSpec {
+    const command = verify === null ? undefined : `echo "verifying ${directory ?? '.'}"; ${verify}`;
+    const remote = this.#settings.worktrees?.remote;
+    return { run: 'r1', base: this.base, ...present({ directory, remote, verify: command }) };
+  }
+
+  /** Leaves the commit, the refs and the log entries of a merged task, at a fraction of the cost of an attempt. */
+  async merge(id: string, task: MergedTask): Promise<void> {
+    const { log } = this.swarm;
+    const [taskId, worktree] = [`r1/${id}`, this.worktree(task)];
+    const from = log.machine.viewOfQueue('r1')?.head ?? '';
+    const to = commitOn(this.repository, from, task.files, `${task.subject ?? `Add ${id}`}\n\nRaft-Task: ${taskId}`);
+    log.submit({
+      id: taskId,
+      prompt: `Add ${id}`,
+      worktree,
+      dependsOn: task.dependsOn?.map((one) => `r1/${one}`) ?? [],
+    });
+    const lease = { taskId, fence: log.claim(taskId) };
+    const work = { branch: `raft/r1/task/${id}`, commit: to, merged: false, verified: false };
+    const requested = { commit: to, start: from };
+    const { index } = log.ok({ kind: 'enqueue', ...lease, work, requested, commentsUpTo: log.index });
+    const holder = { queue: 'r1', fence: log.ok({ kind: 'take-queue', queue: 'r1', holder: 'test' }).fence };
+    const decision = { from, to, tasks: [{ taskId, index, commit: to }], rewritten: [] };
+    log.ok({ kind: 'decide-merge', ...holder, ...decision, verified: worktree.verify !== undefined });
+    log.ok({ kind: 'record-merge', ...holder, head: to });
+    log.ok({ kind: 'release-queue', ...holder });
+    log.ok({ kind: 'complete', ...lease });
+    const refs = [`refs/heads/${RESULT}`, `refs/heads/${work.branch}`, headRef('r1')];
+    await updateRefs(
+      this.repository.place,
+      refs.map((ref) => ({ ref, to })),
+    );
+  }
+
+  /** Lets a real worker do a task that has a bare id. */
+  async work(spec: Pick<TaskSpec, 'id'> & Partial<TaskSpec>, script: Script): Promise<void> {
+    await this.swarm.work({ [spec.id]: script }, { [spec.id]: { ...spec, id: `r1/${spec.id}`, prompt: spec.prompt } });
+  }
+
+  async lander({ crashAfter, signal = new AbortController().signal }: HostOptions = {}): Promise<Lander> {
+    const { context } = this;
+    const run = await this.store.run();
+    const worktrees = worktreesOf(context.project, run);
+    if (worktrees === undefined) throw new Error('the run has no worktrees');
+    const store = logStore(this.#connect(crashAfter), 'r1');
+    return new Lander({ context, hasEnded: false, onEvent: this.onEvent, run, signal, store, worktrees });
+  }
+
+  /** Calls the lander in the order of a host whose tasks have settled. */
+  async host(options: HostOptions = {}): Promise<Landing> {
+    const { agent, signal = new AbortController().signal } = options;
+    const { log } = this.swarm;
+    const lander = await this.lander(options);
+    for (let task = await lander.prepare(signal); task !== undefined; task = await lander.prepare(signal)) {
+      if (agent === undefined) throw new Error(`unexpected task: ${task.title}`);
+      await this.work(task, agent);
+    }
+    const delivery: Delivery = isFinal(await this.store.tasks()) ? 'all' : 'pull-request';
+    log.ok({ kind: 'close-run', ...this.#held });
+    const landing = await lander.cleanUp(await lander.land(delivery), delivery);
+    if (delivery === 'all') log.ok({ kind: lander.isInterrupted ? 'stop-run' : 'finish-run', ...this.#held });
+    return landing;
+  }
+
+  /** Ends the run without landing. */
+  finish(): void {
+    for (const kind of ['close-run', 'finish-run'] as const) this.swarm.log.ok({ kind, ...this.#held });
+  }
+
+  /** `raft-manager land`. It throws instead of starting a further run, whose workers would be processes. */
+  async land(options: LandOptions = {}): Promise<Landing> {
+    const { context } = this;
+    const log = new SwarmLog(context, swarmFolder(context.project.standing), { client: this.#connect() });
+    const beforeAgent: LandOptions['beforeAgent'] = ({ tasks }) =>
+      Promise.reject(new Error(`needs an agent: ${tasks[0]?.title}`));
+    const run = new Run(context, log, await this.store.run());
+    return landEndedRun(run, { beforeAgent, onEvent: this.onEvent, ...options });
+  }
+
+  /** Stores the run as the host of a private swarm does, so that a `Project` finds it. */
+  async archive(): Promise<void> {
+    const log = liveLog(this.#connect());
+    const tasks = (await log.tasks('r1')).map(async ({ id }) => ({
+      detail: await log.task(id),
+      spec: await log.spec(id),
+    }));
+    const archive = { run: await this.store.run(), tasks: await Promise.all(tasks), queue: await this.store.queue() };
+    const folder = runFolderOf(this.context.project, 'r1');
+    prepareStateFolder(this.context.project.state);
+    mkdirSync(folder.root, { recursive: true });
+    saveArchive(folder, archive as RunArchive);
+  }
+
+  /** Archives the run, and hosts further runs in this process, with `agent` as their executor. */
+  async hosting(agent: Work): Promise<Hosting> {
+    await this.archive();
+    const { cwd, project, warn } = this.context;
+    const hosting = await openHosting({ cwd, dir: project.state, executor: agent, onWarning: warn });
+    onTestFinished(() => hosting.idle());
+    return hosting;
+  }
+
+  /** Commits as the user, on the branch that is checked out. The subject is `user`. */
+  commit(files: Files): string {
+    write(this.repository.top, files);
+    this.git('add', '--', ...Object.keys(files));
+    this.git('-c', 'maintenance.auto=false', 'commit', '--quiet', '--message', 'user');
+    return this.git('rev-parse', 'HEAD');
+  }
+
+  /** Creates or removes a file in `$HOME`, for which a `verify` can test. */
+  setFlag(name: string, state: 'on' | 'off'): void {
+    const path = join(this.repository.folder, name);
+    if (state === 'on') writeFileSync(path, '');
+    else rmSync(path, { force: true });
+  }
+
+  files(ref = 'main'): readonly string[] {
+    return this.git('ls-tree', '-r', '--name-only', ref).split('\n');
+  }
+
+  /** The commits of main after the first, oldest first: the task of each, or else its subject. */
+  history(): readonly string[] {
+    return this.git('log', '--reverse', '--topo-order', '--format=%x00%B', 'main')
+      .split('\0')
+      .slice(2)
+      .map((message) => /^Raft-Task: .*\/(.+)$/m.exec(message)?.[1] ?? message.split('\n', 1).join());
+  }
+
+  refs(): readonly string[] {
+    return this.git('for-each-ref', '--format=%(refname)').split('\n');
+  }
+
+  /** The commit of each task, according to the log. */
+  async commits(): Promise<readonly (string | null)[]> {
+    return (await this.store.tasks()).map(({ commit }) => commit);
+  }
+
+  readonly onEvent = (event: RunEvent): void => {
+    if (event.type === 'outage' && event.reason !== undefined) this.onOutage(event.reason);
+    if (event.type !== 'verify-output') return;
+    const [, directory] = /^verifying (\S+)$/m.exec(event.text) ?? [];
+    if (directory !== undefined) this.onVerify(this.verified.push(directory));
+  };
+
+  #connect(crashAfter?: TaskCommand['kind']): TaskClient {
+    const { machine } = this.swarm.log;
+    let hasCrashed = false;
+    return {
+      execute: async (command) => {
+        const result = hasCrashed ? undefined : await this.swarm.execute(parseCommand(command));
+        hasCrashed ||= command.kind === crashAfter;
+        if (hasCrashed) throw new Error('crashed');
+        return result as never;
+      },
+      query: async (query) =>
+        (query.kind === 'tasks'
+          ? machine.tasksOfRun('r1').map(toJson)
+          : answerOf(query as never, { machine, node: undefined as never })) as never,
+    };
+  }
+}
+
+interface HostOptions {
+  /** Does the tasks that landing asks for. */
+  readonly agent?: Script;
+  readonly signal?: AbortSignal;
+  /** The host throws once the log has this command, and reaches the log no more. */
+  readonly crashAfter?: TaskCommand['kind'];
+}
+
+/** For `Plan.before`: the run starts on the branch `feature`, which has `wip.txt`. */
+export function onFeature(repository: TestRepository): Place {
+  repository.git('switch', '--quiet', '--create', 'feature');
+  repository.commit({ 'wip.txt': '' });
+  return { branch: 'feature' };
+}
+
+/** For `Plan.before`: the run starts at a commit with `notes.txt` and `secret.txt`. */
+export function commitSecret(repository: TestRepository): undefined {
+  repository.commit({ 'notes.txt': 'notes\n', 'secret.txt': '' });
+}
+
+export function amendSecretAway({ git }: MergedRun): void {
+  git('rm', '--quiet', 'secret.txt');
+  git('commit', '--quiet', '--amend', '--message', 'amended');
+}

@@ -1,0 +1,53 @@
+import { chmodSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test, vi } from 'vitest';
+import type { PullRequestPlan } from '../../../../src/integrations/github/pull-request.ts';
+import { reviewBase } from '../../../../src/runs/land/landing-base.ts';
+import { GH_SCRIPT } from '../../../support/github.ts';
+import { addRemote } from '../../../support/worktree/queue.ts';
+import { read, type TestRepository, write } from '../../../support/worktree/repository.ts';
+import { amendSecretAway, commitSecret, mergedRun } from './merged-run.ts';
+
+const pullRequest = { remote: 'origin', base: 'main' };
+
+const withUnpushedSecret = (plan: PullRequestPlan) => (repository: TestRepository) => {
+  addRemote(repository);
+  commitSecret(repository);
+  return { pullRequest: plan };
+};
+
+function install({ folder }: TestRepository, name: string, script: string): void {
+  write(folder, { [`bin/${name}`]: script });
+  chmodSync(join(folder, 'bin', name), 0o755);
+  vi.stubEnv('PATH', `${folder}/bin:${process.env.PATH}`);
+}
+
+test.each([
+  { why: 'names a commit that is not pushed', change: () => undefined, isIncluded: true },
+  { why: 'leaves out a commit that was amended', change: amendSecretAway, isIncluded: false },
+])('a pull request $why, and passes the pre-push hook', async ({ change, isIncluded }) => {
+  const run = await mergedRun({ into: null, before: withUnpushedSecret(pullRequest) });
+  const { base, repository } = run;
+  const secret = `${base.slice(0, 12)} work`;
+  const start = { repository: repository.top, base, branch: 'main', into: undefined, pullRequest, withBase: undefined };
+  expect((await reviewBase(start)).warning).toContain(`1 commit that origin/main lacks (${secret})`);
+  change(run);
+  install(repository, 'gh', GH_SCRIPT);
+  install(repository, 'pre-push', '#!/bin/sh\nexit 1');
+  run.git('config', 'core.hooksPath', join(repository.folder, 'bin'));
+  expect((await run.host()).record?.error).toContain('pre-push hook refused');
+
+  await run.land({ prePush: false });
+  expect(read(repository.folder, 'bin/pull-request').includes(`- ${secret}`)).toBe(isIncluded);
+  const pushed = repository.in(join(repository.folder, 'remote.git'), 'log', '--all', '--', 'secret.txt');
+  expect(pushed !== '').toBe(isIncluded);
+});
+
+test('a commit that was force-pushed off the branch of a pull request does not return with an addition', async () => {
+  const run = await mergedRun({ into: null, before: withUnpushedSecret({ ...pullRequest, branch: 'topic' }) });
+  install(run.repository, 'gh', GH_SCRIPT);
+  amendSecretAway(run);
+  run.git('push', '--quiet', 'origin', 'main:topic');
+  expect((await run.host()).record?.error).toBe('failed to update the pull request: topic was rewritten in origin');
+  expect(run.git('ls-remote', 'origin', 'topic')).toContain(run.git('rev-parse', 'main'));
+});

@@ -1,0 +1,173 @@
+import { describe, expect, test } from 'vitest';
+import type { Hosting } from '../../../../src/api/run-hosting.ts';
+import type { Work } from '../../../../src/api/work.ts';
+import { runPlan } from '../../../../src/index.ts';
+import { awaitRevert, type Revert, startRevert } from '../../../../src/runs/act/revert.ts';
+import { planRevert } from '../../../../src/runs/act/revert-plan.ts';
+import { revertSpec } from '../../../../src/runs/act/revert-task.ts';
+import { landEndedRun } from '../../../../src/runs/land/land-ended.ts';
+import { continuedRuns } from '../../../../src/runs/land/result-work.ts';
+import { findTaskCommit } from '../../../../src/worktree/result/revert.ts';
+import { commitIn } from '../../../support/worktree/landing.ts';
+import { TestRepository, write } from '../../../support/worktree/repository.ts';
+import type { Script } from '../../attempt/worktree-swarm.ts';
+import { endedRun, type MergedRun, mergedRun, onFeature, RESULT } from './merged-run.ts';
+
+const noAgent = (): never => {
+  throw new Error('git makes this revert');
+};
+
+async function revert(hosting: Hosting, name: string): Promise<Revert> {
+  const started = await startRevert(hosting.project, await planRevert(hosting.project, name));
+  await hosting.idle();
+  return awaitRevert(hosting.project, started);
+}
+
+describe('in a run that has ended', () => {
+  test('a landed task is reverted in a further run, which lands', async () => {
+    const tasks = {
+      a: { files: { 'a.test.js': "test('parses', () => {});\n" }, subject: 'Add $(touch oops)' },
+      b: { files: { b: '' }, dependsOn: ['a'] },
+      c: { files: { c: '' }, dependsOn: ['b'] },
+      d: { files: { d: '' } },
+    };
+    const run = await endedRun({ tasks });
+    await run.land();
+    run.commit({ 'later.txt': '' });
+    const hosting = await run.hosting(noAgent);
+    const reverted = await revert(hosting, 'a');
+    expect(reverted).toMatchObject({
+      reverts: 'r1/a',
+      isNewRun: true,
+      state: 'completed',
+      branch: 'main',
+      error: null,
+    });
+    expect(reverted.dependents).toEqual(['r1/b', 'r1/c'].map((id) => ({ id, state: 'completed' })));
+    expect([run.files(), run.git('status', '--porcelain')]).toEqual([['b', 'base.txt', 'c', 'd', 'later.txt'], '']);
+    const message = run.git('log', '-1', '--format=%B', reverted.commit ?? '');
+    expect(message).toMatch(/^Revert "Add \$\(touch oops\)"\n\nThis reverts commit \w{40}\.\n\nRaft-Task: /);
+    await expect(revert(hosting, 'a')).rejects.toThrow(`already reverted by ${reverted.taskId}`);
+  });
+
+  test.each([
+    { why: 'has no changes', id: 'empty', refusal: 'it has merged no changes' },
+    { why: 'does not exist', id: 'missing', refusal: 'task missing does not exist' },
+  ])('a task that $why cannot be reverted', async ({ id, refusal }) => {
+    const run = await mergedRun({ tasks: {} });
+    const { log } = run.swarm;
+    log.submit('r1/empty');
+    log.ok({ kind: 'complete', taskId: 'r1/empty', fence: log.claim('r1/empty') });
+    run.finish();
+    await expect(revert(await run.hosting(noAgent), id)).rejects.toThrow(refusal);
+  });
+
+  test('reverts build on each other, and land with the work but without the base of the first run', async () => {
+    const tasks = { a: { files: { a: '' } }, b: { files: { b: '' } }, c: { files: { c: '' } } };
+    const run = await endedRun({ before: onFeature, tasks });
+    const hosting = await run.hosting(noAgent);
+    const first = await hosting.project.run((await revert(hosting, 'a')).runId ?? '');
+    // Release 0.3.0 did not store which run is continued.
+    const settings = first.record.settings.replace('"continues"', '"unknown"');
+    expect(await continuedRuns(hosting.context, { ...first.record, settings })).toEqual(['r1']);
+
+    const { branch, next, runId } = await revert(hosting, 'b');
+    expect(next).toContain(`land ${runId}`);
+    expect([run.files(branch), run.files()]).toEqual([['base.txt', 'c', 'wip.txt'], ['base.txt']]);
+    await landEndedRun(await hosting.project.run(runId ?? ''), { into: 'main' });
+    expect(run.files()).toEqual(['base.txt', 'c']);
+  });
+
+  test('a program reverts all commits of a task with `history: merge`', async () => {
+    const repository = TestRepository.withFiles({ 'base.txt': 'base\n' });
+    const { folder, git, top } = repository;
+    const called: string[] = [];
+    const executor: Work = ({ taskId, worktree }) => {
+      const path = worktree?.path ?? '/nonexistent';
+      called.push(taskId);
+      commitIn(repository, path, { [`${taskId}.first`]: '' });
+      write(path, { [taskId]: '' });
+      return 'written';
+    };
+    const tasks = [
+      { id: 'a', prompt: 'Write.' },
+      { id: 'b', prompt: 'Write.', dependsOn: ['a'] },
+    ];
+    const options = {
+      cwd: top,
+      dir: `${folder}/.raft-manager`,
+      agents: 1,
+      executor,
+      into: 'main',
+      history: 'merge',
+    } as const;
+    const run = await runPlan({ workspace: 'worktree', tasks }, options);
+    await run.result();
+    expect(await run.revert('a')).toMatchObject({ branch: 'main', dependents: ['b'] });
+    expect([git('ls-tree', '--name-only', 'main'), called]).toEqual(['b\nb.first\nbase.txt', ['a', 'b']]);
+    expect(git('log', '-1', '--format=%s', 'main')).toMatch(/^Merge task revert-a: Revert "/);
+    await expect(run.revert('a')).rejects.toMatchObject({ code: 'WRONG_STATE' });
+  });
+});
+
+describe('in a running run', () => {
+  const CONFLICTING = { a: { files: { 'base.txt': 'a\n' } }, b: { files: { 'base.txt': 'b\n' } } };
+
+  /** Without `agent`, the revert is a command. `base`: the user's latest commit. */
+  async function revertIn(
+    run: MergedRun,
+    id: string,
+    { agent, base = run.base }: { agent?: Script; base?: string } = {},
+  ) {
+    const [task, spec] = [(await run.store.tasks()).find((one) => one.id === id), await run.store.spec(id)];
+    if (task?.commit == null || spec?.worktree === undefined) throw new Error(`${id} is not merged`);
+    const found = await findTaskCommit(run.repository.place, {
+      taskId: id,
+      commit: task.commit,
+      worktree: spec.worktree,
+    });
+    const reverted = { ...found, task, spec: { ...spec, worktree: { ...spec.worktree, base } } };
+    await run.work(revertSpec(reverted, { hasAgent: agent !== undefined, taken: new Set() }), agent ?? noAgent);
+    return (await run.store.tasks()).at(-1);
+  }
+
+  test('a revert that fails verify is parked if there is no agent', async () => {
+    const run = await mergedRun({ verify: 'test -e b.txt' });
+    expect(await revertIn(run, 'b')).toMatchObject({
+      state: 'parked',
+      reason: expect.stringMatching(/test -e b.txt" failed/),
+    });
+  });
+
+  test('a revert that conflicts is parked if there is no agent, and can be retried after the later revert', async () => {
+    const run = await mergedRun({ tasks: CONFLICTING });
+    const reason = expect.stringMatching(/^the revert conflicts.*base\.txt/);
+    expect(await revertIn(run, 'a')).toMatchObject({ state: 'parked', reason });
+    await revertIn(run, 'b', { base: run.commit({ 'later.txt': '' }) });
+    await run.swarm.execute({ kind: 'retry', taskId: 'r1/revert-a' });
+    expect(await run.swarm.settled()).toMatchObject({ 'revert-a': { merged: true } });
+    expect(run.git('diff', '--name-only', 'main', RESULT)).toBe('');
+  });
+
+  test('an agent gets a revert that conflicts, until no markers remain', async () => {
+    const run = await mergedRun({ tasks: CONFLICTING });
+    const agent: Script = ({ cwd }, round) => {
+      if (round > 1) write(cwd, { 'base.txt': 'resolved\n' });
+      return 'Resolved.';
+    };
+    await revertIn(run, 'a', { agent });
+    expect(run.swarm.told.get('revert-a')?.join()).toMatch(/conflicts with later work.*markers remain/s);
+    expect(run.git('log', '-1', '--format=%s', RESULT)).toBe('Revert "Add a"');
+    expect(run.git('show', `${RESULT}:base.txt`)).toBe('resolved');
+  });
+
+  test('a revert is made by git even if new commits of the user conflict with the result', async () => {
+    const run = await mergedRun({ tasks: { a: CONFLICTING.a, b: { files: { b: '' } } } });
+    await revertIn(run, 'b', { agent: noAgent, base: run.commit({ 'base.txt': 'by the user\n' }) });
+    expect([run.files(RESULT), run.git('show', `${RESULT}:base.txt`), run.swarm.calls]).toEqual([
+      ['base.txt'],
+      'a',
+      [],
+    ]);
+  });
+});
