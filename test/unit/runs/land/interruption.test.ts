@@ -6,21 +6,31 @@ import { write } from '../../../support/worktree/repository.ts';
 import { type MergedRun, mergedRun } from './merged-run.ts';
 
 test.each([
-  { why: 'while it holds the queue', crashAfter: 'take-queue', before: ['user'] },
-  {
-    why: 'between the decision to restack and the update of the branches',
-    crashAfter: 'decide-merge',
-    before: ['user'],
-  },
-  { why: 'between the decision to land and the update of the target', crashAfter: 'decide-landing', before: ['user'] },
-  { why: 'after the target has moved', crashAfter: 'land-run', before: ['user', 'a', 'b'] },
-] as const)('the successor of a host that crashes $why lands exactly once', async ({ before, crashAfter }) => {
+  { why: 'while it holds the queue', crashAfter: 'take-queue' },
+  { why: 'after its decision to restack', crashAfter: 'decide-merge' },
+  { why: 'after its decision to land', crashAfter: 'decide-landing' },
+] as const)('the successor of a host that crashes $why lands exactly once', async ({ crashAfter }) => {
   const run = await mergedRun();
   run.commit({ 'user.txt': '' });
   await expect(run.host({ crashAfter })).rejects.toThrow('crashed');
-  expect(run.history()).toEqual(before);
+  expect(run.history()).toEqual(['user']);
   run.resume();
   expect(await run.host()).toMatchObject({ into: 'main' });
+  expect([run.history(), run.verified, run.refs()]).toEqual([['user', 'a', 'b'], ['.'], ['refs/heads/main']]);
+});
+
+test('the successor of a host that crashes after it has moved the target only records that', async () => {
+  const run = await mergedRun();
+  run.commit({ 'user.txt': '' });
+  run.swarm.beforeCommand = ({ kind }) => {
+    if (kind === 'land-run') throw new Error('crashed');
+  };
+  await expect(run.host()).rejects.toThrow('crashed');
+  const main = run.git('rev-parse', 'main');
+  run.swarm.beforeCommand = () => undefined;
+  run.resume();
+  await run.host();
+  expect([(await run.store.run()).result?.into, run.git('rev-parse', 'main')]).toEqual(['main', main]);
   expect([run.history(), run.verified, run.refs()]).toEqual([['user', 'a', 'b'], ['.'], ['refs/heads/main']]);
 });
 
