@@ -6,7 +6,7 @@ import { type Command, type Ended, openProject, type Project } from '../process/
 import { TestRepository } from '../worktree/repository.ts';
 
 /** Shell scripts. They can call `commit_on_main FILE TEXT`, and find the test's files in `$here`. */
-export interface LandingScripts {
+interface LandingScripts {
   /** Runs in the last task of the plan, after it has written its file. */
   readonly during?: string;
   /** The agent of the task `land`, with the path of its prompt in `$1`. */
@@ -16,6 +16,11 @@ export interface LandingScripts {
   /** Part of each `verify` during landing. `$count` is its number, from 1. */
   readonly onLanding?: string;
 }
+
+/** For `during`: the target gets a commit that does not conflict. */
+export const MOVES = 'commit_on_main user.txt user';
+/** For `onLanding`: the first `verify` creates the file `held`, and never ends. */
+export const HOLD = 'if [ $count = 1 ]; then touch "$here/held"; exec sleep 600; fi';
 
 export interface Report {
   readonly run: string;
@@ -39,7 +44,7 @@ export class LandingProject {
     const prelude = `here='${project.folder}'; top='${repository.top}'
       commit_on_main() { echo "$2" > "$top/$1"; git -C "$top" add "$1"; git -C "$top" commit -qm "user: $1"; }\n`;
     const agent = `case $TASK_ID in
-      land*) cat "$1" >> "$here/land-prompts"; ${land}\n;;
+      land*) ${land}\n;;
       a) echo a > a.txt ;;
       b) echo b > b.txt; ${during}\n;;
       esac`;
