@@ -22,6 +22,7 @@ import {
 import { outliveEverybody } from './lasting-authority.ts';
 import { useLevel5 } from './level-5.ts';
 import { useLevel6 } from './level-6.ts';
+import { useLevel7 } from './level-7.ts';
 import type { Release } from './release.ts';
 
 export interface BusySwarmFacts {
@@ -33,6 +34,8 @@ export interface BusySwarmFacts {
   readonly last: HashFact;
   readonly overview: Answers['overview'];
   readonly tasks: readonly Answers['task'][];
+  /** Absent before log level 7. */
+  readonly runs?: Answers['runs'];
   readonly reservations: Answers['reservations'];
   readonly members: Answers['members'];
   readonly records: Readonly<Record<string, Answers['records']>>;
@@ -74,6 +77,8 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
     await useLevel5(swarm);
     hashes.push(await hashOf(swarm));
     await useLevel6(swarm, state);
+    hashes.push(await hashOf(swarm));
+    await useLevel7(swarm, state);
     hashes.push(await hashOf(swarm));
     await share(release, swarm);
     hashes.push(await hashOf(swarm));
@@ -311,6 +316,7 @@ async function factsOf({ api }: Release, swarm: Swarm): Promise<Looked> {
     last: await hashOf(swarm),
     overview: await swarm.query({ kind: 'overview' }),
     tasks: await tasksOf(swarm),
+    runs: await swarm.query({ kind: 'runs' }),
     reservations: await swarm.query({ kind: 'reservations' }),
     members: await swarm.query({ kind: 'members' }),
     records: Object.fromEntries(await Promise.all(records)),

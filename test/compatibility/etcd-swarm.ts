@@ -17,6 +17,7 @@ import {
 import { readKeys } from './etcd-prefix.ts';
 import { useLevel5 } from './level-5.ts';
 import { useLevel6 } from './level-6.ts';
+import { useLevel7 } from './level-7.ts';
 import type { Release } from './release.ts';
 import { type Answered, answerTo } from './session.ts';
 
@@ -25,6 +26,8 @@ export interface EtcdSwarmFacts {
   readonly engine: string;
   readonly last: HashFact;
   readonly tasks: readonly Answers['task'][];
+  /** Absent before log level 7. */
+  readonly runs?: Answers['runs'];
   /** Commands whose output differs with etcd. */
   readonly answers: readonly Answered[];
 }
@@ -40,9 +43,11 @@ export async function recordEtcdSwarm(release: Release, folder: string): Promise
     await release.run(['up', '--agents', '1', '--engine', etcd.engine], place);
     const facts = await withSwarm(release, join(folder, 'state'), async (swarm) => {
       await useLevel6(swarm, join(folder, 'state'));
+      await useLevel7(swarm, join(folder, 'state'));
       await work(swarm);
       await hideAddresses(swarm);
-      return { engine: etcd.engine, last: await hashOf(swarm), tasks: await tasksOf(swarm) };
+      const runs = await swarm.query({ kind: 'runs' });
+      return { engine: etcd.engine, last: await hashOf(swarm), tasks: await tasksOf(swarm), runs };
     });
     writeFileSync(join(folder, 'keys.json'), JSON.stringify(await readKeys(etcd.members[0]?.url ?? '')));
     const answers = ['status --json', 'doctor --json'].map((line) =>

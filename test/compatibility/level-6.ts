@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Swarm } from '../../src/index.ts';
-import type { RunFence } from '../../src/tasks/commands/command.ts';
+import type { RunFence, RunPlan } from '../../src/tasks/commands/command.ts';
 import type { QueueFence } from '../../src/tasks/commands/queue-command.ts';
 import { claimTask, taskOf, USAGE, WEEK_MS } from './driver.ts';
 
@@ -18,9 +18,7 @@ const TASK = `${RUN}/feature`;
 
 /** Proposes the commands and fields that log level 6 added: docs/internals/tasks.md. `state`: the state directory. */
 export async function useLevel6(swarm: Swarm, state: string): Promise<void> {
-  const roster = JSON.parse(readFileSync(join(state, 'swarm/swarm.json'), 'utf8'));
-  const settings = { format: 1, storedIn: join(state, 'runs'), besides: { given: {}, otherwise: {} }, roster };
-  const plan = { base: BASE, into: 'main', leaseMs: WEEK_MS, sharesBudget: true, settings: JSON.stringify(settings) };
+  const plan = planIn(state);
   const startRun = (name: string): Promise<RunFence> =>
     swarm.execute({ kind: 'start-run', key: `key-of-${name}`, name, taken: [], plan, maxTokens: 10 ** 6 });
 
@@ -38,6 +36,13 @@ export async function useLevel6(swarm: Swarm, state: string): Promise<void> {
   await swarm.execute(taskOf(`${runId}/unstarted`, { run: 'true', gate: 'a person' }));
   await swarm.execute({ kind: 'cancel-run', runId, reason: 'nobody needs it' });
   await swarm.execute({ kind: 'delete-run', runId });
+}
+
+/** The plan of a run whose workers are those of the swarm in the state directory `state`. */
+export function planIn(state: string): RunPlan {
+  const roster = JSON.parse(readFileSync(join(state, 'swarm/swarm.json'), 'utf8'));
+  const settings = { format: 1, storedIn: join(state, 'runs'), besides: { given: {}, otherwise: {} }, roster };
+  return { base: BASE, into: 'main', leaseMs: WEEK_MS, sharesBudget: true, settings: JSON.stringify(settings) };
 }
 
 async function submitTask(swarm: Swarm): Promise<void> {

@@ -16,6 +16,7 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TrustStore } from '../../src/hooks/trust.ts';
 import { parseManifest } from '../../src/integrations/init/manifest.ts';
 import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
+import { journalOf } from '../../src/runs/follow/journal.ts';
 import { settingsOf } from '../../src/runs/host/settings.ts';
 import { swarmFolder } from '../../src/shell/state-layout.ts';
 import { openUpdateStore } from '../../src/siblings/crdt-synchronizer/update-store.ts';
@@ -123,6 +124,11 @@ const FORMATS: readonly Stored[] = [
     format: 'settings of a run',
     path: 'settings.json',
     read: (path, runs) => settingsOf({ runs }, { id: path, key: '1', settings: readFileSync(path, 'utf8') } as RunJson),
+  },
+  {
+    format: 'journal of a follower',
+    path: 'journal.json',
+    read: (path) => journalOf({ id: path, follower: { version: 1, journal: readFileSync(path, 'utf8') } } as RunJson),
   },
   { format: 'costs/RUN.json', path: 'state/costs/1.json', read: readCosts },
   { format: 'transcript', path: 'state/transcripts/default/a.1.jsonl', read: readTranscriptFile },

@@ -1,8 +1,8 @@
-import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Answers, Swarm } from '../../src/index.ts';
 import { eventually, type HashFact, hashOf, hideAddresses, leaseOn, placeIn, USAGE, withSwarm } from './driver.ts';
+import { createRepository } from './git-repository.ts';
 import type { Place, Release } from './release.ts';
 
 export interface ProjectRunsFacts {
@@ -81,7 +81,7 @@ async function runPlans(
   { folder, image }: Record<'folder' | 'image', string>,
 ): Promise<ProjectRunsFacts> {
   const place = placeOfRun(folder);
-  createRepository(place.cwd);
+  createRepository(place.cwd, FILES);
   const start = (name: keyof typeof PLANS, ...options: readonly string[]) => {
     writeFileSync(join(folder, `${name}.yaml`), PLANS[name]);
     return release.start(['run', `../${name}.yaml`, ...WORKERS, ...options], place);
@@ -115,18 +115,4 @@ async function factsOf(swarm: Swarm): Promise<ProjectRunsFacts> {
   });
   await hideAddresses(swarm);
   return { ids, runs, last: await hashOf(swarm) };
-}
-
-function createRepository(top: string): void {
-  mkdirSync(top);
-  for (const [name, text] of Object.entries(FILES)) writeFileSync(join(top, name), text);
-  const env = { PATH: process.env.PATH, GIT_CONFIG_NOSYSTEM: '1' };
-  for (const args of [
-    ['init', '--quiet', '--template=', '--initial-branch=main'],
-    ['config', 'user.name', 'Ann'],
-    ['config', 'user.email', 'ann@example.com'],
-    ['add', '--all'],
-    ['commit', '--quiet', '--message', 'Add the agent'],
-  ])
-    execFileSync('git', args, { cwd: top, env });
 }

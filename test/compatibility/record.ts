@@ -10,11 +10,12 @@ import { pack, RECORDED_IN } from './recording.ts';
 import { recordRefusedSessions } from './refused-sessions.ts';
 import { buildRelease, openRelease } from './release.ts';
 import { recordSurface } from './surface.ts';
+import { recordUnattendedRuns } from './unattended-runs.ts';
 
 /**
  * Records the files that a release writes, for the tests in this folder:
  * `node --import tsx test/compatibility/record.ts COMMIT [SUBJECT]...`. It builds the commit in a temporary folder, runs
- * its commands and its library, and packs the results with facts about them into `recordings/COMMIT/`. Needs etcd.
+ * its commands and its library, and packs the results with facts about them into `recordings/COMMIT/`. Needs etcd and gh.
  */
 
 const ROOT = resolve(import.meta.dirname, '../..');
@@ -26,6 +27,7 @@ const SUBJECTS = {
   'crashed-swarm': recordCrashedSwarm,
   'etcd-swarm': recordEtcdSwarm,
   'project-runs': recordProjectRuns,
+  'unattended-runs': recordUnattendedRuns,
   surface: recordSurface,
 };
 

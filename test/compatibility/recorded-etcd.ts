@@ -8,10 +8,10 @@ import { swarmFolder } from '../../src/shell/state-layout.ts';
 import { bootstrapConfiguration, loadRoster } from '../../src/swarm/data-dir/roster.ts';
 import { LATEST_LEVEL } from '../../src/tasks/commands/level.ts';
 import { TaskMachine } from '../../src/tasks/machine/machine.ts';
-import { toDetail } from '../../src/tasks/task/task.ts';
 import { writeKeys } from './etcd-prefix.ts';
 import type { EtcdSwarmFacts } from './etcd-swarm.ts';
 import { unpack } from './recording.ts';
+import { detailsIn } from './replay.ts';
 
 /** Unpacks a recorded swarm into `folder`, writes its keys into the empty etcd at `url`, and makes that its engine. */
 export async function unpackEtcdSwarm(
@@ -26,7 +26,10 @@ export async function unpackEtcdSwarm(
 }
 
 /** Follows the log of an unpacked swarm as its instance does, and returns the state at `index`. */
-export async function stateInEtcd(folder: string, index: number): Promise<Pick<EtcdSwarmFacts, 'last' | 'tasks'>> {
+export async function stateInEtcd(
+  folder: string,
+  index: number,
+): Promise<Pick<EtcdSwarmFacts, 'last' | 'runs' | 'tasks'>> {
   const swarm = swarmFolder(join(folder, 'state/swarm'));
   const roster = loadRoster(swarm);
   const [id, clusterId] = [roster.nodes[0]?.id as NodeId, roster.clusterId as ClusterId];
@@ -57,7 +60,7 @@ export async function stateInEtcd(folder: string, index: number): Promise<Pick<E
           onApplied(entry) {
             if (entry.index < index) return;
             const last = { index: machine.appliedIndex, stateHash: machine.stateHash };
-            resolve({ last, tasks: [...machine.tasks.values()].map(toDetail) });
+            resolve({ last, runs: machine.describeRuns(), tasks: detailsIn(machine) });
           },
         },
       });

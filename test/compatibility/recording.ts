@@ -6,12 +6,16 @@ import type { TaskDetail } from '../../src/tasks/task/task.ts';
 
 const RECORDINGS = join(import.meta.dirname, 'recordings');
 
-/** Commits of the recorded releases. */
-export const RELEASES: readonly string[] = readdirSync(RECORDINGS);
+/** Commits of the recorded releases, oldest first. */
+export const RELEASES: readonly string[] = ['4b2187c', 'e84d1b42', 'c80cb853', '1b5be141'];
+
+/** The newest recording, whose stories with processes run in the gate. Those of the others run with `--full`. */
+export const PREVIOUS_RELEASE = RELEASES.slice(-1);
+export const OLDER_RELEASES = RELEASES.slice(0, -1);
 
 /** The releases that have a recording of `subject`. `interrupted-run` became `project-runs` with log level 6. */
-export function releasesWith(subject: string): readonly string[] {
-  return RELEASES.filter((release) => existsSync(join(RECORDINGS, release, `${subject}.json`)));
+export function releasesWith(subject: string, releases = RELEASES): readonly string[] {
+  return releases.filter((release) => existsSync(join(RECORDINGS, release, `${subject}.json`)));
 }
 
 /** Original path of the recorded folders. */
@@ -21,7 +25,8 @@ export const RECORDED_IN = '/tmp/raft-manager-recorded';
  * Files of raft-manager and git with absolute paths. Not `mark.json`: its path is signed, and a state folder at another
  * path is accepted as one that was moved.
  */
-const WITH_PATHS = /\/((swarm|run|worktree|trust|assignment|history)\.json|slot-\d+|gitdir|\.git)$/;
+const WITH_PATHS =
+  /\/((swarm|run|worktree|trust|assignment|history)\.json|slot-\d+|gitdir|\.git|\.git\/config|setup\/\w+\.json)$/;
 
 /** Packs a folder without its log files for people. Throws if a file contains one of the `forbidden` texts. */
 export function pack(folder: string, forbidden: readonly string[]): Buffer {

@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { present } from '../../src/protocol/present.ts';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import type { HashFact } from './driver.ts';
 import type { ProjectRunsFacts } from './project-runs.ts';
@@ -11,6 +12,10 @@ import { replay } from './replay.ts';
 
 const hashesAt = (hashes: ReadonlyMap<number, string>, facts: readonly HashFact[]): readonly HashFact[] =>
   facts.map(({ index }) => ({ index, stateHash: hashes.get(index) ?? 'no command' }));
+
+test('every recording is in the list of releases', () => {
+  expect(readdirSync(join(import.meta.dirname, 'recordings')).sort()).toEqual(RELEASES.toSorted());
+});
 
 describe.each(RELEASES)('the logs written by release %s', (release) => {
   const folder = mkdtempSync(join(tmpdir(), 'raft-manager-recorded-'));
@@ -26,8 +31,9 @@ describe.each(RELEASES)('the logs written by release %s', (release) => {
   test.each(['builder-1', 'builder-2', 'builder-3'])(
     'lead %s from its snapshot to the recorded final state',
     async (name) => {
-      const { hashes } = await replay(join(folder, 'state/swarm/nodes', name, 'wal'));
+      const { hashes, machine } = await replay(join(folder, 'state/swarm/nodes', name, 'wal'));
       expect(hashesAt(hashes, [facts.last])).toEqual([facts.last]);
+      expect({ runs: machine.describeRuns() }).toMatchObject(present({ runs: facts.runs }));
     },
   );
 

@@ -1,4 +1,6 @@
+import type { Answers } from '../../src/index.ts';
 import { findOfflineLog, ownerOf, readOfflineState, readSnapshot } from '../../src/storage/offline-log.ts';
+import { findDetail } from '../../src/swarm/server/queries.ts';
 import { decodeEnvelope } from '../../src/tasks/commands/codec.ts';
 import { TaskMachine } from '../../src/tasks/machine/machine.ts';
 
@@ -36,4 +38,9 @@ export async function replay(wal: string): Promise<Replay> {
     hashes.set(entry.index, machine.stateHash);
   }
   return { machine, hashes, kinds };
+}
+
+/** All tasks as an instance reports them. */
+export function detailsIn(machine: TaskMachine): readonly Answers['task'][] {
+  return [...machine.tasks.keys()].map((id) => findDetail(machine, id));
 }

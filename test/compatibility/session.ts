@@ -205,6 +205,8 @@ const SESSION: readonly (readonly (string | Step)[])[] = [
     'review drop four --json',
     'review drop nothing --json',
   ],
+  ['task add five --run true --gate me --json', 'task answer hopeless again --json', 'task grant steered make --json'],
+  ['task drop five --json', 'trust helper.md --json'],
   ['hooks run helper.md pre --task x --json', 'swarm budget --budget-usd 200 --json', 'swarm resume --json'],
   ['hooks deny helper.md --json'],
   ['hooks allow helper.md --json', 'transfer --timeout 60s --json'],
@@ -296,8 +298,8 @@ export function missingAnswers(then: readonly Answered[], now: readonly Answered
     const faults = shape && same.shape ? missingFields(shape, same.shape) : shape ? ['it prints no JSON'] : [];
     return [
       ...(exitCode === same.exitCode ? [] : [`it ended with ${exitCode}, and ends with ${same.exitCode}`]),
-      // An approved task has a lease only if it was assigned before the command printed it.
-      ...faults.filter((fault) => !(line.includes(' approve ') && fault.endsWith('.leaseMs is gone'))),
+      // An approved task has a lease, and its machine, only if it was assigned before the command printed it.
+      ...faults.filter((fault) => !(line.includes(' approve ') && /\.(leaseMs|machine) is gone$/.test(fault))),
       ...said.filter((word) => !same.words?.includes(word)).map((word) => `${word} is gone`),
     ].map((fault) => `"${line}": ${fault}`);
   });

@@ -36,11 +36,15 @@ import { RECORDED_IN, readFacts, releasesWith, unpack } from './recording.ts';
 import type { InterruptedRunFacts } from './resumed-run.ts';
 import type { SurfaceFacts } from './surface.ts';
 
-/** Formats that other tests read from the recording of the busy swarm. */
+/** Formats that other tests read from the recordings. */
 const READ_ELSEWHERE = {
   snapshot: 'replay.test.ts',
   'state in a snapshot': 'replay.test.ts',
-  'shared documents': '../e2e/cli/older-release.test.ts',
+  'shared documents': '../e2e/cli/release-stories.ts',
+  'journal of a follower': 'unattended-runs.test.ts',
+  'setup/*.json': 'unattended-runs.test.ts',
+  'entry.json': 'unattended-runs.test.ts',
+  'output.json': 'unattended-runs.test.ts',
 };
 
 /** Formats that need no test with every release, and why. */
@@ -100,7 +104,14 @@ function checksOfProjectRuns(repository: string, { ids, runs }: ProjectRunsFacts
       const directory = join(state, 'transcripts', keyOf(ids.unlanded));
       const path = join(directory, readdirSync(directory).find((name) => name.endsWith('.jsonl')) ?? '');
       const [_header, ...lines] = readFileSync(path, 'utf8').trim().split('\n');
-      expect(readTranscriptFile(path)).toMatchObject(lines.map((line) => JSON.parse(line)));
+      const entries: { type: string; text: string }[] = [];
+      for (const entry of lines.map((line) => JSON.parse(line))) {
+        const last = entries.at(-1);
+        // Consecutive chunks of output are read as one entry.
+        if (last !== undefined && last.type === entry.type) last.text += entry.text;
+        else entries.push(entry);
+      }
+      expect(readTranscriptFile(path)).toMatchObject(entries);
     },
     async 'conflicts.json'() {
       const record = await readConflicts(parked as Worktree);

@@ -11,6 +11,8 @@ import type { Release } from './release.ts';
 import { holdRunsSession, RUN_LINES } from './runs-session.ts';
 import { type Answered, holdSession, LINES } from './session.ts';
 import { readTools, type ToolList } from './tool-schema.ts';
+import type { UnattendedRunsFacts } from './unattended-runs.ts';
+import { holdUnattendedSession, UNATTENDED_LINES } from './unattended-session.ts';
 
 /** Everything that programs and scripts rely on, but for the types of the library, which are separate files. */
 export interface SurfaceFacts {
@@ -21,6 +23,8 @@ export interface SurfaceFacts {
   readonly session: readonly Answered[];
   /** The commands that finish the recorded runs. Absent in a release without worktrees. */
   readonly resumedRun?: readonly Answered[];
+  /** The commands on the recording `unattended-runs`. Absent before log level 7. */
+  readonly unattendedRuns?: readonly Answered[];
   /** The table of stored formats in docs/internals/storage.md: versions by name. Absent in a release without that table. */
   readonly formats?: Readonly<Record<string, number>>;
 }
@@ -30,7 +34,7 @@ const VARIABLE = /\b(?:RAFT_MANAGER|CLAUDE|ANTHROPIC)_[A-Z_]*[A-Z]\b/g;
 export async function recordSurface(release: Release, folder: string): Promise<SurfaceFacts> {
   const { createProgram } = await import(join(release.folder, 'src/cli/program.ts'));
   const commands = treeOf(await createProgram());
-  const tried = [...LINES, ...RUN_LINES].filter((line) => line.includes('--json'));
+  const tried = [...LINES, ...RUN_LINES, ...UNATTENDED_LINES].filter((line) => line.includes('--json'));
   const untried = printingJson(commands).filter((name) => !tried.some((line) => line.startsWith(`${name} `)));
   if (untried.length > 0) throw new Error(`give session.ts a line for each of: ${untried.join(', ')}`);
   copyTypes(join(release.folder, 'dist'), join(folder, 'dist'));
@@ -42,6 +46,7 @@ export async function recordSurface(release: Release, folder: string): Promise<S
     variables: variablesIn(join(release.folder, 'src')),
     session: await inTemporaryFolder((to) => recordSession(release, to)),
     resumedRun: await inTemporaryFolder((to) => recordResumedRun(release, to)),
+    unattendedRuns: await inTemporaryFolder((to) => recordUnattendedSession(release, to)),
     formats: formatsIn(readFileSync(join(release.folder, 'docs/internals/storage.md'), 'utf8')),
   };
 }
@@ -74,6 +79,12 @@ function recordSession(release: Release, folder: string): Promise<readonly Answe
 function recordResumedRun(release: Release, folder: string): Promise<readonly Answered[]> {
   const { ids } = unpack<ProjectRunsFacts>(release.name, 'project-runs', folder);
   return holdRunsSession(folder, { ids, start: (args) => release.start(args, placeOfRun(folder)) });
+}
+
+function recordUnattendedSession(release: Release, folder: string): Promise<readonly Answered[]> {
+  const { ids } = unpack<UnattendedRunsFacts>(release.name, 'unattended-runs', folder);
+  const start = (args: readonly string[], cwd: string) => release.start(args, { ...placeOfRun(folder), cwd });
+  return holdUnattendedSession(folder, { ids, start });
 }
 
 async function inTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { stateInEtcd, unpackEtcdSwarm } from '../../compatibility/recorded-etcd.ts';
-import { asStored, releasesWith } from '../../compatibility/recording.ts';
+import { releasesWith } from '../../compatibility/recording.ts';
 import { answerTo, missingAnswers } from '../../compatibility/session.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
 import { eventually, json, ok, openProject } from '../../support/process/harness.ts';
@@ -14,10 +14,15 @@ async function restore(release: string) {
   return { project, ...facts };
 }
 
-describe.each(releasesWith('etcd-swarm'))('the etcd keys of %s', (release) => {
+/** Defines the stories with a real etcd on the recordings of these releases. */
+export function testReleases(releases: readonly string[]): void {
+  describe.each(releasesWith('etcd-swarm', releases))('the etcd keys of %s', testRelease);
+}
+
+function testRelease(release: string): void {
   test('lead to the recorded tasks and state hash', async () => {
     const { last, project, tasks } = await restore(release);
-    expect(await stateInEtcd(project.folder, last.index)).toMatchObject({ last, tasks: asStored(tasks) });
+    expect(await stateInEtcd(project.folder, last.index)).toMatchObject({ last, tasks });
   });
 
   test('start a swarm that has all tasks, accepts a recorded fence, and continues the work', async () => {
@@ -42,4 +47,4 @@ describe.each(releasesWith('etcd-swarm'))('the etcd keys of %s', (release) => {
     expect(gated).toMatchObject({ state: 'completed', output: 'went through\n' });
     await ok(project, ['down']);
   });
-});
+}

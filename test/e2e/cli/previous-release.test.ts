@@ -1,0 +1,4 @@
+import { PREVIOUS_RELEASE } from '../../compatibility/recording.ts';
+import { testReleases } from './release-stories.ts';
+
+testReleases(PREVIOUS_RELEASE);
