@@ -4,19 +4,20 @@ import { SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { exitReason } from '../protocol/reasons.ts';
 import { afterAwake } from './awake-timer.ts';
-import { startCheaply, startDirectly } from './direct-start.ts';
+import { startDirectly } from './direct-start.ts';
 import { OutputTail } from './output.ts';
 import { hideEnvironment } from './own-environment.ts';
 import { findParentShell, startUnderShell } from './parent-shell.ts';
 import { killAfter, reportSession, signalGroup } from './processes.ts';
 import { Redactor, redactionsFor } from './redaction.ts';
+import { startInReusedShell } from './reused-shell.ts';
 import { loadSpawn } from './spawn.ts';
 import type { Exit, NotStarted, Start, Started } from './started.ts';
 
 export interface ProgramRun extends Start {
   /** Excludes time during which the machine is suspended. */
   readonly timeoutMs: Millis;
-  /** False: it starts no script of the user, so that `startCheaply` suffices. Default: true. */
+  /** False: it starts no script of the user, so that `startInReusedShell` suffices. Default: true. */
   readonly runsScripts?: boolean;
   /** Receives the output of both streams. */
   onOutput?(text: string): void;
@@ -75,7 +76,7 @@ const MAX_DRAIN_ROUNDS = 20;
 export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   checkEnvironment(run.environment);
   hideEnvironment();
-  const child = await (run.runsScripts === false ? startCheaply(run) : startWithExeca(run));
+  const child = await (run.runsScripts === false ? startInReusedShell(run) : startWithExeca(run));
   if (child.kind !== 'started') return neverStarted(child);
   const startedAt = performance.now();
   // A program may exit without reading its input.
@@ -173,7 +174,7 @@ function readOutput({ exited, stdout, stderr }: Started, run: ProgramRun): Outpu
 }
 
 async function settle(run: ProgramRun, child: Started, reader: OutputReader): Promise<ProgramEnd> {
-  const { pid, reported } = child;
+  const { parent, pid, reported } = child;
   const { graceMs = KILL_GRACE_MS } = run;
   groups.add(pid);
   let stopped: { readonly kind: 'timed-out' | 'cancelled'; readonly at: Millis } | undefined;
@@ -194,33 +195,37 @@ async function settle(run: ProgramRun, child: Started, reader: OutputReader): Pr
   clearTimeout(killer);
   run.signal.removeEventListener('abort', onAbort);
   // The program has ended; other processes of its group may still be cleaning up.
-  const remainingMs = stopped === undefined ? LEFTOVER_GRACE_MS : stopped.at + graceMs - performance.now();
-  await killAfter(pid, remainingMs);
+  const killAt = stopped === undefined ? performance.now() + LEFTOVER_GRACE_MS : stopped.at + graceMs;
+  const isAlone = stopped === undefined && parent !== undefined && (await within(LEFTOVER_GRACE_MS, parent.isAlone));
+  if (!isAlone) await killAfter(pid, killAt - performance.now());
   groups.delete(pid);
   for (const leader of reported) reportSession(leader, 'ended');
   // A daemon may hold the input open without reading it.
   child.stdin?.destroy();
   await drain(child, reader);
+  parent?.release(isAlone ? 'alone' : 'killed');
   return stopped === undefined ? exit : { kind: stopped.kind };
 }
 
 /** Reads both pipes to their end, or until only a daemon holds them open. */
 async function drain(child: Started, reader: OutputReader): Promise<void> {
+  const closed = child.closed.then(() => true);
   for (let round = 0, seen = -1; round < MAX_DRAIN_ROUNDS && seen !== reader.chunks; round += 1) {
     seen = reader.chunks;
-    if ((await closedOrQuiet(child.closed)) === 'closed') return;
+    if (await within(QUIET_MS, closed)) return;
   }
   child.stdout.destroy();
   child.stderr.destroy();
 }
 
-function closedOrQuiet(closed: Started['closed']): Promise<'closed' | 'quiet'> {
+/** False if `answer`, which waits for pipes, has not resolved after `ms`. */
+function within(ms: Millis, answer: PromiseLike<boolean>): Promise<boolean> {
   return new Promise((resolve) => {
     // After a long turn of the event loop the timer fires before the pipes are read.
-    const timer = setTimeout(() => setImmediate(resolve, 'quiet'), QUIET_MS);
-    void closed.then(() => {
+    const timer = setTimeout(() => setImmediate(resolve, false), ms);
+    void answer.then((value) => {
       clearTimeout(timer);
-      resolve('closed');
+      resolve(value);
     });
   });
 }

@@ -32,10 +32,10 @@ export type NotStarted =
   | { readonly kind: 'cancelled' }
   | { readonly kind: 'could-not-start'; readonly code: SpawnError['code']; readonly reason: string };
 
-/** A program that leads a process group. */
+/** A program in a process group of its own. */
 export interface Started {
   readonly kind: 'started';
-  /** Of the program and its group. */
+  /** Of the leader of the group. */
   readonly pid: number;
   /** The pids that were passed to `reportSession`. The caller reports their end. */
   readonly reported: readonly number[];
@@ -43,9 +43,18 @@ export interface Started {
   readonly stdin: Writable | undefined;
   readonly stdout: Readable;
   readonly stderr: Readable;
-  readonly exited: Promise<Exit>;
+  readonly exited: Promise<Exit | NotStarted>;
   /** Resolves when both output streams are closed. */
   readonly closed: PromiseLike<unknown>;
+  readonly parent?: ReusedParent;
+}
+
+/** A shell that leads the group of a program, and outlives it. */
+export interface ReusedParent {
+  /** Resolves when the program and all that it started have ended. False if the shell has ended, too. */
+  readonly isAlone: Promise<boolean>;
+  /** Must be called last. A shell that is `alone` may then start another program. */
+  release(state: 'alone' | 'killed'): void;
 }
 
 /** The reason names the command and the error code. */

@@ -12,7 +12,7 @@ const REMOVAL_TIMEOUT_MS = 10 * 60_000;
 export async function removeAll(paths: readonly string[]): Promise<void> {
   const run = { environment: { PATH: process.env.PATH ?? '' }, cwd: '/', timeoutMs: REMOVAL_TIMEOUT_MS };
   const signal = new AbortController().signal;
-  const removal = { ...run, program: 'rm', args: ['-rf', '--', ...paths], signal };
+  const removal = { ...run, program: 'rm', args: ['-rf', '--', ...paths], signal, runsScripts: false };
   await runProgram(removal);
   const left = paths.filter(existsSync);
   if (left.length === 0) return;

@@ -49,7 +49,8 @@ export function compareStamps({
 
 /** Keeps modes, times and symbolic links. The copies share no inode with the originals. */
 export async function copyTrees(roots: readonly string[], { from, to }: Transfer, signal: AbortSignal): Promise<void> {
-  const run = { program: 'cp', cwd: from, environment: { PATH: absolutePath(process.env.PATH) }, signal };
+  const environment = { PATH: absolutePath(process.env.PATH) };
+  const run = { program: 'cp', cwd: from, environment, signal, runsScripts: false };
   const copy = async (paths: readonly string[]): Promise<void> => {
     for (const flags of COPY_FLAGS) {
       const { end } = await runProgram({ ...run, args: [...flags, '--', ...paths], timeoutMs: COPY_TIMEOUT_MS });
