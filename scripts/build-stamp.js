@@ -1,30 +1,35 @@
 // Lets build.js skip a build that would change nothing: every test script builds first.
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CODE_CACHE, root } from './root.js';
 
 const INPUTS = ['src', 'scripts', 'package.json', 'tsconfig.json', 'node_modules/.package-lock.json'];
-const OUTPUTS = ['dist/bin', 'dist/board', 'dist/index.js', 'dist/index.d.ts', 'dist/LICENSES.txt'];
-const STAMP = join(root, 'dist/types/.stamp');
+const OUTPUTS = {
+  code: ['dist/bin', 'dist/board', 'dist/index.js', 'dist/LICENSES.txt'],
+  types: ['dist/index.d.ts'],
+};
+const STAMPS = join(root, 'dist/types');
 
 /** A hash of the sources, the build scripts and the versions of the installed packages. */
 export function inputsHash() {
   return hashOf(INPUTS);
 }
 
-/** True when dist/ was built from these inputs and has not changed since. */
-export function isCurrent(inputs) {
-  return existsSync(STAMP) && readFileSync(STAMP, 'utf8') === stampOf(inputs);
+/** True when this part of dist/, `code` or `types`, was built from these inputs and has not changed since. */
+export function isCurrent(part, inputs) {
+  const path = join(STAMPS, `.${part}-stamp`);
+  return existsSync(path) && readFileSync(path, 'utf8') === stampOf(part, inputs);
 }
 
-/** Records a finished build. */
-export function writeStamp(inputs) {
-  writeFileSync(STAMP, stampOf(inputs));
+/** Records the finished build of a part. */
+export function writeStamp(part, inputs) {
+  mkdirSync(STAMPS, { recursive: true });
+  writeFileSync(join(STAMPS, `.${part}-stamp`), stampOf(part, inputs));
 }
 
-function stampOf(inputs) {
-  return `${inputs} ${hashOf(OUTPUTS)}\n`;
+function stampOf(part, inputs) {
+  return `${inputs} ${hashOf(OUTPUTS[part])}\n`;
 }
 
 function hashOf(paths) {

@@ -1,5 +1,5 @@
 // Makes dist/: the command line (dist/bin/main.js), the library (dist/index.js) with its types, and the page of the board
-// (dist/board). Does nothing if dist/ is up to date, unless called with --clean.
+// (dist/board). Does nothing if dist/ is up to date, unless called with --clean. --no-types leaves out the types.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, rmSync } from 'node:fs';
@@ -14,21 +14,27 @@ if (process.argv.includes('--clean')) rmSync(dist, { recursive: true, force: tru
 
 // Before the build, so that a file that is edited during it causes another one.
 const inputs = inputsHash();
-if (isCurrent(inputs)) process.exit(0);
+const parts = Object.entries({ types: buildTypes, code: buildCode }).filter(
+  ([part]) => !process.argv.includes(`--no-${part}`) && !isCurrent(part, inputs),
+);
+// Concurrently, because tsc uses only one core. A failure waits for the other part, so that no process is left behind.
+const results = await Promise.allSettled(parts.map(([part, build]) => build().then(() => writeStamp(part, inputs))));
+for (const { reason, status } of results) if (status === 'rejected') throw reason;
 
-const tsc = join(root, 'node_modules/typescript/bin/tsc');
-// tsc uses only one core. Checking the types would triple its time, so that is left to `npm run check:static`.
-const declarations = once(spawn(process.execPath, [tsc, '-p', root, '--noCheck'], { stdio: 'inherit' }), 'exit');
-const scripts = await writeBundles(dist).finally(() => declarations);
-const [status] = await declarations;
-if (status !== 0) process.exit(status ?? 1);
+async function buildCode() {
+  const scripts = await writeBundles(dist);
+  // Removed last, so that a command started during the build finds its files. This includes the code cache.
+  removeAllBut(join(dist, 'bin'), scripts);
+  removeAllBut(dist, ['bin', 'board', 'plugin', 'types', 'index.js', 'index.d.ts', 'LICENSES.txt']);
+}
 
-await writeTypes(join(dist, 'types/index.d.ts'), join(dist, 'index.d.ts'));
-
-// Removed last, so that a command started during the build finds its files. This includes the code cache.
-removeAllBut(join(dist, 'bin'), scripts);
-removeAllBut(dist, ['bin', 'board', 'plugin', 'types', 'index.js', 'index.d.ts', 'LICENSES.txt']);
-writeStamp(inputs);
+async function buildTypes() {
+  const tsc = join(root, 'node_modules/typescript/bin/tsc');
+  // Checking the types would triple the time, so that is left to `npm run check:static`.
+  const [status] = await once(spawn(process.execPath, [tsc, '-p', root, '--noCheck'], { stdio: 'inherit' }), 'exit');
+  if (status !== 0) throw new Error('tsc could not write the declarations');
+  await writeTypes(join(dist, 'types/index.d.ts'), join(dist, 'index.d.ts'));
+}
 
 function removeAllBut(directory, kept) {
   for (const name of readdirSync(directory)) {
