@@ -1,8 +1,8 @@
-import { realpathSync } from 'node:fs';
+import { readFileSync, realpathSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { LINUX_ONLY, type ProjectName, THOROUGH, testFiles } from './test/support/projects.ts';
+import { CostReporter } from './test/support/cost-reporter.ts';
+import { type ProjectName, testFiles } from './test/support/projects.ts';
 import { IS_SAMPLE } from './test/support/seed.ts';
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
@@ -10,24 +10,8 @@ type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 /** Real processes start slowly on two cores. No test depends on these limits. */
 const timeouts = { testTimeout: 300_000, hookTimeout: 120_000, expect: { poll: { timeout: 120_000 } } };
 
-if (process.platform !== 'linux')
-  console.warn(`These test files need Linux and are left out: ${LINUX_ONLY.join(', ')}`);
-
 // The temporary folder of macOS is behind a link, and programs tell the path without it.
 process.env.TMPDIR = realpathSync(tmpdir());
-
-/** Started first in their project, so that no processor is idle while the last slow file runs. */
-const SLOW =
-  /\/(search|steering|rotation|salvage|wal|goal-to-landed|permissions|tutorial|demo|e2e\/runs\/(land.*|revert)|e2e\/cli\/(mcp|older-release|run|backup|cli|quorum|service))\.test\.ts$/;
-
-/** Keeps the files of a project together, because a worker is reused only if the next file is in its project. */
-class SlowFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files);
-    const rankOf = ({ moduleId }: TestSpecification): number => (SLOW.test(moduleId) ? 0 : 1);
-    return sorted.sort((a, b) => a.project.name.localeCompare(b.project.name) || rankOf(a) - rankOf(b));
-  }
-}
 
 /** Each source file is transformed once for all projects and runs, until it changes. */
 const experimental = { fsModuleCache: true };
@@ -41,17 +25,23 @@ const { NODE_EXTRA_CA_CERTS } = process.env;
 delete process.env.NODE_EXTRA_CA_CERTS;
 const withRegistry: Options = NODE_EXTRA_CA_CERTS === undefined ? {} : { env: { NODE_EXTRA_CA_CERTS } };
 
-const all = testFiles();
+const all = testFiles(IS_SAMPLE ? 'gate' : 'full');
 const filesOf = (name: string): string[] => all.filter(({ project }) => project === name).map(({ path }) => path);
+
+/** These take a part of their cases in their own project, and all of them in `faults`. */
+const thorough = all
+  .map(({ path }) => path)
+  .filter(
+    (path) => path.startsWith('test/unit/storage/') && readFileSync(path, 'utf8').includes('RAFT_MANAGER_THOROUGH'),
+  );
 
 const projects: Record<ProjectName, Options> = {
   isolated: {},
   // Loads the code once for many files.
   unit: { isolate: false },
-  // Has its own workers: a fork copies the page tables, and costs several times as much after tests with large buffers.
-  git: { isolate: false },
-  architecture: {},
-  process: { isolate: false },
+  smoke: { isolate: false },
+  slow: { isolate: false },
+  'slow-isolated': {},
   stories: {
     isolate: false,
     // Half of their time they wait for elections and leases.
@@ -78,7 +68,7 @@ const projects: Record<ProjectName, Options> = {
   mutants: { maxConcurrency: availableParallelism() },
   chaos: { fileParallelism: false, sequence: { groupOrder: 2 } },
   faults: {
-    include: [...filesOf('faults'), ...(IS_SAMPLE ? [] : THOROUGH)],
+    include: [...filesOf('faults'), ...(IS_SAMPLE ? [] : thorough)],
     env: { RAFT_MANAGER_THOROUGH: '1' },
     fileParallelism: false,
     sequence: { groupOrder: 3 },
@@ -88,7 +78,8 @@ const projects: Record<ProjectName, Options> = {
 
 export default defineConfig({
   test: {
-    sequence: { sequencer: SlowFirst },
+    globalSetup: 'test/support/temporary-directory.ts',
+    reporters: ['default', new CostReporter()],
     // One more than cores, as some tests wait for processes and leases.
     maxWorkers: availableParallelism() + 1,
     projects: Object.entries(projects).map(([name, options]) => ({

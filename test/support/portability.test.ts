@@ -54,12 +54,11 @@ const RULES = [
 
 /** These run only on Linux, or only quote commands. */
 const EXEMPT = [
-  /\.linux\.test\.ts$/,
+  /\.linux\./,
   /^test\/(?:e2e|correctness\/(?:chaos|faults|repositories))\//,
   /^test\/support\/(?:portability\.test|merge-queue\/blocked-run)\.ts$/,
-  /^test\/security\/trust\/task-(?:environment|leftovers)\.test\.ts$/,
-  // Uses ps where there is no /proc.
-  /^test\/support\/processes\.ts$/,
+  // These check whether there is a /proc.
+  /^test\/support\/(?:processes|temporary-directory)\.ts$/,
 ];
 
 const COMMENT = /^\s*(?:\/\/|\/?\*)/;

@@ -13,7 +13,7 @@ const UNSEEDED = [
 
 /** These name the calls without making them, or are the mechanism. */
 const EXEMPT = [
-  'unit/architecture.test.ts',
+  'unit/architecture.gate.test.ts',
   'support/architecture/rules.ts',
   'support/seed.test.ts',
   'support/setup.ts',

@@ -12,7 +12,7 @@ export function parseSeed(text: string | undefined): number {
 /** The source of all generated test input. It is fixed unless `TEST_SEED` sets it, as `npm run test:explore` does. */
 export const SEED = parseSeed(process.env.TEST_SEED);
 
-/** True when mutants, chaos and faults run only a part of their cases, as in CI. */
+/** True in the gate: the files of the full tier are left out, and mutants, chaos and faults run a part of their cases. */
 export const IS_SAMPLE = process.env.TEST_SAMPLE === '1';
 
 /** Every `step`-th of `cases`, and at least one. The seed selects the first. */

@@ -1,11 +1,15 @@
-// Runs before every test file: seeds the property tests, and adds to each failure what is needed to investigate it.
+// Runs before every test file: seeds the property tests, chooses the temporary directory, and adds to each failure what is
+// needed to investigate it.
 import { configureGlobal } from 'fast-check';
-import { afterEach, beforeEach } from 'vitest';
+import { afterEach, beforeEach, expect } from 'vitest';
 import './byte-equality.ts';
 import { IS_SAMPLE, SEED } from './seed.ts';
+import { chooseTemporaryDirectory } from './temporary-directory.ts';
 import { forgetWaits, pendingWaits } from './waits.ts';
 
 configureGlobal({ seed: SEED });
+
+chooseTemporaryDirectory(expect.getState().testPath ?? '');
 
 beforeEach(forgetWaits);
 

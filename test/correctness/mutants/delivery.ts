@@ -7,7 +7,7 @@ export const DELIVERY_MUTANTS: readonly Mutant[] = [
     file: 'attempt/delivery/delivery.ts',
     find: 'task.approvedCommit === tip ? tip : undefined',
     replace: 'task.approvedCommit ?? undefined',
-    killedBy: 'unit/attempt/delivery/gate.test.ts',
+    killedBy: 'unit/attempt/delivery/gate.gate.test.ts',
     test: 'an approval does not cover',
   },
   {
@@ -16,7 +16,7 @@ export const DELIVERY_MUTANTS: readonly Mutant[] = [
     file: 'attempt/delivery/gate.ts',
     find: 'holds.every(({ kind }) => accepted.has(kind))',
     replace: 'holds.length === 0 || approved !== undefined',
-    killedBy: 'unit/attempt/delivery/gate.test.ts',
+    killedBy: 'unit/attempt/delivery/gate.gate.test.ts',
     test: 'approving held-back content does not accept a loss',
   },
   {
@@ -25,7 +25,7 @@ export const DELIVERY_MUTANTS: readonly Mutant[] = [
     file: 'attempt/delivery/delivery.ts',
     find: 'remote !== undefined && held === undefined',
     replace: 'remote !== undefined',
-    killedBy: 'unit/attempt/delivery/hold-back.test.ts',
+    killedBy: 'unit/attempt/delivery/hold-back.gate.test.ts',
     test: 'the agent is told once',
   },
   {
@@ -34,7 +34,7 @@ export const DELIVERY_MUTANTS: readonly Mutant[] = [
     file: 'attempt/delivery/delivery.ts',
     find: "!(await isRequested?.('HEAD'))",
     replace: "(await isRequested?.('HEAD')) === true",
-    killedBy: 'unit/attempt/endings.test.ts',
+    killedBy: 'unit/attempt/endings.gate.test.ts',
     test: 'waits while verify fails',
   },
 ];

@@ -7,7 +7,7 @@ export const GOAL_MUTANTS: readonly Mutant[] = [
     file: 'tasks/queue/merge-decision.ts',
     find: '!hasEnded(run.phase) && isGoalOpen(',
     replace: 'hasEnded(run.phase) && isGoalOpen(',
-    killedBy: 'correctness/simulation/merge-queue/goal.test.ts',
+    killedBy: 'correctness/simulation/merge-queue/goal.gate.test.ts',
   },
   {
     id: 'verdict-outlives-its-commit',
@@ -31,7 +31,7 @@ export const GOAL_MUTANTS: readonly Mutant[] = [
     file: 'attempt/goal/tester.ts',
     find: 'if (modified.length > 0) commands.clear();',
     replace: '',
-    killedBy: 'unit/attempt/goal/role-attempt.test.ts',
+    killedBy: 'unit/attempt/goal/role-attempt.gate.test.ts',
     test: 'met needs a command on the files as setup has left them',
   },
   {

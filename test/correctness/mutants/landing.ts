@@ -7,7 +7,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'runs/land/result-update.ts',
     find: 'await verifyAll(result, commit);',
     replace: 'await verifyAll(result, head);',
-    killedBy: 'unit/runs/land/checks.test.ts',
+    killedBy: 'unit/runs/land/checks.gate.test.ts',
     test: 'a target that fails by itself is blamed',
   },
   {
@@ -16,7 +16,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'runs/land/result-update.ts',
     find: 'commit === head && verified && !isPartlyChecked',
     replace: 'commit === head && !isPartlyChecked',
-    killedBy: 'unit/runs/land/checks.test.ts',
+    killedBy: 'unit/runs/land/checks.gate.test.ts',
     test: 'a result whose last task has no check is verified',
   },
   {
@@ -25,7 +25,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'runs/land/result-checks.ts',
     find: 'check === checks[0] || (await',
     replace: '(await',
-    killedBy: 'unit/runs/land/checks.test.ts',
+    killedBy: 'unit/runs/land/checks.gate.test.ts',
     test: 'a check that fails everywhere',
   },
   {
@@ -34,7 +34,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'runs/land/result-checks.ts',
     find: 'const head = work.isReconciled ? await commitOf(place, unreconciledRef(work)) : (await result.read()).head;',
     replace: 'const { head } = await result.read();',
-    killedBy: 'unit/runs/land/agent.test.ts',
+    killedBy: 'unit/runs/land/agent.gate.test.ts',
     test: 'a resolution must pass the checks of the other tasks too',
   },
   {
@@ -43,7 +43,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'runs/land/landing-base.ts',
     find: "return withBase ? 'included' : 'omitted';",
     replace: "return withBase === false ? 'omitted' : 'included';",
-    killedBy: 'unit/runs/land/base.test.ts',
+    killedBy: 'unit/runs/land/base.gate.test.ts',
     test: 'a commit that the user has amended does not return',
   },
   {
@@ -61,7 +61,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'runs/land/result-candidate.ts',
     find: '(await haveSameFiles(place, [built.commit, onto.commit])) ? CONTAINED : built',
     replace: 'built',
-    killedBy: 'unit/runs/land/ended.test.ts',
+    killedBy: 'unit/runs/land/ended.gate.test.ts',
     test: 'squashed',
   },
   {
@@ -70,7 +70,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'runs/land/held-result.ts',
     find: 'if (hasEnded && decision === undefined)',
     replace: 'if (hasEnded && decision !== undefined)',
-    killedBy: 'unit/runs/land/ended.test.ts',
+    killedBy: 'unit/runs/land/ended.gate.test.ts',
     test: 'commits that the user adds to the result land once they pass',
   },
   {
@@ -79,7 +79,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'runs/land/held-result.ts',
     find: 'if (hasEnded && decision === undefined)',
     replace: 'if (decision === undefined)',
-    killedBy: 'unit/runs/land/target.test.ts',
+    killedBy: 'unit/runs/land/target.gate.test.ts',
     test: 'put on the result branch during the run',
   },
   {
@@ -88,7 +88,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     file: 'git/branches.ts',
     find: "'--no-squash', '--no-overwrite-ignore', to]",
     replace: "'--no-squash', to]",
-    killedBy: 'unit/runs/land/target.test.ts',
+    killedBy: 'unit/runs/land/target.gate.test.ts',
     test: 'an ignored file',
   },
 ];

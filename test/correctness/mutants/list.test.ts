@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { tierOf } from '../../support/projects.ts';
 import { MUTANTS } from './list.ts';
 import { plant } from './mutant.ts';
 
@@ -13,7 +14,7 @@ test.each(MUTANTS)('mutant $id can be planted in src/$file', (mutant) => {
 
 test('the tests that mutants name are part of the gate', () => {
   const files = MUTANTS.flatMap((mutant) => (mutant.test === undefined ? [] : mutant.killedBy));
-  expect(files.filter((file) => file.endsWith('.full.test.ts'))).toEqual([]);
+  expect(files.filter((file) => tierOf(`test/${file}`) === 'full')).toEqual([]);
 });
 
 test('every mutant has an id of its own', () => {

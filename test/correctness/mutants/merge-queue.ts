@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-const SIMULATOR = 'correctness/simulation/merge-queue/merge-queue.test.ts';
+const SIMULATOR = 'correctness/simulation/merge-queue/merge-queue.gate.test.ts';
 
 export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   // The log

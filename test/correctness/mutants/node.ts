@@ -129,7 +129,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     file: 'node/node.ts',
     find: 'if (!this.#isStepping && this.#postponed.length === 0) return input();',
     replace: 'if (!this.#isStepping) return input();',
-    killedBy: 'unit/node/callbacks.test.ts',
+    killedBy: 'unit/node/callbacks.gate.test.ts',
   },
   {
     id: 'batch-numbers-repeat',

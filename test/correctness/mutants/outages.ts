@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-const SIMULATOR = 'correctness/simulation/merge-queue/outages.test.ts';
+const SIMULATOR = 'correctness/simulation/merge-queue/outages.gate.test.ts';
 
 export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-const STORE = 'unit/worktree/setup/store.test.ts';
+const STORE = 'unit/worktree/setup/store.gate.test.ts';
 
 export const SETUP_REUSE_MUTANTS: readonly Mutant[] = [
   {
@@ -36,7 +36,7 @@ export const SETUP_REUSE_MUTANTS: readonly Mutant[] = [
     file: 'worktree/spares/create.ts',
     find: 'isDirectoryInUse(trash)',
     replace: 'isDirectoryInUse(draft.path)',
-    killedBy: 'unit/worktree/spares/spares.test.ts',
+    killedBy: 'unit/worktree/spares/spares.gate.test.ts',
     test: 'works in it',
   },
 ];

@@ -40,7 +40,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/quorum-manager/autopilot.ts',
     find: 'if (this.#observer.observedMs(now) < policy.stableMs) return undefined;',
     replace: '',
-    killedBy: 'unit/siblings/quorum-manager/autopilot.test.ts',
+    killedBy: 'unit/siblings/quorum-manager/autopilot.gate.test.ts',
   },
   {
     id: 'flapping-voter-promoted',
@@ -58,7 +58,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/security-manager/authorization.ts',
     find: 'return expiresAt !== null && expiresAt <= now;',
     replace: 'return expiresAt !== null && expiresAt < 0;',
-    killedBy: 'unit/siblings/security-manager/tls-clients.test.ts',
+    killedBy: 'unit/siblings/security-manager/tls-clients.gate.test.ts',
   },
   {
     id: 'join-token-used-twice',
@@ -66,7 +66,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/security-manager/authorization.ts',
     find: 'if (known.used !== undefined) return',
     replace: "if (known.hash === '') return",
-    killedBy: 'unit/siblings/security-manager/tls-clients.test.ts',
+    killedBy: 'unit/siblings/security-manager/tls-clients.gate.test.ts',
   },
   {
     id: 'member-speaks-for-another',
@@ -74,7 +74,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/security-manager/authorization.ts',
     find: "if (kind === 'client' || name === nodeId) return",
     replace: 'if (name.length > 0) return',
-    killedBy: 'unit/siblings/security-manager/tls-clients.test.ts',
+    killedBy: 'unit/siblings/security-manager/tls-clients.gate.test.ts',
   },
   {
     id: 'identity-without-proof',
@@ -133,7 +133,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/crdt-synchronizer/anti-entropy.ts',
     find: 'return others.every((member) => {',
     replace: 'return others.some((member) => {',
-    killedBy: 'unit/siblings/crdt-synchronizer/gossip.test.ts',
+    killedBy: 'unit/siblings/crdt-synchronizer/gossip.gate.test.ts',
   },
   {
     id: 'changed-while-compared',
@@ -141,7 +141,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/crdt-synchronizer/anti-entropy.ts',
     find: 'if (root === documents.root) this.recordEqual(id);\n        return done(true);',
     replace: 'this.recordEqual(id);\n        return done(true);',
-    killedBy: 'unit/siblings/crdt-synchronizer/exchange.test.ts',
+    killedBy: 'unit/siblings/crdt-synchronizer/exchange.full.test.ts',
   },
   {
     id: 'deletion-not-announced',
@@ -149,7 +149,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/crdt-synchronizer/document.ts',
     find: 'else if (TAKES_AWAY.has(op)) this.#marks.set(actor, 0);',
     replace: '',
-    killedBy: 'unit/siblings/crdt-synchronizer/convergence.property.test.ts',
+    killedBy: 'unit/siblings/crdt-synchronizer/convergence.property.gate.test.ts',
   },
   {
     id: 'tie-decided-by-order',
@@ -157,6 +157,6 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/crdt-synchronizer/replicated-types.ts',
     find: 'timestamp === latest.timestamp && actor > latest.actor',
     replace: 'timestamp === latest.timestamp && actor !== latest.actor',
-    killedBy: 'unit/siblings/crdt-synchronizer/semantics.test.ts',
+    killedBy: 'unit/siblings/crdt-synchronizer/semantics.gate.test.ts',
   },
 ];

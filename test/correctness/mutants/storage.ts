@@ -31,7 +31,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/wal-recovery.ts',
     find: 'hardState: hardState ?? tail.hardState',
     replace: 'hardState: tail.hardState',
-    killedBy: 'unit/storage/wal-compaction.test.ts',
+    killedBy: 'unit/storage/wal-compaction.gate.test.ts',
   },
   {
     id: 'half-write-replayed',
@@ -39,7 +39,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/wal-replay.ts',
     find: 'if (placed.endsWrite) {',
     replace: 'if (placed.endsWrite || placed.record.kind === "entry") {',
-    killedBy: 'unit/storage/wal-damage.test.ts',
+    killedBy: 'unit/storage/wal-damage.gate.test.ts',
   },
   {
     id: 'damage-taken-for-torn-tail',
@@ -47,7 +47,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/wal-damage.ts',
     find: 'if (next.group > openGroup) return false;\n  if (!isReused(bytes) && !hasMissingSector(bytes, offset, next.at)) return false;',
     replace: '',
-    killedBy: 'unit/storage/wal-damage.test.ts',
+    killedBy: 'unit/storage/wal-damage.gate.test.ts',
   },
   {
     id: 'lost-end-accepted',
@@ -71,7 +71,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/reconcile.ts',
     find: 'if (truncateFrom !== undefined) limit = Math.min(limit, truncateFrom - 1);',
     replace: '',
-    killedBy: 'unit/storage/wal-compaction.test.ts',
+    killedBy: 'unit/storage/wal-compaction.gate.test.ts',
   },
   {
     id: 'segment-kept-from-truncated-entry',
@@ -79,7 +79,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/wal-retention.ts',
     find: 'if (segment.start !== undefined && segment.start >= truncateFrom) segment.start = undefined;',
     replace: '',
-    killedBy: 'unit/storage/wal-compaction.test.ts',
+    killedBy: 'unit/storage/wal-compaction.gate.test.ts',
   },
   {
     id: 'log-contradicts-snapshot',
@@ -95,7 +95,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/wal-segment.ts',
     find: 'if (bytes.length > validBytes) await cutFile(path, validBytes);',
     replace: '',
-    killedBy: 'unit/storage/wal-damage.test.ts',
+    killedBy: 'unit/storage/wal-damage.gate.test.ts',
   },
   {
     id: 'last-group-not-rewritten',
@@ -103,7 +103,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/wal-segment.ts',
     find: 'await writeDurably(file, bytes.subarray(lastGroupAt, validBytes), lastGroupAt);',
     replace: '',
-    killedBy: 'unit/storage/wal.test.ts',
+    killedBy: 'unit/storage/wal.gate.test.ts',
   },
   {
     id: 'recovery-leaves-no-mark',
@@ -111,7 +111,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/wal-segment.ts',
     find: 'this.#allocated = validBytes;\n    await this.mark();',
     replace: 'this.#allocated = validBytes;',
-    killedBy: 'unit/storage/wal-damage.test.ts',
+    killedBy: 'unit/storage/wal-damage.gate.test.ts',
   },
   {
     id: 'second-damage-lowers-floor',
@@ -119,7 +119,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/salvage.ts',
     find: 'before !== undefined && isBefore(end.floor, before.floor) ? before.floor : end.floor',
     replace: 'end.floor',
-    killedBy: 'unit/storage/salvage.test.ts',
+    killedBy: 'unit/storage/salvage.gate.test.ts',
   },
   {
     id: 'vote-lost-by-salvage',
@@ -127,7 +127,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/salvage.ts',
     find: 'return { hardState: record.hardState, floor };',
     replace: 'return { hardState, floor };',
-    killedBy: 'unit/storage/salvage.test.ts',
+    killedBy: 'unit/storage/salvage.gate.test.ts',
   },
   {
     id: 'repaired-too-early',
@@ -135,7 +135,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/wal.ts',
     find: 'if (this.#floor === undefined || isBefore(this.#tail.last, this.#floor)) return;',
     replace: 'if (this.#floor === undefined) return;',
-    killedBy: 'unit/storage/salvage.test.ts',
+    killedBy: 'unit/storage/salvage.gate.test.ts',
   },
   {
     id: 'failed-sync-repeated',
@@ -143,7 +143,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/wal.ts',
     find: 'if (failure !== undefined) return this.#fail(failure);',
     replace: 'if (failure !== undefined) this.#backgroundFailure = undefined;',
-    killedBy: 'unit/storage/wal.test.ts',
+    killedBy: 'unit/storage/wal.gate.test.ts',
   },
   {
     id: 'snapshot-name-not-synced',
@@ -175,7 +175,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/snapshot-store.ts',
     find: 'index > this.#latest.meta.index',
     replace: 'index > 0',
-    killedBy: 'unit/storage/wal.test.ts',
+    killedBy: 'unit/storage/wal.gate.test.ts',
   },
   {
     id: 'gap-behind-snapshot',

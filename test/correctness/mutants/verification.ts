@@ -8,7 +8,7 @@ export const VERIFICATION_MUTANTS: readonly Mutant[] = [
     file: 'merge-queue/git-workspace.ts',
     find: 'const outcome = await this.#verify(checkout, { ...candidate, isFresh, task }, options);',
     replace: 'const outcome = await this.#verify(checkout, { ...base, isFresh, task }, options);',
-    killedBy: 'unit/merge-queue/added-tests.test.ts',
+    killedBy: 'unit/merge-queue/added-tests.gate.test.ts',
     test: 'an added test that fails',
   },
   {
@@ -17,7 +17,7 @@ export const VERIFICATION_MUTANTS: readonly Mutant[] = [
     file: 'merge-queue/clean-check.ts',
     find: 'if (foreign.length === 0) return outcome;',
     replace: "if (foreign.length === 0 || outcome.kind === 'passed') return outcome;",
-    killedBy: 'unit/worktree/steps/daemons.test.ts',
+    killedBy: 'unit/worktree/steps/daemons.linux.gate.test.ts',
     test: 'a fixed port ends',
   },
   {
@@ -26,7 +26,7 @@ export const VERIFICATION_MUTANTS: readonly Mutant[] = [
     file: 'merge-queue/setup-outage.ts',
     find: 'if (unexpected !== undefined) throw',
     replace: 'if (unexpected !== undefined && network !== undefined) throw',
-    killedBy: 'unit/attempt/setup-outages.test.ts',
+    killedBy: 'unit/attempt/setup-outages.gate.test.ts',
     test: 'setup fails without saying why',
   },
   {
@@ -35,7 +35,7 @@ export const VERIFICATION_MUTANTS: readonly Mutant[] = [
     file: 'checks/verify.ts',
     find: "{ ...result, kind: 'failed', reason: outcome.error }",
     replace: '{ ...result, reason: outcome.error }',
-    killedBy: 'unit/checks/test-results/verify.test.ts',
+    killedBy: 'unit/checks/test-results/verify.gate.test.ts',
     test: 'reads only the reports that the command has written',
   },
 ];
