@@ -203,7 +203,8 @@ async function settle(run: ProgramRun, child: Started, reader: OutputReader): Pr
   // A daemon may hold the input open without reading it.
   child.stdin?.destroy();
   await drain(child, reader);
-  parent?.release(isAlone ? 'alone' : 'killed');
+  if (parent === undefined) for (const pipe of [child.stdout, child.stderr]) pipe.destroy();
+  else await parent.release(isAlone ? 'alone' : 'killed');
   return stopped === undefined ? exit : { kind: stopped.kind };
 }
 
@@ -214,8 +215,6 @@ async function drain(child: Started, reader: OutputReader): Promise<void> {
     seen = reader.chunks;
     if (await within(QUIET_MS, closed)) return;
   }
-  child.stdout.destroy();
-  child.stderr.destroy();
 }
 
 /** False if `answer`, which waits for pipes, has not resolved after `ms`. */

@@ -104,13 +104,16 @@ class Shell {
     reportSession(pid, 'begun', start.graceMs);
     pipes.commands.write(`job() { ${commandOf(start, path)}; }; run ${quoted(resolve(start.cwd))} ${mark}\n`);
     const stdin = start.input === undefined ? undefined : pipes.input;
+    const closed = Promise.all([out.closed, err.closed]);
     const parent: ReusedParent = {
       isAlone: Promise.all([out.isMarked, err.isMarked]).then((marks) => marks.every(Boolean)),
-      // Input ends when its descriptor is closed, so a shell can pass on only one.
-      release: (state) =>
-        state === 'alone' && stdin === undefined && !this.#hasExited ? this.#rest() : this.#dismiss(),
+      release: (state) => {
+        // Input ends when its descriptor is closed, so a shell can pass on only one.
+        if (state === 'alone' && stdin === undefined && !this.#hasExited) this.#rest();
+        else this.#dismiss();
+        return closed;
+      },
     };
-    const closed = Promise.all([out.closed, err.closed]);
     return { kind: 'started', pid, reported: [pid], stdin, stdout: out.part, stderr: err.part, exited, closed, parent };
   }
 

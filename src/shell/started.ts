@@ -53,8 +53,8 @@ export interface Started {
 export interface ReusedParent {
   /** Resolves when the program and all that it started have ended. False if the shell has ended, too. */
   readonly isAlone: Promise<boolean>;
-  /** Must be called last. A shell that is `alone` may then start another program. */
-  release(state: 'alone' | 'killed'): void;
+  /** Ends the output, and resolves when that has been read. A shell that is `alone` may then start another program. */
+  release(state: 'alone' | 'killed'): Promise<unknown>;
 }
 
 /** The reason names the command and the error code. */

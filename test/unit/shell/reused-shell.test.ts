@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { processStart, signalGroup } from '../../../src/shell/processes.ts';
 import { type ProgramRun, runProgram } from '../../../src/shell/program.ts';
 import { eventually } from '../../support/process/harness.ts';
-import { hearing, numberIn, ownFolder, PATH } from '../../support/shell/playground.ts';
+import { hearing, numberIn, ownFolder, PATH, SETSID } from '../../support/shell/playground.ts';
 
 function sh(script: string, changed: Partial<ProgramRun> = {}) {
   return runProgram({
@@ -60,6 +60,14 @@ test('a process that a program leaves behind is killed, and its shell is not use
   expect(end).toEqual({ kind: 'exited', exitCode: 0 });
   expect(processStart(numberIn(stdout, 'left'))).toBeUndefined();
   expect(numberIn((await sh(GROUP)).stdout, 'group')).not.toBe(numberIn(stdout, 'group'));
+});
+
+test('the output is whole although a daemon keeps the pipes open', async () => {
+  const ready = join(ownFolder(), 'ready');
+  const daemon = `${SETSID} sh -c 'touch "$READY"; exec sleep 1000' & until [ -e "$READY" ]; do sleep 0.01; done`;
+  const { stdout } = await sh(`${daemon}; printf '%-100s end' "daemon=$!"`, { environment: { PATH, READY: ready } });
+  process.kill(numberIn(stdout, 'daemon'), 'SIGKILL');
+  expect(stdout).toMatch(/ end$/);
 });
 
 test('a cancelled program takes no other with it', async () => {
