@@ -133,7 +133,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/crdt-synchronizer/anti-entropy.ts',
     find: 'return others.every((member) => {',
     replace: 'return others.some((member) => {',
-    killedBy: 'unit/siblings/crdt-synchronizer/gossip.gate.test.ts',
+    killedBy: 'unit/siblings/crdt-synchronizer/gossip.full.test.ts',
   },
   {
     id: 'changed-while-compared',
@@ -149,7 +149,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/crdt-synchronizer/document.ts',
     find: 'else if (TAKES_AWAY.has(op)) this.#marks.set(actor, 0);',
     replace: '',
-    killedBy: 'unit/siblings/crdt-synchronizer/convergence.property.gate.test.ts',
+    killedBy: 'unit/siblings/crdt-synchronizer/convergence.property.full.test.ts',
   },
   {
     id: 'tie-decided-by-order',

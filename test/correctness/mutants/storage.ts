@@ -119,7 +119,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/salvage.ts',
     find: 'before !== undefined && isBefore(end.floor, before.floor) ? before.floor : end.floor',
     replace: 'end.floor',
-    killedBy: 'unit/storage/salvage.gate.test.ts',
+    killedBy: 'unit/storage/salvage.full.test.ts',
   },
   {
     id: 'vote-lost-by-salvage',
@@ -127,7 +127,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/salvage.ts',
     find: 'return { hardState: record.hardState, floor };',
     replace: 'return { hardState, floor };',
-    killedBy: 'unit/storage/salvage.gate.test.ts',
+    killedBy: 'unit/storage/salvage.full.test.ts',
   },
   {
     id: 'repaired-too-early',
@@ -135,7 +135,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'storage/wal.ts',
     find: 'if (this.#floor === undefined || isBefore(this.#tail.last, this.#floor)) return;',
     replace: 'if (this.#floor === undefined) return;',
-    killedBy: 'unit/storage/salvage.gate.test.ts',
+    killedBy: 'unit/storage/salvage.full.test.ts',
   },
   {
     id: 'failed-sync-repeated',

@@ -1,0 +1,91 @@
+import { expect, test } from 'vitest';
+import { FollowedProject } from '../../support/forge/followed-project.ts';
+import { allGone, eventually, json, ok } from '../../support/process/harness.ts';
+
+test('a flaky job passes on its rerun, and checks that no agent can fix are only reported', async () => {
+  const it = await FollowedProject.open();
+  const { github, model } = it;
+  await it.deliver();
+  const [base = '', head] = [model.tip('main'), model.headOf()];
+  model.ci = (commit, attempt) => (commit === head ? [it.job('flaky', attempt === 1)] : []);
+  model.addRun(base, [it.job('audit', true)], { workflow: 'Nightly', event: 'push' });
+  model.addRun(head, [it.job('audit', true)], { workflow: 'Nightly' });
+  model.addRun(head, [{ name: 'slow', state: 'CANCELLED' }], { workflow: 'Slow' });
+  model.addRun(head, [], { workflow: 'Deploy', state: 'ACTION_REQUIRED' });
+  const follower = it.follow('--json');
+
+  const { checks } = await it.status('the rerun', (status) => status.checks.counts.passed);
+  expect(checks.items.map(({ name, state }) => `${name}: ${state}`)).toEqual([
+    'Deploy: needs-approval',
+    'Nightly / audit: fails-on-base',
+    'Slow / slow: cancelled',
+    'CI / flaky: passed',
+  ]);
+  model.close();
+  const { exitCode, stdout } = await follower.ended;
+  expect([exitCode, JSON.parse(stdout).follow]).toMatchObject([1, { state: 'closed', repairRuns: [] }]);
+  expect(github.count(/^POST/)).toBe(1);
+  expect(it.refs).toContain(`refs/heads/${model.pull.branch}`);
+});
+
+test('three rounds that do not fix a check stop following, and following again gives it more', async () => {
+  const it = await FollowedProject.open();
+  const { model } = it;
+  const id = await it.deliver();
+  const tries = (commit: string) => model.read(commit, 'tries.txt')?.split('\n').length ?? 0;
+  model.ci = (commit) =>
+    commit === model.tip('main') ? [] : [it.job('test', tries(commit) < 4, 'do: echo try >> tries.txt')];
+
+  expect(await it.follow().ended).toMatchObject({
+    exitCode: 1,
+    stdout: expect.stringMatching(
+      /needs review\n +reason +3 rounds have made no progress on the failed checks.*runs follow plan-/s,
+    ),
+  });
+  expect(tries(model.headOf())).toBe(3);
+  expect((await it.project.run(['status'])).stdout).toContain(`next: raft-manager runs show ${id}`);
+
+  await ok(it.project, ['runs', 'follow', '--detach']);
+  expect(await it.status('a green check', ({ checks }) => checks.counts.passed)).toMatchObject({
+    repairRuns: { length: 4 },
+  });
+  expect(await json(it.project, ['stop'])).toMatchObject({ runs: [{ id, follow: { state: 'stopped' } }] });
+  await allGone(it.project);
+});
+
+test('an edited comment is answered again in the same reply, and a follow-up joins the pull request', async () => {
+  const it = await FollowedProject.open();
+  const { model, project } = it;
+  const id = await it.deliver();
+  const thread = model.thread('ann', 'a.txt:1', 'do: echo one > a.txt');
+  const [comment] = thread.comments;
+  const follower = it.follow();
+  await it.reply(comment, /addressed/);
+  if (comment) model.edit(comment, 'do: echo two > a.txt');
+  await it.reply(comment, /addressed in.*addressed in/s);
+  expect({ file: it.file('a.txt'), comments: thread.comments.length }).toEqual({ file: 'two', comments: 2 });
+
+  const description = model.pull.body;
+  const { runId } = await json<{ runId: string }>(project, ['task', 'follow-up', `${id}/b`, 'More', '--id', 'c']);
+  await eventually(
+    'the follow-up to land',
+    async () => (await it.runs()).find((run) => run.id === runId)?.state === 'finished',
+  );
+  expect({ c: it.file('c.txt'), a: it.file('a.txt'), pulls: model.pulls.length, body: model.pull.body }).toEqual({
+    c: 'c',
+    a: 'two',
+    pulls: 1,
+    body: description,
+  });
+
+  // As with GitHub's setting that deletes merged branches.
+  model.squash(model.pull, 'CLOSED');
+  model.git('update-ref', '-d', `refs/heads/${model.pull.branch}`);
+  expect(await follower.ended).toMatchObject({ exitCode: 0, stdout: expect.stringMatching(/state +merged/) });
+  expect(it.refs).toEqual([]);
+
+  await ok(project, ['task', 'follow-up', `${id}/b`, 'After the merge', '--id', 'd']);
+  const second = await eventually('a second pull request', () => model.pulls[1]);
+  expect(model.git('diff', '--name-only', 'main', model.headOf(second))).toBe('d.txt');
+  await allGone(project);
+});
