@@ -8,7 +8,7 @@ import { resolve } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
 import type { Millis } from '../protocol/ids.ts';
 import { findProgram } from './parent-shell.ts';
-import { reportSession } from './processes.ts';
+import { reportSession, shellWord } from './processes.ts';
 import { type Spawned, spawnPlain } from './spawn.ts';
 import {
   couldNotStart,
@@ -102,7 +102,7 @@ class Shell {
       this.#onEnd = (end) => done(typeof end === 'string' ? endOf(end, start) : end);
     });
     reportSession(pid, 'begun', start.graceMs);
-    pipes.commands.write(`job() { ${commandOf(start, path)}; }; run ${quoted(resolve(start.cwd))} ${mark}\n`);
+    pipes.commands.write(`job() { ${commandOf(start, path)}; }; run ${shellWord(resolve(start.cwd))} ${mark}\n`);
     const stdin = start.input === undefined ? undefined : pipes.input;
     const closed = Promise.all([out.closed, err.closed]);
     const parent: ReusedParent = {
@@ -134,15 +134,10 @@ function commandOf({ args, environment, input }: Start, path: string): string {
   // A shell cannot set other names.
   const variables = Object.entries(environment).filter(([name]) => /^[A-Za-z_]\w*$/.test(name));
   return [
-    ...variables.map(([name, value]) => `${name}=${quoted(value)}`),
-    ...[path, ...args].map(quoted),
+    ...variables.map(([name, value]) => `${name}=${shellWord(value)}`),
+    ...[path, ...args].map(shellWord),
     input === undefined ? '</dev/null 4<&-' : '<&4 4<&-',
   ].join(' ');
-}
-
-/** Unlike `shellWord` it always quotes, because a bare `a=b` would be an assignment. */
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 function endOf(report: string, start: Start): Exit | NotStarted {
