@@ -46,9 +46,7 @@ interface GroupMember {
 function listMembers(): readonly GroupMember[] {
   const pids = (orElse(() => readdirSync('/proc'), ifMissing) ?? []).filter((name) => /^\d+$/.test(name));
   return pids.flatMap((pid) => {
-    // Those of other users cannot be read where /proc is mounted with `hidepid`.
-    const readable = ifCode('ENOENT', 'ESRCH', 'EACCES', 'EPERM');
-    const stat = orElse(() => readFileSync(`/proc/${pid}/stat`, 'utf8'), readable);
+    const stat = readIfThere(`/proc/${pid}/stat`);
     if (stat === undefined) return [];
     const [state, , group, session] = fieldsOf(stat);
     return { group: Number(group), session: Number(session), hasEnded: hasEnded(state) };
@@ -160,14 +158,29 @@ export async function findMarked(mark: Partial<Mark>, spared?: RegExp): Promise<
     Buffer.from(`\0${name}=${value === undefined ? '' : `${value}\0`}`).toString('latin1'),
   );
   invariant(words.length > 0, 'an empty mark would match every process');
-  const pids = ((await readdir('/proc').catch(ifMissing)) ?? []).filter(
-    (name) => /^\d+$/.test(name) && Number(name) !== process.pid,
-  );
-  const environments = await Promise.all(pids.map(readEnvironment));
-  return pids
-    .filter((_pid, at) => words.every((word) => `\0${environments[at]}`.includes(word)))
-    .filter((pid) => !spared?.test(readIfThere(`/proc/${pid}/cmdline`) ?? ''))
-    .map(Number);
+  return [...(await readEnvironments())]
+    .filter(([, environment]) => words.every((word) => `\0${environment}`.includes(word)))
+    .filter(([pid]) => !spared?.test(readIfThere(`/proc/${pid}/cmdline`) ?? ''))
+    .map(([pid]) => Number(pid));
+}
+
+/** Limits the search on a machine where short processes start all the time. A daemon forks twice, and its wrappers once each. */
+const MAX_LISTINGS = 10;
+
+/**
+ * The environments of all other processes, by pid. A process that has ended before it was read may have left a child that
+ * the listing lacks, as a daemon does when it starts, so the processes are then listed again.
+ */
+async function readEnvironments(): Promise<ReadonlyMap<string, string>> {
+  const environments = new Map<string, string>();
+  for (let listing = 0; listing < MAX_LISTINGS; listing += 1) {
+    const pids = ((await readdir('/proc').catch(ifMissing)) ?? []).filter(
+      (name) => /^\d+$/.test(name) && Number(name) !== process.pid && !environments.has(name),
+    );
+    await Promise.all(pids.map(async (pid) => environments.set(pid, await readEnvironment(pid))));
+    if (pids.every((pid) => environments.get(pid) !== '')) break;
+  }
+  return environments;
 }
 
 /** The variables that the ancestors of this process were started with, the parent first. Linux and macOS only. */
@@ -199,14 +212,27 @@ export async function variablesOf(pid: number): Promise<Readonly<Record<string, 
 /** Half the cost of `readFile` in `node:fs/promises`, which counts for the files of all processes. */
 const readSmallFile = promisify(readFile);
 
-/** Empty for a process that has ended, or belongs to another user. */
+/** With `CHECK_MS`, limits the wait for a process to load its program to about a second. */
+const MAX_READS = 200;
+
+/** Empty for a process that has ended, or belongs to another user. Waits for one that is replacing its program. */
 async function readEnvironment(pid: string): Promise<string> {
-  try {
-    return await readSmallFile(`/proc/${pid}/environ`, 'latin1');
-  } catch (error) {
-    if (isCode(error, 'ENOENT', 'ESRCH', 'EACCES', 'EPERM')) return '';
-    throw error;
+  for (let reads = 1; ; reads += 1) {
+    const environment = await readSmallFile(`/proc/${pid}/environ`, 'latin1').catch(ifUnreadable);
+    if (environment !== '' || reads === MAX_READS || !wasInExec(pid)) return environment ?? '';
+    await delay(CHECK_MS);
   }
+}
+
+/**
+ * Whether execve(2) explains why the environment of a process was just read as empty. The kernel sets the environment of
+ * the new program late, and the end of its code after that (`load_elf_binary`). Kernel threads and zombies have no memory.
+ */
+function wasInExec(pid: string): boolean {
+  const fields = fieldsOf(readIfThere(`/proc/${pid}/stat`) ?? '');
+  const [state, memory, codeEnd, environmentStart, environmentEnd] = [0, 20, 24, 47, 48].map((at) => fields[at]);
+  const isLoading = (state === 'R' || state === 'D') && memory !== '0' && codeEnd === '0';
+  return isLoading || environmentStart !== environmentEnd;
 }
 
 function signalOne(pid: number, name: NodeJS.Signals): void {
@@ -282,8 +308,10 @@ function hasEnded(state: string | undefined): boolean {
 }
 
 /** Where /proc is mounted with `hidepid`, the processes of other users are missing or cannot be read. */
+const ifUnreadable = ifCode('ENOENT', 'ESRCH', 'EACCES', 'EPERM');
+
 function readIfThere(path: string): string | undefined {
-  return orElse(() => readFileSync(path, 'utf8'), ifCode('ENOENT', 'ESRCH', 'EACCES', 'EPERM'));
+  return orElse(() => readFileSync(path, 'utf8'), ifUnreadable);
 }
 
 /** Encodes text as one word of a POSIX shell. */

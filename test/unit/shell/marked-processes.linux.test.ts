@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { expect, test } from 'vitest';
-import { endMarked, endSession, recentSessions } from '../../../src/shell/processes.ts';
+import { expect, onTestFinished, test } from 'vitest';
+import { endMarked, endSession, findMarked, recentSessions, signalGroup } from '../../../src/shell/processes.ts';
 import { processesWith } from '../../support/processes.ts';
 import { PATH, SETSID } from '../../support/shell/playground.ts';
 
@@ -24,6 +24,22 @@ test('ends what a client has left in other sessions, even if it ignores SIGTERM,
   expect(processesWith(theirs).length).toBeGreaterThan(0);
   await endMarked({ WORK: theirs });
   expect(processesWith(theirs)).toEqual([]);
+});
+
+test.each([
+  { why: 'has no environment during execve(2)', next: 'exec sh -c "$STEP"' },
+  { why: 'forks after the listing of processes, and exits', next: 'sh -c "$STEP" &' },
+])('finds a daemon that is still starting: it $why', async ({ next }) => {
+  const STEP = `[ "$LEFT" = 0 ] && exec sleep 1000; [ "$LEFT" = 6 ] && echo up; LEFT=$((LEFT - 1)); ${next}`;
+  for (let round = 0; round < 20; round += 1) {
+    const mark = { WORK: `starting-${process.pid}-${round}` };
+    const { pid, stdout } = spawn('sh', ['-c', STEP], { env: { PATH, STEP, LEFT: '6', ...mark }, detached: true });
+    onTestFinished(() => void (pid !== undefined && signalGroup(pid, 'SIGKILL')));
+    await once(stdout, 'data');
+    expect(await findMarked(mark)).not.toEqual([]);
+    await endMarked(mark);
+    expect(await findMarked(mark)).toEqual([]);
+  }
 });
 
 test('finds the leaders of recently started sessions by a mark, which need not be ASCII', async () => {
