@@ -2,6 +2,7 @@ import { readdir, readFile, readlink } from 'node:fs/promises';
 import { ifCode } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { isWithin } from './files.ts';
+import { ifUnreadable } from './processes.ts';
 import { absolutePath, runProgram } from './program.ts';
 
 interface Listener {
@@ -13,8 +14,6 @@ interface Listener {
 /** `TCP_LISTEN` in the column `st` of proc_net(5). */
 const LISTENING = '0A';
 const LSOF_TIMEOUT_MS: Millis = 10_000;
-
-const ifUnreadable = ifCode('ENOENT', 'ESRCH', 'EACCES', 'EPERM');
 
 /** The distinct TCP ports on which these processes listen. Linux only: none elsewhere. */
 export async function listeningPorts(pids: readonly number[]): Promise<readonly number[]> {

@@ -307,9 +307,10 @@ function hasEnded(state: string | undefined): boolean {
   return state?.startsWith('Z') === true || state?.startsWith('X') === true;
 }
 
-/** Where /proc is mounted with `hidepid`, the processes of other users are missing or cannot be read. */
-const ifUnreadable = ifCode('ENOENT', 'ESRCH', 'EACCES', 'EPERM');
+/** For `catch` in /proc: undefined if the process has ended, or belongs to another user. Throws every other error. */
+export const ifUnreadable = ifCode('ENOENT', 'ESRCH', 'EACCES', 'EPERM');
 
+/** Where /proc is mounted with `hidepid`, the processes of other users are missing or cannot be read. */
 function readIfThere(path: string): string | undefined {
   return orElse(() => readFileSync(path, 'utf8'), ifUnreadable);
 }
