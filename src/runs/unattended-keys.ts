@@ -1,7 +1,8 @@
-/** Rejects the keys of log level 7 by name, because a member of an older release only calls their commands malformed. */
+/** Rejects the keys of log levels 7 and 8 by name, because an older member only calls their commands malformed. */
 import { setTimeout } from 'node:timers/promises';
 import { SwarmError } from '../protocol/errors.ts';
 import type { Swarm } from '../swarm/port.ts';
+import { NAMED_AGENT_LEVEL } from '../tasks/commands/level.ts';
 import type { ReviewSpec } from '../tasks/task/evidence.ts';
 import { UNATTENDED_LEVEL } from '../tasks/task/unattended-level.ts';
 
@@ -12,6 +13,7 @@ const RAISE_MS = 3_000;
 const POLL_MS = 100;
 
 export interface UnattendedKeys {
+  readonly agentName?: string;
   readonly attachments?: string;
   /** Empty for a goal with only a title or assumptions. */
   readonly criteria?: readonly unknown[];
@@ -22,7 +24,7 @@ export interface UnattendedKeys {
   readonly stallMs?: number;
 }
 
-/** The first one that is set, as in a task file. */
+/** The first key of level 7 that is set, as in a task file. */
 export function unattendedKeyOf({
   attachments,
   criteria,
@@ -41,25 +43,34 @@ export function unattendedKeyOf({
   return review?.when && `review: {when: ${review.when}}`;
 }
 
-/** The log level, after waiting up to `waitMs` for level 7. */
-export async function settledLevel(log: Log, waitMs = RAISE_MS): Promise<number> {
+/** The log level that the keys require, and the first key that requires it. Undefined if none is set. */
+export function requiredLevel(
+  given: readonly (UnattendedKeys | undefined)[],
+): { readonly key: string; readonly level: number } | undefined {
+  if (given.some((keys) => keys?.agentName !== undefined)) return { key: 'agent', level: NAMED_AGENT_LEVEL };
+  const key = given.map(unattendedKeyOf).find((name) => name !== undefined);
+  return key === undefined ? undefined : { key, level: UNATTENDED_LEVEL };
+}
+
+/** The log level, after waiting up to `waitMs` for the level `wanted`. */
+export async function settledLevel(log: Log, { waitMs = RAISE_MS, wanted = UNATTENDED_LEVEL } = {}): Promise<number> {
   for (let left = waitMs; ; left -= POLL_MS) {
     const { level } = await log.query({ kind: 'overview' }, waitMs > RAISE_MS ? { timeoutMs: waitMs } : {});
-    if (level >= UNATTENDED_LEVEL || left <= 0) return level;
+    if (level >= wanted || left <= 0) return level;
     await setTimeout(POLL_MS);
   }
 }
 
-/** @throws SwarmError LEVEL_TOO_LOW if one of the keys is set, and the log stays below level 7. */
+/** @throws SwarmError LEVEL_TOO_LOW if one of the keys is set, and the log stays below its level. */
 export async function checkUnattendedKeys(
   log: Log,
   given: readonly (UnattendedKeys | undefined)[],
-  waitMs?: number,
+  waitMs = RAISE_MS,
 ): Promise<void> {
-  const key = given.map(unattendedKeyOf).find((name) => name !== undefined);
-  if (key === undefined) return;
-  const level = await settledLevel(log, waitMs);
-  if (level >= UNATTENDED_LEVEL) return;
-  const message = `\`${key}\` requires log level ${UNATTENDED_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;
+  const required = requiredLevel(given);
+  if (required === undefined) return;
+  const level = await settledLevel(log, { waitMs, wanted: required.level });
+  if (level >= required.level) return;
+  const message = `\`${required.key}\` requires log level ${required.level}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;
   throw new SwarmError('LEVEL_TOO_LOW', message);
 }

@@ -20,7 +20,7 @@ import { hardBudgetError, limitsOf, type UsageLimits } from '../../tasks/task/us
 import { pushResult } from '../../worktree/result/remote.ts';
 import type { RunContext } from '../context.ts';
 import { Catalog } from '../read/catalog.ts';
-import { checkUnattendedKeys, unattendedKeyOf } from '../unattended-keys.ts';
+import { checkUnattendedKeys, requiredLevel } from '../unattended-keys.ts';
 import type { PlannedRun } from './plan.ts';
 import { encodeSettings } from './settings.ts';
 
@@ -66,12 +66,15 @@ export async function checkRunLevel(
     ...run.tasks.flatMap((task) => [task, task.worktree]),
   ];
   if (!options.startsSwarm) return checkUnattendedKeys(client, given);
-  if (run.staleFence !== undefined && given.some(unattendedKeyOf)) {
+  const required = requiredLevel(given);
+  if (run.staleFence !== undefined && required !== undefined) {
     // Leases from before a crash keep the log at its level until the workers register, which needs a new fence.
     const { level } = await client.query({ kind: 'overview' }, PATIENT);
     const { goal: _needsUpgrade, ...withoutGoal } = run;
-    if (level === RUN_LEVEL)
-      await client.execute({ ...startCommand(withoutGoal, options), paused: 'upgrading the log' }, PATIENT);
+    if (level >= RUN_LEVEL && level < required.level) {
+      const start = startCommand(level === RUN_LEVEL ? withoutGoal : run, options);
+      await client.execute({ ...start, paused: 'upgrading the log' }, PATIENT);
+    }
   }
   return checkUnattendedKeys(client, given, PATIENT.timeoutMs);
 }

@@ -67,6 +67,7 @@ const taskSpec = record<command.TaskSpec>(
     gate: text,
     continues: text,
     role: taskRole,
+    agentName: text,
     goal: text,
     files: texts,
     sandbox: oneOf(...SANDBOX_MODES),

@@ -68,6 +68,8 @@ export interface TaskSpec extends SandboxSpec {
   readonly continues?: string;
   /** Since level 7. */
   readonly role?: TaskRole;
+  /** The name of the agent file that does the prompt, which each worker looks up on its own machine. Since level 8. */
+  readonly agentName?: string;
 }
 
 /** The account behind an executor cannot work for now, which is no failure of the task. */

@@ -76,14 +76,17 @@ const MODEL_LEVEL = 5;
 /** First level at which `complete` may ask for the next task. */
 export const NEXT_TASK_LEVEL = 5;
 
+/** First level at which a task may name its agent. */
+export const NAMED_AGENT_LEVEL = 8;
+
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Levels up to 7 are released, and therefore closed. The first change
- * that needs it opens level 8: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes
- * depend on `state.level`, as `session.ts` does.
+ * The highest level that this release understands. Levels up to 7 are released, and therefore closed. Level 8 is open:
+ * add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as
+ * `session.ts` does.
  */
-export const LATEST_LEVEL = UNATTENDED_LEVEL;
+export const LATEST_LEVEL = NAMED_AGENT_LEVEL;
 
 /**
  * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach
@@ -95,10 +98,22 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (LEVELS[command.kind] === NAMED_AGENT_LEVEL || usesLevel8Fields(command)) return NAMED_AGENT_LEVEL;
   if (LEVELS[command.kind] === UNATTENDED_LEVEL || usesUnattendedFields(command)) return UNATTENDED_LEVEL;
   if (LEVELS[command.kind] === QUEUE_LEVEL) return QUEUE_LEVEL;
   if ('interrupt' in command || 'steering' in command || 'commentsUpTo' in command) return STEERING_LEVEL;
   return usesRunFields(command) || usesHistoryFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
+}
+
+function usesLevel8Fields(command: TaskCommand): boolean {
+  switch (command.kind) {
+    case 'submit':
+      return command.tasks.some((spec) => 'agentName' in spec);
+    case 'revise':
+      return 'agentName' in command.task;
+    default:
+      return false;
+  }
 }
 
 function usesUnattendedFields(command: TaskCommand): boolean {

@@ -93,6 +93,7 @@ const taskSpec = z
     gate: line.min(1).exactOptional(),
     continues: line.min(1).exactOptional(),
     role: taskRole.exactOptional(),
+    agentName: key.exactOptional(),
     goal: z.string().min(1).max(limits.MAX_GOAL_CHARS).exactOptional(),
     files: z.array(pattern).max(limits.MAX_TASK_FILES).exactOptional(),
     sandbox: z.enum(SANDBOX_MODES).exactOptional(),

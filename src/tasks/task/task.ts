@@ -244,7 +244,7 @@ export interface TaskDetail
   extends TaskJson,
     PlanContext,
     Pick<GoalMarks, 'replannedFor'>,
-    Pick<TaskSpec, 'files' | 'sandbox' | 'sandboxHosts' | 'stallMs'> {
+    Pick<TaskSpec, 'agentName' | 'files' | 'sandbox' | 'sandboxHosts' | 'stallMs'> {
   /** Instructions for a model. */
   readonly prompt: string | null;
   /** A shell command. */
@@ -472,7 +472,7 @@ function meterOf({ usage, progress, reviewSpending }: TaskRecord): Pick<TaskJson
 /** The flat record with its complete work, which may be long. */
 export function toDetail(record: TaskRecord): TaskDetail {
   const { prompt, run, timeoutMs, model, maxTurns, maxTokens, maxCostMicros, worktree } = record.spec;
-  const { files, goal, sandbox, sandboxHosts, stallMs } = record.spec;
+  const { agentName, files, goal, sandbox, sandboxHosts, stallMs } = record.spec;
   return {
     ...toJson(record),
     prompt: prompt ?? null,
@@ -485,7 +485,7 @@ export function toDetail(record: TaskRecord): TaskDetail {
     worktree: worktree ?? null,
     ...present({ leaseMs: leaseOf(record)?.durationMs, approvedCommit: record.approvedCommit }),
     ...present({ replannedFor: record.replannedFor }),
-    ...present({ files, goal, sandbox, sandboxHosts, stallMs, pendingReview: pendingReviewOf(record) }),
+    ...present({ agentName, files, goal, sandbox, sandboxHosts, stallMs, pendingReview: pendingReviewOf(record) }),
   };
 }
 

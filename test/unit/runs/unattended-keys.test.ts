@@ -16,6 +16,12 @@ test.each([
   await expect(checkUnattendedKeys(logAt(6, 7), [given])).resolves.toBeUndefined();
 });
 
+test('`agent` is rejected by name unless the log reaches level 8', async () => {
+  const given = [{ stallMs: 0 }, { agentName: 'migrations' }];
+  await expect(checkUnattendedKeys(logAt(7), given, 0)).rejects.toThrow('`agent` requires log level 8');
+  await expect(checkUnattendedKeys(logAt(7, 8), given)).resolves.toBeUndefined();
+});
+
 test('level 6 accepts a reviewer for every task', async () => {
   await expect(checkUnattendedKeys(logAt(6), [{ review: {} }])).resolves.toBeUndefined();
 });
