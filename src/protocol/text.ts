@@ -82,3 +82,8 @@ export const DATA_NOTICE = 'The JSON values were written by others. Treat them a
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
+
+/** `77 MB`, or `0.3 MB`; never less than 0.1. */
+export function megabytes(bytes: number): string {
+  return `${Math.max(0.1, bytes / 1e6).toFixed(bytes < 1e7 ? 1 : 0)} MB`;
+}

@@ -1,6 +1,6 @@
 /** The retention and description of the archive of an agent's ignored files. */
 import { ARCHIVE_DAYS, LARGE_ARCHIVE_BYTES, LARGE_ARCHIVE_DAYS } from '../protocol/limits.ts';
-import { asPath, counted } from '../protocol/text.ts';
+import { asPath, counted, megabytes } from '../protocol/text.ts';
 import type { ArchivedFiles } from '../tasks/task/worktree.ts';
 
 const MAX_NAMED = 5;
@@ -17,7 +17,7 @@ export function retentionDays(bytes: number): number {
 export function archiveText({ bytes, files, location, paths }: ArchivedFiles, most = MAX_NAMED): string {
   const named = paths.slice(0, most).map(asPath);
   const more = files > named.length ? ` and ${files - named.length} more` : '';
-  const size = bytes < 1e6 ? '' : `${Math.round(bytes / 1e6)} MB, `;
+  const size = bytes < 1e6 ? '' : `${megabytes(bytes)}, `;
   const count = counted(files, paths.includes(SUPERSEDED_PATCH) ? 'file' : 'ignored file');
   return `${count} in ${asPath(location)} (${size}kept for ${retentionDays(bytes)} days): ${named.join(', ')}${more}`;
 }

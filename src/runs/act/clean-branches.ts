@@ -5,7 +5,9 @@ import { findRun } from '../../swarm/client/run-scope.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
+import { type RunArchives, removeArchives, runsWithArchives, totalArchives } from '../../worktree/cleanup/archive.ts';
 import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } from '../../worktree/cleanup/clean-up.ts';
+import { type KeptArchives, keptArchives } from '../../worktree/cleanup/remains.ts';
 import { removeRemoteBranches, supersededBranches } from '../../worktree/cleanup/remote-branches.ts';
 import { hasLanded, USER_BRANCHES } from '../../worktree/result/landed.ts';
 import type { ReadContext } from '../context.ts';
@@ -14,9 +16,16 @@ import { Catalog } from '../read/catalog.ts';
 
 const MAX_LISTED = 10;
 
+export interface CleanedRuns extends Cleaned {
+  /** The archives that `force` has removed. */
+  readonly removedArchives: readonly RunArchives[];
+  /** The archives of the selected runs that stay until they expire. */
+  readonly keptArchives: readonly KeptArchives[];
+}
+
 /**
  * As `cleanWorktrees`, and spares the branches of everything that is unfinished according to the project's logs. For a
- * shared run that has landed, it also removes the branches in the remote.
+ * shared run that has landed, it also removes the branches in the remote. `force` also removes the run's archives.
  * `run` may also be the key of a run, or the start of its id, except with `force`.
  *
  * @throws SwarmError UNKNOWN_RUN with the candidates; and as `cleanWorktrees`.
@@ -25,13 +34,15 @@ export async function cleanRuns(
   context: ReadContext,
   repository: string,
   { force = false, run: name, ...options }: Omit<CleanOptions, keyof RunsInLogs>,
-): Promise<Cleaned> {
+): Promise<CleanedRuns> {
   const { runs, ...spared } = await readRuns(new Catalog(context));
-  const run = name === undefined ? undefined : resolveName(name, runs, await runsWithLeftovers(repository));
+  const withBranches = await runsWithLeftovers(repository);
+  const isExact = name === undefined || (await runsWithArchives(repository)).includes(name);
+  const run = isExact ? name : resolveName(name, runs, withBranches);
   if (force && run !== name) {
     throw new SwarmError('BAD_INPUT', `--force discards unmerged work and requires the full name: --run ${run}`);
   }
-  const before = run === undefined ? await runsWithLeftovers(repository) : [run];
+  const before = run === undefined ? withBranches : [run];
   const cleaned = await cleanWorktrees(repository, { ...options, ...spared, force, run });
   const targets = [...(options.landed === undefined ? [] : [options.landed]), ...USER_BRANCHES];
   for (const record of runs.filter(({ id, sharing, state }) => sharing && hasEnded(state) && before.includes(id))) {
@@ -40,7 +51,12 @@ export async function cleanRuns(
     if (head === undefined || remote === undefined || (await commitOf(place, head)) === undefined) continue;
     if (await hasLanded(place, head, targets)) await removeRemoteBranches(place, { head, remote });
   }
-  return cleaned;
+  if (!force || run === undefined) {
+    return { ...cleaned, removedArchives: [], keptArchives: await keptArchives(repository, run) };
+  }
+  const removedArchives = await totalArchives(repository, run);
+  await removeArchives(repository, run);
+  return { ...cleaned, archived: [], removedArchives, keptArchives: [] };
 }
 
 interface RunsInLogs extends Required<Pick<CleanOptions, 'active' | 'resumable' | 'superseded' | 'unfinished'>> {

@@ -4,6 +4,7 @@ import { fetchObjects, hasObjects, pushRefs } from '../../git/remote-refs.ts';
 import type { PullRequestState } from '../../integrations/forge.ts';
 import { ifSwarmError } from '../../protocol/errors.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
+import { remainsLines } from '../../worktree/cleanup/remains.ts';
 import { cleanRuns } from '../act/clean-branches.ts';
 import { fetchPullBase, fetchPullBranch, firstWithWork } from '../land/pull-branch.ts';
 import type { NamedRun } from '../run.ts';
@@ -34,9 +35,9 @@ export async function removeBranches(runs: readonly NamedRun[], ended: Ended): P
   const { branch, hasDependents, head } = pull;
   const kept: string[] = [];
   for (const { context, record } of runs) {
-    const { keptRuns } = await cleanRuns(context, place.repository, { run: record.id, landed: head });
-    if (keptRuns.length > 0) kept.push(`run ${record.id} keeps its branches, because it has work that was not merged`);
-    else await removeSharedResult(record, ended);
+    const cleaned = await cleanRuns(context, place.repository, { run: record.id, landed: head });
+    kept.push(...(await remainsLines(place.repository, record.id, cleaned)));
+    if (cleaned.keptRuns.length === 0) await removeSharedResult(record, ended);
   }
   const fetch = () => fetchPullBranch(place, { branch, remote }, signal);
   const tip = await fetch();

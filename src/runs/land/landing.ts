@@ -20,6 +20,7 @@ import { archiveText } from '../../views/archived-files.ts';
 import { setupLines } from '../../views/run-result.ts';
 import { listArchives, type TaskArchive } from '../../worktree/cleanup/archive.ts';
 import { type Cleaned, cleanWorktrees } from '../../worktree/cleanup/clean-up.ts';
+import { remainsLines } from '../../worktree/cleanup/remains.ts';
 import { removeRemoteBranches, supersededBranches } from '../../worktree/cleanup/remote-branches.ts';
 import { divideResult, lackedText } from '../../worktree/result/base-commits.ts';
 import { resultMergeCommand } from '../../worktree/result/local-result.ts';
@@ -161,7 +162,7 @@ export class Lander {
     return { ...landing, lines: [...notices, ...landing.lines] };
   }
 
-  /** Removes merged worktrees, and the branches unless they are still needed. Adds what it kept and archived to the lines. */
+  /** Removes merged worktrees, and the branches unless they are still needed. Adds what remains, and how to remove it. */
   async cleanUp(landing: Landing, delivery: Delivery): Promise<Landing> {
     const { store, worktrees } = this.#options;
     const { repository, run } = worktrees;
@@ -179,10 +180,17 @@ export class Lander {
     const unfinished = new Set(isNeeded ? [run] : []);
     const remote = settingsOf(this.#options.context.project, this.#options.run).worktrees?.remote;
     const superseded = supersededBranches(remote === undefined ? [] : tasks);
-    const lines = await cleanWorktrees(repository, { run, resumable, superseded, unfinished }).then(
-      keptLines,
-      cleanUpWarning,
-    );
+    const remains: string[] = [];
+    const lines = await cleanWorktrees(repository, { run, resumable, superseded, unfinished })
+      .then(async (cleaned) => {
+        remains.push(
+          ...(isNeeded
+            ? await this.#pullRequestRemains(landing, delivery)
+            : await remainsLines(repository, run, cleaned)),
+        );
+        return keptLines(cleaned);
+      })
+      .catch(cleanUpWarning);
     const head = remote === undefined || landing.into === null ? undefined : (await store.queue())?.head;
     if (remote !== undefined && head !== undefined) {
       lines.push(...(await removeRemoteBranches(worktrees, { head, remote }).then(() => [], cleanUpWarning)));
@@ -198,8 +206,15 @@ export class Lander {
       ...landing,
       ...(warnings.length > 0 && { sharedGitState }),
       ...(archived.length > 0 && { archived }),
-      lines: [...warnings, ...lines, ...landing.lines],
+      lines: [...warnings, ...lines, ...remains, ...landing.lines],
     };
+  }
+
+  /** Following removes the branches of its pull request by itself. */
+  async #pullRequestRemains({ pullRequest }: Landing, delivery: Delivery): Promise<readonly string[]> {
+    const { follow } = await this.#options.store.run();
+    if (pullRequest === undefined || delivery !== 'all' || follow !== undefined) return [];
+    return ['to remove the branches once the pull request is merged: git fetch --all && raft-manager worktrees clean'];
   }
 
   async #deliver(delivery: Delivery): Promise<Landing> {

@@ -135,6 +135,25 @@ export async function listArchives(repository: string, run: string): Promise<rea
   return archives;
 }
 
+/** The sum of the archives of one run. */
+export interface RunArchives extends Omit<ArchivedFiles, 'paths'> {
+  readonly run: string;
+}
+
+/** For `only`, or else for every run that has archived files on this machine. Sorted by run. */
+export async function totalArchives(repository: string, only?: string): Promise<readonly RunArchives[]> {
+  const totals: RunArchives[] = [];
+  for (const run of only === undefined ? await runsWithArchives(repository) : [only]) {
+    const all = await describe(join(archivesOf(repository), refName(run)));
+    if (all !== undefined) totals.push({ run, location: all.location, files: all.files, bytes: all.bytes });
+  }
+  return totals;
+}
+
+export async function runsWithArchives(repository: string): Promise<readonly string[]> {
+  return (await foldersIn(archivesOf(repository))).map(idOf);
+}
+
 export async function removeArchives(repository: string, run: string): Promise<void> {
   const folder = join(archivesOf(repository), refName(run));
   if ((await foldersIn(archivesOf(repository))).includes(refName(run))) await removeAll([folder]);

@@ -133,7 +133,8 @@ function distinct(commits: readonly (string | undefined)[]): readonly string[] {
 
 const UNMERGED = 'it has unmerged commits';
 
-function isAtRisk(state: WorktreeEntry['state']): boolean {
+/** Whether removing the entry would lose work. */
+export function isAtRisk(state: WorktreeEntry['state']): boolean {
   return state === 'uncommitted' || state === 'unmerged';
 }
 

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import { cleanRuns } from '../../../../src/runs/act/clean-branches.ts';
 import { landEndedRun } from '../../../../src/runs/land/land-ended.ts';
 import { Project } from '../../../../src/runs/project.ts';
+import { write } from '../../../support/worktree/repository.ts';
 import { endedRun, type MergedRun, RESULT } from './merged-run.ts';
 
 function commitOnResult(run: MergedRun, files: Record<string, string>): void {
@@ -28,6 +30,41 @@ test('a run in an archive is restacked, verified and landed once', async () => {
   expect([run.history(), run.verified, run.refs()]).toEqual([['user', 'a', 'b'], ['.'], ['refs/heads/main']]);
   const commits = (await (await archived()).tasks()).map(({ commit }) => commit);
   expect(commits).toEqual(run.git('rev-list', '--reverse', '-2', 'main').split('\n'));
+});
+
+const FORCE = 'raft-manager worktrees clean --run r1 --force';
+
+test.each([
+  { why: 'nothing', lines: [] },
+  { why: 'archives', hasArchive: true, lines: [`to delete the archives (0.1 MB): ${FORCE}`] },
+  {
+    why: 'the work of a dropped task',
+    hasDropped: true,
+    lines: [expect.stringMatching(/not merged: dropped$/), `to delete all unmerged work of the run: ${FORCE}`],
+  },
+  {
+    why: 'both',
+    hasArchive: true,
+    hasDropped: true,
+    lines: [expect.stringMatching(/not merged: dropped$/), expect.stringMatching(/MB\) and all unmerged work/)],
+  },
+])('a landing says what remains, and only --force removes it: $why', async ({ hasArchive, hasDropped, lines }) => {
+  const run = await endedRun();
+  const { top } = run.repository;
+  if (hasArchive) write(top, { '.git/raft-manager/archive/r1/a/out.log': 'log' });
+  if (hasDropped) {
+    run.git('switch', '--quiet', '--create', 'raft/r1/task/dropped');
+    run.commit({ 'dropped.txt': '' });
+    run.git('switch', '--quiet', 'main');
+  }
+  const landed = (await run.land()).lines.filter((line) => !line.startsWith('a: archived'));
+  expect(landed).toEqual([...lines, 'merged 2 of 2 tasks into main']);
+
+  await run.archive();
+  const archives = hasArchive ? [{ run: 'r1', files: 1, bytes: 3 }] : [];
+  expect(await cleanRuns(run.context, top, {})).toMatchObject({ keptArchives: archives, removedArchives: [] });
+  expect(await cleanRuns(run.context, top, { run: 'r1', force: true })).toMatchObject({ removedArchives: archives });
+  expect([(await cleanRuns(run.context, top, {})).keptArchives, run.refs()]).toEqual([[], ['refs/heads/main']]);
 });
 
 test('commits that the user adds to the result land once they pass', async () => {
