@@ -59,15 +59,6 @@ export const DEFAULT_AGENT = join(PACKAGE_AGENTS, 'raft-manager.md');
 /** The default agent for tasks in worktrees. It may edit files, because the worktree isolates its changes. */
 export const WORKTREE_AGENT = join(PACKAGE_AGENTS, 'coder.md');
 
-/** The default agent that reviews a task before it is merged. */
-export const REVIEW_AGENT = join(PACKAGE_AGENTS, 'reviewer.md');
-
-/** The default agent that splits a goal into tasks. */
-export const PLAN_AGENT = join(PACKAGE_AGENTS, 'planner.md');
-
-/** The default agent that checks the result of a run against its criteria. */
-export const TEST_AGENT = join(PACKAGE_AGENTS, 'tester.md');
-
 /**
  * SHA-256 of every text that a release had in `agents/`, this one's among them. `init` replaces and removes only such
  * texts, and their hooks need no permission. Add a line when an agent file changes, and keep the released ones.

@@ -1,10 +1,10 @@
 /** Finds the agent file of a reviewer, planner or tester, and limits it to what its role may do. */
-import { homedir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import type { AgentDefinition } from '../../agents/definition.ts';
 import { loadAgentFile } from '../../agents/load.ts';
-import { PLAN_AGENT, REVIEW_AGENT, standardPlaces, TEST_AGENT } from '../../agents/places.ts';
+import { PACKAGE_AGENTS } from '../../agents/places.ts';
 import { scanAgents } from '../../agents/registry.ts';
+import { findOwnAgents, omitsPermissions, packagedFile, withMethod, withRolePermissions } from '../../agents/roles.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { covers, deniedRulesOf, ownModeOf, toolOf } from '../../executors/restrictions.ts';
 import type { Environment } from '../../hooks/environment.ts';
@@ -14,11 +14,11 @@ import type { AgentChoice } from '../../tasks/goal/goal.ts';
 const READ_TOOLS: readonly string[] = ['Read', 'Grep', 'Glob'];
 const FILE_TOOLS: readonly string[] = [...READ_TOOLS, 'Edit', 'Write'];
 
-/** The packaged agent of each role, and the key of a task file that chooses another. */
+/** The key of a task file that chooses the agent of each role. */
 export const CONSULTED_ROLES = {
-  reviewer: { key: 'review', packaged: REVIEW_AGENT },
-  planner: { key: 'planner', packaged: PLAN_AGENT },
-  tester: { key: 'tester', packaged: TEST_AGENT },
+  reviewer: { key: 'review' },
+  planner: { key: 'planner' },
+  tester: { key: 'tester' },
 } as const;
 
 export interface ConsultedRole extends AgentChoice {
@@ -36,8 +36,8 @@ export interface AgentSource {
 }
 
 /**
- * The agent that `role.agent` names, from the project, the user's own agents or this package. By default it is the
- * project's agent with the role's name, or else the packaged one. It has no hooks, and only a tester can write.
+ * The first agent in the search order that has the name `role.agent`, by default that of the role. It gets the role's method
+ * before its own instructions. It has no hooks, and only a tester can write.
  *
  * @throws SwarmError BAD_INPUT if there is no such agent, or its file is invalid.
  */
@@ -45,32 +45,27 @@ export async function loadRoleAgent(
   role: ConsultedRole & { readonly executor: string },
   source: AgentSource,
 ): Promise<AgentDefinition> {
-  const agent = await findAgent(role, source);
+  const agent = await withMethod(await findAgent(role, source), role.name);
   if (role.name !== 'tester') return withTools(agent, readingTools(agent), role.executor);
   if (role.agent !== undefined) return withTools(agent, agent.tools.allowed, role.executor);
   const inherited = role.executor.startsWith('exec:') ? [] : (source.coders ?? []).flatMap(deniedRulesOf);
   const bound = { ...agent, tools: { ...agent.tools, denied: [...agent.tools.denied, ...inherited] } };
-  if (agent.source.path !== TEST_AGENT) return sandboxed(bound, role.executor);
-  return withTools(bound, agent.tools.allowed, role.executor);
+  if (agent.source.path !== packagedFile('tester') && !omitsPermissions(agent)) return sandboxed(bound, role.executor);
+  const tester = await withRolePermissions(bound, 'tester');
+  return withTools(tester, tester.tools.allowed, role.executor);
 }
 
 async function findAgent(
   role: ConsultedRole,
   { directory = '', environment, repository }: AgentSource,
 ): Promise<AgentDefinition> {
-  const { key, packaged } = CONSULTED_ROLES[role.name];
+  const { key } = CONSULTED_ROLES[role.name];
   const name = role.agent ?? role.name;
-  const { CLAUDE_CONFIG_DIR: config, HOME: home = homedir() } = environment;
-  const places = standardPlaces({ project: join(repository, directory), home, config }).filter(
-    ({ owner }) => owner === 'project' || role.agent !== undefined,
-  );
-  const { agents, diagnostics } = await scanAgents(places);
-  const found = agents.find(({ definition }) => definition.name === name);
-  // Another agent must not silently stand in for one whose file has an error.
-  const broken = diagnostics.find(({ file, severity }) => severity === 'error' && basename(file) === `${name}.md`);
-  if (broken !== undefined && (found?.owner ?? 'package') === 'package') return loadAgentFile(broken.file);
-  if (found !== undefined) return found.definition;
-  if (name === role.name) return loadAgentFile(packaged);
+  const own = (await findOwnAgents({ directory: join(repository, directory), environment }))(name);
+  if (own !== undefined || name === role.name) return loadAgentFile(own ?? packagedFile(role.name));
+  const { agents } = await scanAgents([{ owner: 'package', path: PACKAGE_AGENTS }]);
+  const packaged = agents.find(({ definition }) => definition.name === name);
+  if (packaged !== undefined) return packaged.definition;
   const remedy = `add it to ${join(repository, '.claude/agents')}, or choose one from "raft-manager agents list"`;
   throw new SwarmError('BAD_INPUT', `the ${key} agent ${JSON.stringify(name)} does not exist; ${remedy}`);
 }
@@ -82,7 +77,7 @@ function readingTools({ tools: { allowed: own } }: AgentDefinition): readonly st
   return allowed.length === 0 && covers(own ?? [], 'Bash') ? READ_TOOLS : allowed;
 }
 
-/** A repository's tester that the user has not named must not allow itself commands outside the sandbox. */
+/** A tester that the user has not named must not allow itself commands outside the sandbox. */
 function sandboxed(agent: AgentDefinition, executor: string): AgentDefinition {
   const { allowed } = agent.tools;
   const own = allowed === undefined || allowed.includes('*') ? [...FILE_TOOLS, 'Bash'] : allowed;

@@ -2,8 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { REVIEW_AGENT } from '../../../../src/agents/places.ts';
-import { checkReviewers, chooseReviewer } from '../../../../src/attempt/reviewer/choice.ts';
+import { loadAgentFile } from '../../../../src/agents/load.ts';
+import { packagedFile } from '../../../../src/agents/roles.ts';
+import { checkReviewers, chooseAgent, chooseReviewer } from '../../../../src/attempt/reviewer/choice.ts';
 import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
 import type { ReviewSpec } from '../../../../src/tasks/task/evidence.ts';
 import { write } from '../../../support/worktree/repository.ts';
@@ -22,14 +23,37 @@ function workerWith(files: Readonly<Record<string, string>> = {}, executor = 'cl
 
 const specOf = (review: ReviewSpec) => ({ run: 'r', base: '', review });
 
-test("the default is the packaged agent with the worker's executor and model, not a reviewer of the user", async () => {
-  const worker = workerWith({ 'home/.claude/agents/reviewer.md': agentFile('reviewer') });
+test("the default is the packaged agent with the worker's executor and model", async () => {
+  const worker = workerWith();
   expect(await chooseReviewer(specOf({}), worker)).toMatchObject({
-    definition: { source: { path: REVIEW_AGENT } },
+    definition: { source: { path: packagedFile('reviewer') } },
     executor: { name: 'claude' },
     model: 'haiku',
   });
   expect(await chooseReviewer(specOf({ executor: 'exec: sh' }), worker)).toMatchObject({ model: undefined });
+});
+
+const [OF_PROJECT, OF_USER] = ['shop/.claude/agents/core/own.md', 'home/.claude/agents/own.md'];
+
+test.each([
+  { why: "the user's reviewer", name: 'reviewer', files: [OF_USER] },
+  { why: "the project's planner, before the user's,", name: 'planner', files: [OF_PROJECT, OF_USER] },
+  { why: "the project's tester", name: 'tester', files: [OF_PROJECT] },
+  { why: 'a named tester', name: 'tester', agent: 'expert', files: [OF_USER] },
+] as const)('$why gets the method of the role, then its own instructions', async ({ files, name, ...choice }) => {
+  const agent = 'agent' in choice ? choice.agent : undefined;
+  const worker = workerWith(Object.fromEntries(files.map((path) => [path, agentFile(agent ?? name)])));
+  const { body, source } = (await chooseAgent({ name, ...(agent && { agent }) }, worker)).definition;
+  expect(source.path).toBe(join(worker.repository, '..', files[0]));
+  expect(body).toMatch(new RegExp(`^# ${name}.*add expertise.*Review.$`, 'is'));
+});
+
+test('a tester without tools and sandbox has those of the packaged one, unless the user names it', async () => {
+  const worker = workerWith({ [OF_PROJECT]: agentFile('tester') });
+  const { sandbox, tools } = await loadAgentFile(packagedFile('tester'));
+  expect((await chooseAgent({ name: 'tester' }, worker)).definition).toMatchObject({ sandbox, tools });
+  const named = (await chooseAgent({ name: 'tester', agent: 'tester' }, worker)).definition;
+  expect([named.sandbox, named.tools.allowed]).toEqual([undefined, undefined]);
 });
 
 test.each([
