@@ -31,7 +31,7 @@ const RULES: readonly Rule[] = [
   {
     failure: FAILED.BILLING,
     status: oneOf(402),
-    type: /billing|spend_?limit|ramp_limit|^(insufficient_quota|usage_not_included)$/i,
+    type: /billing|spend_?limit|^(insufficient_quota|usage_not_included)$/i,
     // Google asks to "check your plan and billing details" at every rate limit, so only Codex's sentence counts.
     wording:
       /spend(ing)?.?(limit|cap)|reached your specified .{0,40}usage limits|credit balance|out of credits|insufficient (credits|balance)|billing (to be enabled|account .{0,40}(disabled|closed))|^quota exceeded\. check your plan|upgrade to plus: /i,
@@ -41,7 +41,7 @@ const RULES: readonly Rule[] = [
     failure: FAILED.USAGE_LIMIT,
     type: /^usage_limit_reached$/,
     wording:
-      /usage limit|(hit|reached) your (?!.{0,40}rate.?limit).{0,40}limit|exhausted your .{0,40}quota|quota will reset|(tokens|requests) per day/i,
+      /(?<!not your )usage limit|(hit|reached) your (?!.{0,40}rate.?limit).{0,40}limit|exhausted your .{0,40}quota|quota will reset|(tokens|requests) per day/i,
     narrows: [FAILED.API_KEY, FAILED.RATE_LIMITED],
   },
   {
@@ -73,7 +73,7 @@ const RULES: readonly Rule[] = [
   {
     failure: FAILED.API_KEY,
     status: oneOf(401, 403),
-    type: /^(authentication_(error|failed)|permission_error|oauth_org_not_allowed|invalid_api_key|no_credential|UNAUTHENTICATED|PERMISSION_DENIED|API_KEY_INVALID|(ProviderAuth|FatalAuthentication)Error|(AccessDenied|ExpiredToken|UnrecognizedClient)Exception)$/,
+    type: /^(authentication_(error|failed)|permission_error|oauth_org_not_allowed|invalid_api_key|no_credential|cloud_credential_error|UNAUTHENTICATED|PERMISSION_DENIED|API_KEY_INVALID|(ProviderAuth|FatalAuthentication)Error|(AccessDenied|ExpiredToken|UnrecognizedClient)Exception)$/,
     wording: /(invalid|incorrect) api key|api key (not valid|expired)/i,
     narrows: [FAILED.BAD_REQUEST],
   },
@@ -85,7 +85,7 @@ const RULES: readonly Rule[] = [
   {
     failure: FAILED.RATE_LIMITED,
     status: oneOf(429),
-    type: /^(rate_limit(_error|_exceeded)?|RESOURCE_EXHAUSTED|RetryableQuotaError|[Tt]hrottlingException|ServiceQuotaExceededException)$/,
+    type: /^(rate_limit(_error|_exceeded)?|ramp_limit_exceeded|RESOURCE_EXHAUSTED|RetryableQuotaError|[Tt]hrottlingException|ServiceQuotaExceededException)$/,
     narrows: [FAILED.BAD_REQUEST],
   },
   {
@@ -96,7 +96,8 @@ const RULES: readonly Rule[] = [
   },
   {
     failure: FAILED.RATE_LIMITED,
-    wording: /rate.?limit|too many (requests|tokens)|throttl|resource (has been )?exhausted|quota exceeded for/i,
+    wording:
+      /rate.?limit|too many (requests|tokens)|throttl|temporarily limiting requests|resource (has been )?exhausted|quota exceeded for/i,
   },
   {
     failure: FAILED.MODEL_TIMEOUT,

@@ -3,6 +3,7 @@ import { verdictOf } from '../../../src/executors/agent-cli/outcome.ts';
 import { classify, classifyFinish, type FailureReport } from '../../../src/executors/failure-table.ts';
 
 const QUOTA = 'You exceeded your current quota, please check your plan and billing details.';
+const THROTTLED = 'API Error: Server is temporarily limiting requests (not your usage limit)';
 
 test.each<FailureReport & { readonly code: string | undefined }>([
   // The status decides against the wording.
@@ -10,6 +11,8 @@ test.each<FailureReport & { readonly code: string | undefined }>([
   { code: 'RATE_LIMITED', status: 429, text: 'Reduce the input length or the context window' },
   { code: 'RATE_LIMITED', status: 429, text: 'You have reached your rate limit' },
   { code: 'RATE_LIMITED', status: 429, types: ['RESOURCE_EXHAUSTED'], text: QUOTA },
+  { code: 'RATE_LIMITED', status: 429, types: ['rate_limit_error', 'ramp_limit_exceeded'] },
+  { code: 'RATE_LIMITED', status: 429, text: THROTTLED },
   { code: 'OVERLOADED', status: 529, text: 'prompt is too long' },
   { code: 'OVERLOADED', status: 503, text: 'the usage limit service timed out' },
   { code: 'API_KEY', status: 401, types: ['invalid_request_error'], text: 'too many requests with a wrong key' },
@@ -32,6 +35,7 @@ test.each<FailureReport & { readonly code: string | undefined }>([
   // Without a status the type decides against the wording.
   { code: 'RATE_LIMITED', types: ['rate_limit'], text: 'the context window' },
   { code: 'OVERLOADED', types: [undefined, 'overloaded_error'], text: 'rate limit' },
+  { code: 'API_KEY', types: ['success', 'cloud_credential_error'], text: 'Could not load AWS credentials' },
   // Quoted in the message.
   { code: 'OVERLOADED', text: 'unexpected status 503 Service Unavailable: invalid api key store' },
   { code: 'BAD_REQUEST', text: '{"error":{"type":"invalid_request_error","message":"bad field"}}' },
@@ -39,6 +43,7 @@ test.each<FailureReport & { readonly code: string | undefined }>([
   { code: 'UNREACHABLE', text: 'Connection reset by server' },
   { code: 'UNREACHABLE', text: '[API Error: terminated]' },
   { code: 'RATE_LIMITED', text: 'Too many tokens' },
+  { code: 'RATE_LIMITED', text: THROTTLED },
   { code: 'BILLING', text: 'Quota exceeded. Check your plan and billing details.' },
   {
     code: 'REFUSED',
