@@ -91,6 +91,13 @@ export function withoutThinking(conversation: Conversation): Conversation {
   return { ...conversation, messages };
 }
 
+/** A model may respond without content, or with blank text. The API rejects both when they are sent back. */
+export function withoutBlanks(message: MessageParam): MessageParam {
+  if (message.role !== 'assistant' || typeof message.content === 'string') return message;
+  const kept = message.content.filter((one) => one.type !== 'text' || one.text.trim() !== '');
+  return { ...message, content: kept.length === 0 ? [{ type: 'text', text: '(no response)' }] : kept };
+}
+
 export function hasThinking({ messages }: Conversation): boolean {
   return messages.some(
     ({ content }) =>

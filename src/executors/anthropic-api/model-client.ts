@@ -3,6 +3,7 @@ import Anthropic from '@anthropic-ai/sdk';
 import type { Message, MessageParam, Tool } from '@anthropic-ai/sdk/resources/messages';
 import { fetchWithProxy } from '../../shell/proxy.ts';
 import { retryAfterMs } from '../../shell/retry.ts';
+import { withoutBlanks } from './conversation.ts';
 import { type TurnUsage, thinksAdaptively, turnUsageOf } from './models.ts';
 import { type Failure, failureOf, idleTimeoutFailure } from './outcome.ts';
 
@@ -131,7 +132,7 @@ function paramsOf({ model, system, tools, messages, maxTokens }: ModelRequest) {
     max_tokens: maxTokens,
     // Caches the conversation so far, which is most of the next request.
     system: [{ type: 'text' as const, text: system, cache_control: { type: 'ephemeral' as const } }],
-    messages: withCacheBreakpoints(messages),
+    messages: withCacheBreakpoints(messages.map(withoutBlanks)),
     ...(tools.length === 0 ? {} : { tools: [...tools] }),
     // Without a summary, newer models show nothing between two tool calls.
     ...(thinksAdaptively(model) ? { thinking: { type: 'adaptive' as const, display: 'summarized' as const } } : {}),

@@ -2,6 +2,7 @@ import Anthropic from '@anthropic-ai/sdk';
 import type { Message } from '@anthropic-ai/sdk/resources/messages';
 import { messageOf } from '../../protocol/errors.ts';
 import { clip } from '../../protocol/text.ts';
+import { requestFailureOf } from '../../shell/retry.ts';
 import { classify, classifyFinish, type FailureReport } from '../failure-table.ts';
 import { type Failure as Cause, FAILED, MAX_REASON_CHARS } from '../failures.ts';
 
@@ -15,7 +16,9 @@ export interface Failure extends Cause {
 
 /** Converts the error of a failed request to a task failure. */
 export function failureOf(error: unknown, stage: 'request' | 'streaming'): Failure {
-  const message = clip(messageOf(error), MAX_REASON_CHARS);
+  // The SDK has one message for every failed connection, be it a proxy that demands a login or an unknown certificate.
+  const causes = new Set([messageOf(error).trim(), requestFailureOf(error)]);
+  const message = clip([...causes].join(' Cause: '), MAX_REASON_CHARS);
   const unclassified = stage === 'streaming' ? FAILED.INTERRUPTED : FAILED.BROKEN_ANSWER;
   return { ...(classify(reportOf(error)) ?? unclassified), reason: `Messages API request failed: ${message}` };
 }

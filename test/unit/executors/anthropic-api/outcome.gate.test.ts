@@ -1,5 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import { breaks, fails, type Reply, says, silence, stops, use, wants } from '../../../support/anthropic-api/script.ts';
+import {
+  breaks,
+  fails,
+  type Reply,
+  says,
+  silence,
+  stops,
+  text,
+  use,
+  wants,
+} from '../../../support/anthropic-api/script.ts';
 import { openDeadEnd } from '../../../support/transport/dead-end.ts';
 import { openGarden } from './garden.ts';
 
@@ -145,10 +155,11 @@ describe('an attempt that fails', () => {
     expect(await worse.work()).toMatchObject({ outcome: 'failed', code: 'MAX_TOKENS', next: 'retry' });
   });
 
-  test('retries when the API is unreachable', async () => {
+  test('retries when the API is unreachable, and names the cause', async () => {
     const environment = { ANTHROPIC_BASE_URL: `http://${await openDeadEnd()}` };
     const garden = await openGarden([], { retry: { maxAttempts: 1 }, environment });
-    expect(await garden.work()).toMatchObject({ outcome: 'failed', code: 'UNREACHABLE', next: 'retry' });
+    const reason = expect.stringMatching(/Connection error\. Cause: .*(closed|ECONNRESET|EPIPE)/);
+    expect(await garden.work()).toMatchObject({ outcome: 'failed', code: 'UNREACHABLE', next: 'retry', reason });
   });
 
   test('with no turns left is parked and can continue', async () => {
@@ -165,6 +176,16 @@ describe('an attempt that fails', () => {
       output: 'done',
     });
   });
+});
+
+test.each([
+  { why: 'no content', blocks: [] },
+  { why: 'empty text', blocks: [text('')] },
+])('the request after a response with $why is valid', async ({ blocks }) => {
+  const garden = await openGarden([{ kind: 'answer', blocks, stop: 'end_turn', usage: {} }, says('pruned')]);
+  const worktree = { verify: undefined };
+  await garden.work({ worktree });
+  expect(await garden.work({ worktree, followUp: 'go on' })).toMatchObject({ outcome: 'completed', output: 'pruned' });
 });
 
 describe('a failed request', () => {
