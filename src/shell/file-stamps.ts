@@ -1,5 +1,5 @@
 /** Tells from metadata alone whether a file has changed. A program can set the modification time, but not the change time. */
-import { lstatSync } from 'node:fs';
+import { constants, lstatSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { chmodSync } from './files.ts';
 import { statsOf } from './restricted-paths.ts';
@@ -28,7 +28,10 @@ export function stampOf(path: Buffer | string): string | undefined {
  */
 export async function settleStamps(directory: string): Promise<boolean> {
   const readClock = (): number => {
-    chmodSync(directory, lstatSync(directory).mode);
+    // A file system may skip a chmod that changes nothing. A new file would not do: it has a time even without change times.
+    const { mode } = lstatSync(directory);
+    chmodSync(directory, mode ^ constants.S_IROTH);
+    chmodSync(directory, mode);
     return lstatSync(directory).ctimeMs;
   };
   const start = readClock();

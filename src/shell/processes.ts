@@ -243,6 +243,9 @@ function signalOne(pid: number, name: NodeJS.Signals): void {
   }
 }
 
+/** The start of this process, by the path of proc(5). Every lock needs it, and `ps` blocks the event loop. */
+const ownStarts = new Map<string, string>();
+
 /**
  * When a process started, as text that two processes with the same pid never share. From proc(5) where there is one, and
  * from ps(1) elsewhere, as on macOS.
@@ -251,8 +254,11 @@ function signalOne(pid: number, name: NodeJS.Signals): void {
  *   can be read.
  */
 export function processStart(pid: number, proc = '/proc'): string | undefined {
+  if (pid === process.pid && ownStarts.has(proc)) return ownStarts.get(proc);
   const boot = readIfThere(join(proc, 'sys/kernel/random/boot_id'));
-  return boot === undefined ? startFromPs(pid) : startFromProc(pid, boot.trim(), proc);
+  const start = boot === undefined ? startFromPs(pid) : startFromProc(pid, boot.trim(), proc);
+  if (pid === process.pid && start) ownStarts.set(proc, start);
+  return start;
 }
 
 function startFromProc(pid: number, boot: string, proc: string): string | undefined {

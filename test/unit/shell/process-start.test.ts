@@ -46,6 +46,12 @@ describe('the start time of a process', () => {
   ])('is read from ps without /proc: $why', ({ ps, start }) => {
     expect(startWithPs(ps)).toBe(start);
   });
+
+  test('is read once for this process, and each time for another', () => {
+    const proc = join(installPs('echo "S $$"'), 'no-proc');
+    expect(processStart(process.pid, proc)).toBe(processStart(process.pid, proc));
+    expect(processStart(process.ppid, proc)).not.toBe(processStart(process.ppid, proc));
+  });
 });
 
 test('a process with the pid of a former lock holder does not hold the lock', () => {
