@@ -5,13 +5,13 @@ import { present } from '../protocol/present.ts';
 import { isWithin, makeTemporaryFolder, mkdir, socketRoot } from '../shell/files.ts';
 import { endMarked, processStart } from '../shell/processes.ts';
 import { failureOf, type ProgramResult, type ProgramRun, runProgram } from '../shell/program.ts';
-import { withoutToolProxies } from '../shell/tool-variables.ts';
 import { pnpmVariables } from './caches.ts';
 import { LAUNCH_VARIABLE, type Launch, REFUSED_FILE } from './launch.ts';
 import { canonical, OWN_PACKAGE, pathEntries, readSettings, unique } from './paths.ts';
 import type { SandboxPolicy } from './policy.ts';
 import { startScript } from './start-script.ts';
 import { removeTemporary } from './temporary.ts';
+import { forSandbox, temporaryVariables } from './variables.ts';
 
 export interface Command {
   /** Looked up in the `PATH` of `environment`, inside the sandbox. If it is missing, the exit code is 127. */
@@ -60,14 +60,14 @@ export async function confine(
   const temporary = policy.temporary ?? join(folder, 'tmp');
   await mkdir(temporary, { recursive: true, mode: 0o700 });
   const writable = [...policy.writable, temporary].map(canonical);
-  const own = Object.entries(withoutToolProxies(environment)).filter(([name]) => !WITHHELD.includes(name));
+  const own = Object.entries(forSandbox(environment)).filter(([name]) => !WITHHELD.includes(name));
   // npm warns about these variables, so they are set only for a pnpm project.
   const usesPnpm = [cwd, policy.writable[0]].some((top) => top && existsSync(join(top, 'pnpm-lock.yaml')));
   const defaults = usesPnpm ? pnpmVariables({ ...hostEnvironment, ...environment }, writable) : {};
   const { carried, script } = startScript({
     command: [program, ...args],
     cwd,
-    environment: { ...defaults, ...Object.fromEntries(own), TMPDIR: temporary },
+    environment: { ...defaults, ...Object.fromEntries(own), ...temporaryVariables(temporary) },
     hosts: policy.hosts,
   });
   const owner = { pid: process.pid, start: processStart(process.pid) };

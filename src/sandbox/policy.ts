@@ -6,7 +6,7 @@ import { gitFolderOf, sharedFolder } from '../shell/git.ts';
 import { stateAround, trustFolder } from '../shell/user-folder.ts';
 import { packageCaches } from './caches.ts';
 import { credentialPaths } from './credentials.ts';
-import { canonical, OWN_PACKAGE, pathEntries, unique } from './paths.ts';
+import { canonical, entriesIn, OWN_PACKAGE, pathEntries, unique } from './paths.ts';
 import { PUBLIC_REGISTRIES, userRegistries } from './registries.ts';
 
 /** What a confined process may do. Paths are absolute and canonical. Everything that is not listed is read-only. */
@@ -117,6 +117,21 @@ export function stateSecrets(swarm: string): readonly string[] {
 export function mayRead({ readable = [], unreadable, writable }: SandboxPolicy, path: string): boolean {
   const exceptions = [...readable, ...writable].filter((folder) => isWithin(folder, path));
   return unreadable.every((hidden) => !isWithin(hidden, path) || exceptions.some((one) => isWithin(hidden, one)));
+}
+
+/**
+ * The unreadable paths for a client whose deny rules have no exceptions: a directory with one is replaced by its other
+ * entries, as they are now. The directory that leads to a writable path stays visible, with the other worktrees in it.
+ */
+export function hiddenPaths({ readable = [], unreadable, writable }: SandboxPolicy): readonly string[] {
+  const hasAny = (path: string, exceptions: readonly string[]) => exceptions.some((one) => isWithin(path, one));
+  const hide = (path: string): readonly string[] => {
+    if (readable.includes(path)) return [];
+    if (!hasAny(path, [...readable, ...writable])) return [path];
+    const entries = entriesIn(path).map(({ name }) => join(path, name));
+    return entries.filter((entry) => !hasAny(entry, writable)).flatMap(hide);
+  };
+  return unreadable.flatMap(hide);
 }
 
 /** Whether a confined process could write the canonical `path`. */

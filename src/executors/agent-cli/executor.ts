@@ -5,14 +5,15 @@ import { isStop } from '../../agents/final-message.ts';
 import { systemClock } from '../../node/clock.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { forSandbox } from '../../sandbox/variables.ts';
 import { makeTemporaryFolder, rm } from '../../shell/files.ts';
 import { failureOf, runProgram } from '../../shell/program.ts';
-import { withoutToolProxies } from '../../shell/tool-variables.ts';
 import { addUsage, isBound, NO_USAGE, usageSince } from '../../tasks/task/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import { answerSchemaOf } from '../agent-result.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import type { AgentClient, ClientCall, ClientSession, Environment, Launch } from './client.ts';
+import { loginsDirectory, privateDirectory } from './confinement/access.ts';
 import { CallSandbox } from './confinement/call-sandbox.ts';
 import { strictClientProblem } from './confinement/client-policy.ts';
 import { findClient, missingClientError } from './find-client.ts';
@@ -147,7 +148,7 @@ class Attempt {
     const { environment, sandbox } = this.#execution;
     return {
       ...Object.fromEntries(inherited),
-      ...(sandbox === undefined ? environment : withoutToolProxies(environment)),
+      ...(sandbox === undefined ? environment : forSandbox(environment)),
     };
   }
 
@@ -159,6 +160,8 @@ class Attempt {
     const sandbox = new CallSandbox(this.#client, base);
     let cleanUp: (() => void) | undefined;
     try {
+      // A client hides only what exists at its start (`hiddenPaths`), and a strict task may copy a login later.
+      if (execution.sandbox?.readable !== undefined) await privateDirectory(loginsDirectory(base));
       const isStructured = processEnv.RAFT_MANAGER_STRUCTURED_OUTPUT !== 'off' && this.#client.takesSchema?.(execution);
       const call: ClientCall = {
         ...base,

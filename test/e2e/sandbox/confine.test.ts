@@ -53,10 +53,11 @@ test('the sandbox starts with a long TMPDIR, and that of commands has room for t
 describe('files', () => {
   test('only the worktree, the temporary directory and caches are writable', async () => {
     const { checkout, home, root, run, top } = makeMachine();
-    const allowed = [`${root}/a`, '$TMPDIR/a', `${home}/.npm/_cacache/a`];
+    const allowed = [`${root}/a`, '$TMPDIR/a', '$TMPPREFIX-a', `${home}/.npm/_cacache/a`];
     const refused = [`${checkout}/a`, `${checkout}/.git/config`, `${root}/.git`, `${top}/a`, `${home}/.npmrc`];
     const { stdout } = await run([...allowed, ...refused].map((path) => `: >> "${path}" && echo "${path}"`).join('\n'));
-    expect(stdout.trim().split('\n')).toEqual([allowed[0], expect.stringMatching(/\/tmp\/a$/), allowed[2]]);
+    const temporary = [/\/tmp\/a$/, /\/tmp\/zsh-a$/].map((path) => expect.stringMatching(path));
+    expect(stdout.trim().split('\n')).toEqual([allowed[0], ...temporary, allowed[3]]);
   });
 
   test('credentials, the state directory and the user directory are unreadable', async () => {

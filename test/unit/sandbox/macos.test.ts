@@ -1,4 +1,6 @@
 /** What differs on macOS, decided on any platform. */
+import { execFileSync } from 'node:child_process';
+import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { strictClientProblem } from '../../../src/executors/agent-cli/confinement/client-policy.ts';
@@ -7,6 +9,7 @@ import { credentialPaths } from '../../../src/sandbox/credentials.ts';
 import type { SandboxPolicy } from '../../../src/sandbox/policy.ts';
 import { userRegistries } from '../../../src/sandbox/registries.ts';
 import { runtimeConfig } from '../../../src/sandbox/runtime-config.ts';
+import { forSandbox } from '../../../src/sandbox/variables.ts';
 import { writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 
@@ -55,4 +58,18 @@ test("pnpm's registries are found in Library/Preferences", () => {
 
 test.each(['Google/Chrome', 'Firefox'])('the profiles of %s are hidden', (name) => {
   expect(credentialPaths({ HOME: '/me' }, [], 'darwin')).toContain(`/me/Library/Application Support/${name}`);
+});
+
+test.each([
+  { why: 'no template', args: '', passed: '/my tmp/tmp.XXXXXXXXXX' },
+  { why: 'a prefix', args: '-dq -t build', passed: '-d -q /my tmp/build.XXXXXXXXXX' },
+  { why: 'a template of its own', args: '-d out.XXXX', passed: '-d out.XXXX' },
+  { why: 'a directory of its own', args: '-d -p out', passed: '-d -p out' },
+])('mktemp stays in the writable directories with $why', ({ args, passed }) => {
+  const system = ownFolder();
+  writeFiles(system, { mktemp: '#!/bin/sh\necho "$@"\n' });
+  chmodSync(join(system, 'mktemp'), 0o755);
+  // The sandbox of a command may be inside that of its client.
+  const env = forSandbox(forSandbox({ PATH: system, TMPDIR: '/my tmp/' }, 'darwin'), 'darwin');
+  expect(execFileSync('/bin/sh', ['-c', `mktemp ${args}`], { env, encoding: 'utf8' })).toBe(`${passed}\n`);
 });

@@ -1,9 +1,5 @@
 /** Expresses a sandbox policy in the settings of Claude Code. Source: https://code.claude.com/docs/en/sandboxing */
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
-import { ifCode, orElse } from '../../../protocol/errors.ts';
-import type { SandboxPolicy } from '../../../sandbox/policy.ts';
-import { isWithin } from '../../../shell/files.ts';
+import { hiddenPaths, type SandboxPolicy } from '../../../sandbox/policy.ts';
 import { grantedCommands } from '../../denials.ts';
 import type { Execution } from '../../port.ts';
 import { editsOf, toolOf } from '../../restrictions.ts';
@@ -101,16 +97,6 @@ function mayAsk(rules: readonly string[], command: string): boolean {
 export function readRules(policy: SandboxPolicy): Settings {
   const patterns = hiddenPaths(policy).map(rulePath);
   return { permissions: { deny: patterns.flatMap((one) => [`Read(${one})`, `Edit(${one})`]) } };
-}
-
-/** A deny rule has no exceptions, so a directory with one is replaced by its other entries. */
-function hiddenPaths({ readable = [], unreadable, writable }: SandboxPolicy): readonly string[] {
-  const hasException = (path: string): boolean => [...readable, ...writable].some((one) => isWithin(path, one));
-  return unreadable.flatMap((path) => {
-    if (!hasException(path)) return [path];
-    const names = orElse(() => readdirSync(path), ifCode('ENOENT', 'ENOTDIR', 'EACCES')) ?? [];
-    return names.map((name) => join(path, name)).filter((entry) => !hasException(entry));
-  });
 }
 
 /** In the sandbox these bypass the proxy, so they lead to the sandbox's own network. */

@@ -37,6 +37,8 @@ export function codexPermissions(
   const overrides = [
     // `never` would run commands that need approval in an untrusted project. Without it the client rejects them.
     ...(settings.isUntrusted ? [] : ['approval_policy="never"']),
+    // The profile of a login shell resets PATH, which has the task's git wrapper and Python layer.
+    'allow_login_shell=false',
     ...settings.switches,
     ...hiddenVariables(settings, zone),
     ...disabledTools(grants),

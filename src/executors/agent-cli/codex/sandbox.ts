@@ -3,7 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import * as z from 'zod';
-import type { SandboxPolicy } from '../../../sandbox/policy.ts';
+import { hiddenPaths, type SandboxPolicy } from '../../../sandbox/policy.ts';
+import { temporaryVariables } from '../../../sandbox/variables.ts';
 import { filesIn, readSettingsText, strings, table } from '../settings-files.ts';
 import { isUnproxied, LOOPBACK, PRIVATE_NETWORKS } from '../unproxied-hosts.ts';
 
@@ -76,7 +77,7 @@ export function permissionProfile(
   tempDir: string,
   platform: NodeJS.Platform = process.platform,
 ): Profile {
-  const { hosts, readable = [], readOnly, temporary = tempDir, unreadable, writable } = policy;
+  const { hosts, readable = [], readOnly, temporary = tempDir, writable } = policy;
   // The client would create a placeholder for a missing path.
   const access = (paths: readonly string[], value: string) =>
     paths.filter(existsSync).map((path) => [path, value] as const);
@@ -85,7 +86,8 @@ export function permissionProfile(
     [':root', 'read'],
     ...access([...limits.writable, ...writable, temporary], 'write'),
     ...access([...readable, ...readOnly], 'read'),
-    ...access(unreadable, 'deny'),
+    // Below a denied path the client allows writable paths, but not readable ones.
+    ...access(hiddenPaths({ ...policy, writable: [] }), 'deny'),
   ]);
   const isOnline = limits.offline === undefined && hosts.length > 0;
   // The client ignores ports.
@@ -106,7 +108,9 @@ export function permissionProfile(
       `permissions.${name}={filesystem=${inlineTable(filesystem)},network=${network}}`,
       // Without the proxy every host would be reachable.
       ...(isOnline ? ['features.network_proxy=true'] : []),
-      `shell_environment_policy.set.TMPDIR=${JSON.stringify(temporary)}`,
+      ...Object.entries(temporaryVariables(temporary)).map(
+        ([variable, path]) => `shell_environment_policy.set.${variable}=${JSON.stringify(path)}`,
+      ),
     ],
     notices: [
       ...(limits.offline === undefined ? [] : [`commands have no network: ${limits.offline}`]),

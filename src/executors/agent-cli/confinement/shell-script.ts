@@ -9,7 +9,7 @@ const COMMAND = 'RAFT_MANAGER_SHELL_COMMAND';
 /** Variables that the sandbox sets, extends or withholds. They are given to it once, and not with each command. */
 export const SANDBOX_VARIABLES: readonly string[] = [
   ...['HTTP', 'HTTPS', 'ALL', 'NO', 'FTP', 'GRPC'].flatMap((one) => [`${one}_PROXY`, `${one.toLowerCase()}_proxy`]),
-  ...['TMPDIR', 'GIT_CONFIG_PARAMETERS', 'JAVA_TOOL_OPTIONS', 'RAFT_MANAGER_TOKEN', 'SSH_AUTH_SOCK'],
+  ...['TMPDIR', 'TMPPREFIX', 'GIT_CONFIG_PARAMETERS', 'JAVA_TOOL_OPTIONS', 'RAFT_MANAGER_TOKEN', 'SSH_AUTH_SOCK'],
 ];
 
 /** What runs in the sandbox, for `/bin/sh -c`. It reads the command, its directory and its variables from its input. */

@@ -248,6 +248,7 @@ describe('Codex', () => {
     return { profile, top, flags: args.filter((arg) => arg.startsWith('--sandbox')), notices: notices.join('\n') };
   }
 
+  const NO_LIMITS = { offline: undefined, forbidsLocalBinding: false, writable: [], hasAllowRules: false };
   const user = (config: object): Files => ({ 'home/.codex/config.toml': config });
 
   test("gets the policy as a profile, with the user's writable roots and without the project's", async () => {
@@ -263,6 +264,22 @@ describe('Codex', () => {
       filesystem: { ':root': 'read', ...writable, [`${top}/home/.ssh`]: 'deny' },
       network: { enabled: true, allow_local_binding: true, domains: { 'registry.example': 'allow' } },
     });
+  });
+
+  test('denies the entries beside a readable path, because it would deny that path with its parent', async () => {
+    const files = { 'trust/key': '', 'trust/worktrees/slots/1': '', 'trust/worktrees/wrappers/git': '' };
+    const { execution, top } = setUp({ files });
+    const [unreadable, readable] = [[`${top}/trust`], [`${top}/trust/worktrees/wrappers`]];
+    const policy = { ...(execution.sandbox ?? expect.unreachable()), unreadable, readable };
+    const { overrides } = permissionProfile(policy, NO_LIMITS, top);
+    const denied = [...overrides.join().matchAll(/"([^"]*)"="deny"/g)].map(([, path]) => path);
+    expect(denied.sort()).toEqual([`${top}/trust/key`, `${top}/trust/worktrees/slots`]);
+  });
+
+  test("keeps the task's PATH, and the here-documents of zsh in the temporary directory", async () => {
+    const { args } = await commandOf(codex, { policy: { temporary: '/own' } });
+    const expected = ['allow_login_shell=false', 'shell_environment_policy.set.TMPPREFIX="/own/zsh"'];
+    expect(args).toEqual(expect.arrayContaining(expected.map((one) => `--config=${one}`)));
   });
 
   test.each<Given & { readonly why: string; readonly flags: readonly string[] }>([
@@ -281,8 +298,12 @@ describe('Codex', () => {
     { platform: 'darwin', host: '10.1.2.3', mayBind: false },
   ] as const)('on $platform keeps $host reachable', ({ host, mayBind, platform }) => {
     const { execution, top } = setUp({ policy: { hosts: [host] } });
-    const limits = { offline: undefined, forbidsLocalBinding: false, writable: [], hasAllowRules: false };
-    const { notices, overrides } = permissionProfile(execution.sandbox ?? expect.unreachable(), limits, top, platform);
+    const { notices, overrides } = permissionProfile(
+      execution.sandbox ?? expect.unreachable(),
+      NO_LIMITS,
+      top,
+      platform,
+    );
     expect(overrides.join()).toContain(`allow_local_binding=${mayBind}`);
     expect(notices).toHaveLength(mayBind ? 0 : 1);
   });
