@@ -66,9 +66,13 @@ function splitHeaders(output: ToolResult): Response {
   };
 }
 
-/** Errors of Go's HTTP client, which `gh` prints unchanged except for a failed DNS lookup. */
+/**
+ * Errors of Go's HTTP client, which `gh` prints unchanged except for a failed DNS lookup. Any failure before the response starts
+ * with the method and the URL, and any failure of a socket with its operation. The others occur while the body is read.
+ */
 const CONNECTION_ERROR =
-  /error connecting to|no such host|dial (?:tcp|unix)|connection (?:refused|reset)|broken pipe|\bEOF$|(?:i\/o|handshake) timeout|Client\.Timeout|deadline exceeded|stream error|http2: |server closed idle/im;
+  /\b(?:Get|Post|Put|Patch|Delete) "https?:[^"]*": |\b(?:dial|read|write) (?:tcp|udp|unix)|error connecting to|no such host|connection (?:refused|reset)|broken pipe|\bEOF$|end of JSON input|(?:i\/o|handshake) timeout|Client\.Timeout|deadline exceeded|stream error|\b(?:http2|tls): |server closed idle/im;
+const CERTIFICATE_ERROR = /\bx509: /;
 /** GraphQL reports an internal error or a timeout with status 200. */
 const GRAPHQL_FAILURE = /something went wrong while executing your query|respond to your request in time/i;
 /** In the response body. Quotes in an issue's text are escaped there, so they cannot match. */
@@ -92,6 +96,8 @@ function classify({ headers, result }: Response, failures: number): Attempted<Gh
     if (waitMs === undefined && PRIMARY_LIMIT.test(stderr)) throw error;
     return { kind: 'transient', error, requestedMs: waitMs ?? SECONDARY_LIMIT_WAIT_MS * 2 ** failures };
   }
+  // It ends when the machine leaves a network with a login page, but not within the seconds of a retry.
+  if (CERTIFICATE_ERROR.test(stderr)) throw error;
   return error.kind === 'unavailable' ? { kind: 'transient', error, requestedMs } : done;
 }
 

@@ -32,6 +32,12 @@ test.each([
     ms: 1_000,
   },
   { why: 'a closed connection', failure: failed('Post "https://api.github.com/graphql": EOF\n'), ms: 1_000 },
+  { why: 'any failure before the response', failure: failed('Get "https://api.github.com/x": Bad Gateway'), ms: 1_000 },
+  {
+    why: 'any failure of the socket during the body',
+    failure: response(200, 'read tcp 192.0.2.1:50000->192.0.2.2:443: read: no route to host'),
+    ms: 1_000,
+  },
   { why: 'a truncated body', failure: response(200, 'unexpected EOF\n'), ms: 1_000 },
   {
     why: "a date on the server's clock",
@@ -84,6 +90,7 @@ test('repeats a write only while it has not taken effect', async () => {
 test.each([
   { stderr: 'HTTP 502: Bad Gateway', code: 'BAD_INPUT', kind: 'unavailable' },
   { stderr: 'error connecting to api.github.com', code: 'BAD_INPUT', kind: 'unavailable' },
+  { stderr: 'Post "https://git.example": x509: unknown authority', code: 'BAD_INPUT', kind: 'unavailable' },
   { stderr: 'HTTP 422: Validation Failed', code: 'BAD_INPUT', kind: 'service' },
   { stderr: 'HTTP 401: Bad credentials', code: 'BAD_INPUT', kind: 'input' },
   { stderr: SECONDARY, code: 'LIMIT_EXCEEDED', kind: 'rate-limit' },
