@@ -38,6 +38,8 @@ export interface Thread extends Location {
   readonly id: string;
   /** The lines that it was started on, as a diff. */
   readonly diff: string;
+  /** Present if it is about several lines, which end at `line` and at the end of `diff`. A suggestion replaces them all. */
+  readonly lineCount?: number;
 }
 
 /** What a reply says about one revision of a comment. */
@@ -55,7 +57,7 @@ export interface Comment {
   readonly body: string;
   readonly url: string;
   readonly thread?: Thread;
-  /** Its thread is resolved, its review is dismissed, or it is hidden. */
+  /** Its thread is resolved, a person has dismissed its review, or it is hidden. */
   readonly isResolved: boolean;
   readonly reply?: OwnReply;
 }
@@ -70,7 +72,7 @@ export interface OwnReply {
   readonly hasResponse: boolean;
 }
 
-/** One complete reading. */
+/** One reading, which is complete unless it has `whyChecksMissing`. */
 export interface PullRequestState {
   /** Outlasts a renaming or transfer of the repository. */
   readonly id: string;
@@ -80,13 +82,15 @@ export interface PullRequestState {
   readonly head: string;
   /** Another open pull request has `branch` as its base. */
   readonly hasDependents: boolean;
-  /** `commit` is undefined if the branch is deleted. */
+  /** `commit` is undefined if the branch is deleted. `checks` are those of its push, without scheduled or manual runs. */
   readonly base: { readonly name: string; readonly commit: string | undefined; readonly checks: readonly Check[] };
   readonly mergeability: Mergeability;
   /** Why it is `dequeued`; otherwise empty. */
   readonly reason: string;
   /** Those of `head`. */
   readonly checks: readonly Check[];
+  /** Present if the user may not read all checks: the cause and its remedy. */
+  readonly whyChecksMissing?: string;
   /** Oldest first, without drafts and our replies. */
   readonly comments: readonly Comment[];
   /** The user has started a review. A new reply in a thread would become part of it, and be invisible to others. */

@@ -39,6 +39,15 @@ export function checksOf(contexts: readonly ContextNode[], suites: readonly Suit
   return [...jobs, ...workflows].map(({ check }) => check);
 }
 
+/** Whether a push has started it. A scheduled or manual run of the same job may test other things. Other services do not tell. */
+export function isOfPush(node: ContextNode | SuiteNode): boolean {
+  const run = 'checkSuite' in node ? node.checkSuite.workflowRun : 'workflowRun' in node ? node.workflowRun : null;
+  return run === null || run.event === 'push';
+}
+
+/** Actions reports a job that exceeds its `timeout-minutes` as `CANCELLED`, with this annotation. */
+export const TIMEOUT_ANNOTATION = /has exceeded the maximum execution time/;
+
 function latest(executions: readonly Execution[]): readonly Execution[] {
   const ascending = executions.toSorted(({ order: a }, { order: b }) => a[0] - b[0] || a[1] - b[1]);
   return [...new Map(ascending.map((one) => [one.key, one])).values()];

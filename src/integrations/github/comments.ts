@@ -2,7 +2,8 @@
 import { present } from '../../protocol/present.ts';
 import { shortened } from '../../protocol/text.ts';
 import type { Answer, Author, Comment, OwnReply, Reply, Thread } from '../forge.ts';
-import type { CommentNode } from './queries.ts';
+import { asksNothing } from '../remarks.ts';
+import type { CommentNode, DismissalNode, ThreadNode } from './queries.ts';
 import { markdownText, replyText } from './text.ts';
 
 /** With the state of a review or of a review comment. */
@@ -11,6 +12,25 @@ export interface Posted extends CommentNode {
   readonly authorCanPushToRepository?: boolean;
   readonly thread?: Thread;
   readonly isResolved?: boolean;
+}
+
+/** `diff`: the hunk of its first comment. */
+export function threadOf(node: ThreadNode, diff: string): Thread {
+  const { diffSide, id, line, originalLine, originalStartLine, path, startDiffSide, startLine } = node;
+  const [first, last] = line === null ? [originalStartLine, originalLine] : [startLine, line];
+  // The two sides of a diff count their lines separately.
+  const isRange = first !== null && last !== null && first < last && (startDiffSide ?? diffSide) === diffSide;
+  const lineCount = isRange ? last - first + 1 : undefined;
+  return { id, path, diff, ...present({ line: diffSide === 'RIGHT' ? (line ?? undefined) : undefined, lineCount }) };
+}
+
+/**
+ * Whether GitHub has dismissed an approval because of a push, to the branch or to its base. Its text then still applies. A person
+ * who dismisses a review must give a message.
+ */
+export function isStaleApproval({ dismissalMessage, previousReviewState, pullRequestCommit }: DismissalNode): boolean {
+  if (pullRequestCommit != null) return true;
+  return previousReviewState === 'APPROVED' && /^$|^The merge-base changed after approval/.test(dismissalMessage ?? '');
 }
 
 /** Replies appear under the user's name, so each answer in them starts with this. `replyText` cannot produce it. */
@@ -26,7 +46,10 @@ export function commentsOf(posted: readonly Posted[]): readonly Comment[] {
   const feedback = posted
     .filter((one) => !isReply(one) && one.state !== 'PENDING' && one.body.trim() !== '')
     .toSorted((a, b) => Date.parse(a.createdAt) - Date.parse(b.createdAt));
-  const usersLatest = new Map(feedback.filter((one) => one.viewerDidAuthor).map((one) => [one.thread?.id, one]));
+  const bots = posted.flatMap(({ author }) => (author?.__typename === 'Bot' ? author.login : []));
+  // What reaches no agent decides nothing.
+  const responses = feedback.filter(({ body, viewerDidAuthor }) => viewerDidAuthor && !asksNothing(body, bots));
+  const usersLatest = new Map(responses.map((one) => [one.thread?.id, one]));
   const replies = new Map<string, OwnReply>();
   for (const reply of posted.filter((one) => isReply(one) && one.viewerDidAuthor)) {
     const { body, createdAt, id, lastEditedAt, thread } = reply;

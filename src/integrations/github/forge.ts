@@ -3,20 +3,27 @@ import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_PULL_REQUEST_ITEMS } from '../../protocol/limits.ts';
-import { present } from '../../protocol/present.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import type { Mergeability } from '../../tasks/run/follow.ts';
 import type { Check, Comment, FailureReport, Forge, Poll, PullRequestState, Reply } from '../forge.ts';
 import { type GhRequest, ghErrorOf, runGh, tryGh } from '../import/gh.ts';
 import { permissionOf, type Repository, repositoryAt } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';
-import { checksOf, logExcerpt } from './checks.ts';
-import { commentsOf, hasAnswer, type Posted, replyBody } from './comments.ts';
-import { dataIn, graphqlArguments } from './graphql.ts';
+import { checksOf, isOfPush, logExcerpt, TIMEOUT_ANNOTATION } from './checks.ts';
+import { commentsOf, hasAnswer, isStaleApproval, type Posted, replyBody, threadOf } from './comments.ts';
+import { dataIn, graphqlArguments, partialDataIn, refusesOnly } from './graphql.ts';
 import * as queries from './queries.ts';
 
 /** The part of the user's hourly quota that polling leaves to them. */
 const RESERVED_QUOTA = 0.4;
+/** GitHub's limit for `nodes`. */
+const MAX_NODES = 100;
+
+/** A reading goes on without these fields, which serve only the checks. */
+const CHECK_FIELDS = ['commits', 'statusCheckRollup', 'contexts', 'checkSuites', 'annotations'];
+/** GitHub offers no permission for the check runs of a private repository to a fine-grained token. */
+const CHECKS_REFUSED =
+  'the token of gh may not read all checks, so those are not repaired; instead of a fine-grained token, use a classic one or the browser login of "gh auth login"';
 
 /** `id` is that of an earlier reading. @throws SwarmError as `runGh`, if it must be looked up. */
 export async function openGitHub(
@@ -39,6 +46,8 @@ class GitHubForge implements Forge {
   #repository: Repository;
   /** The attempts that have succeeded, although a job of theirs was reported as failed. */
   readonly #succeeded = new Set<string>();
+  /** GitHub has refused some of `CHECK_FIELDS` in the current reading. */
+  #lacksChecks = false;
 
   constructor(gh: Tool, repository: Repository, id: string) {
     this.host = repository.host;
@@ -48,10 +57,9 @@ class GitHubForge implements Forge {
   }
 
   async poll(ids: readonly string[]): Promise<Poll> {
-    const input = JSON.stringify({ query: queries.POLL, variables: { ids } });
-    const result = await tryGh(this.#gh, graphqlArguments(this.host), { input });
+    const result = await this.#send(queries.POLL, { ids });
     // One missing pull request makes `gh` fail, but the response has the others.
-    const { data } = z.object({ data: queries.pollSchema }).safeParse(parseJson(result.stdout)).data ?? {};
+    const data = partialDataIn(result.stdout, queries.pollSchema);
     if (data === undefined && result.exitCode !== 0) throw ghErrorOf(result);
     const { nodes, rateLimit: quota } = data ?? dataIn(result.stdout, queries.pollSchema);
     const digest = (node: object): string => createHash('sha256').update(JSON.stringify(node)).digest('hex');
@@ -63,21 +71,27 @@ class GitHubForge implements Forge {
 
   async read(): Promise<PullRequestState> {
     const id = this.#id;
+    this.#lacksChecks = false;
     const { node } = await this.#query(queries.DETAIL, { id }, queries.detailSchema);
     const { baseRef, headRefName: branch, headRefOid: head, url } = node;
     this.#repository = repositoryAt(url);
     const isOpen = node.state === 'OPEN';
     // Directly after a push, the list of commits may still end with the one before.
-    const commit = node.commits.nodes.find((one) => one.commit.oid === head)?.commit;
+    const commit = node.commits.nodes.find((one) => one?.commit.oid === head)?.commit;
     const mergeability = mergeabilityOf(node);
     const posted = await this.#posted(node);
     return {
       ...{ branch, head, id, mergeability, url },
       state: isOpen ? 'open' : node.state === 'MERGED' ? 'merged' : 'closed',
       hasDependents: !isOpen && (await this.#hasDependents(branch)),
-      base: { name: node.baseRefName, commit: baseRef?.target.oid, checks: await this.#checks(baseRef?.target) },
+      base: {
+        name: node.baseRefName,
+        commit: baseRef?.target.oid,
+        checks: await this.#checks(baseRef?.target, 'base'),
+      },
       reason: (mergeability === 'dequeued' && node.timelineItems.nodes[0]?.reason) || '',
-      checks: await this.#checks(commit),
+      checks: await this.#checks(commit, 'head'),
+      ...(this.#lacksChecks ? { whyChecksMissing: CHECKS_REFUSED } : {}),
       comments: commentsOf(posted),
       hasDraftReview: posted.some(({ state, viewerDidAuthor }) => viewerDidAuthor && state === 'PENDING'),
     };
@@ -88,40 +102,64 @@ class GitHubForge implements Forge {
     return (node.headRepository?.pullRequests.totalCount ?? 0) > 0;
   }
 
-  async #checks(commit: queries.CommitNode | undefined): Promise<readonly Check[]> {
+  async #checks(commit: queries.CommitNode | undefined, of: 'head' | 'base'): Promise<readonly Check[]> {
     if (commit === undefined) return [];
     const { checkSuites, id, statusCheckRollup: rollup } = commit;
-    return checksOf(
-      rollup === null ? [] : await this.#all(queries.CONTEXTS, rollup.id, rollup.contexts),
-      checkSuites === null ? [] : await this.#all(queries.SUITES, id, checkSuites),
-    );
+    const contexts = rollup === null ? [] : await this.#all(queries.CONTEXTS, rollup.id, rollup.contexts);
+    // A workflow would stand in for its jobs that cannot be read.
+    const suites = checkSuites === null || this.#lacksChecks ? [] : await this.#all(queries.SUITES, id, checkSuites);
+    const checks =
+      of === 'head' ? checksOf(contexts, suites) : checksOf(contexts.filter(isOfPush), suites.filter(isOfPush));
+    const timedOut = await this.#timedOutAmong(checks);
+    return checks.map((check) => (timedOut.has(check.id) ? { ...check, state: 'failed' } : check));
+  }
+
+  /** Returns their ids. */
+  async #timedOutAmong(checks: readonly Check[]): Promise<ReadonlySet<string>> {
+    const jobs = checks.filter(({ rerunId, state }) => state === 'cancelled' && rerunId !== undefined);
+    const timedOut = new Set<string>();
+    for (let from = 0; from < jobs.length; from += MAX_NODES) {
+      const ids = jobs.slice(from, from + MAX_NODES).map(({ id }) => id);
+      for (const job of (await this.#query(queries.CANCELLATIONS, { ids }, queries.cancellationsSchema)).nodes) {
+        if (job?.annotations?.nodes.some((one) => TIMEOUT_ANNOTATION.test(one?.message ?? ''))) timedOut.add(job.id);
+      }
+    }
+    return timedOut;
   }
 
   async #posted({ comments, reviews, reviewThreads }: queries.DetailNode): Promise<readonly Posted[]> {
     const posted: Posted[] = [
       ...(await this.#all(queries.COMMENTS, this.#id, comments)),
-      ...(await this.#all(queries.REVIEWS, this.#id, reviews)),
+      ...(await this.#reviews(reviews)),
     ];
     for (const node of await this.#all(queries.THREADS, this.#id, reviewThreads)) {
-      const { diffSide, id, isResolved, line, path } = node;
-      const inThread = await this.#all(queries.THREAD_COMMENTS, id, node.comments);
-      const inHead = present({ line: diffSide === 'RIGHT' ? (line ?? undefined) : undefined });
-      const thread = { id, path, ...inHead, diff: inThread[0]?.diffHunk ?? '' };
-      posted.push(...inThread.map((one) => ({ ...one, isResolved, thread })));
+      const inThread = await this.#all(queries.THREAD_COMMENTS, node.id, node.comments);
+      const thread = threadOf(node, inThread[0]?.diffHunk ?? '');
+      posted.push(...inThread.map((one) => ({ ...one, isResolved: node.isResolved, thread })));
     }
     checkCount(posted.filter(({ body }) => body !== '').length, 'comments');
     return posted;
   }
 
-  /** `id`: that of the node that has the list. */
-  async #all<Node>(list: queries.Connection<Node>, id: string, first: queries.Page<Node>): Promise<readonly Node[]> {
-    const schema = z.object({ node: z.object({ page: list.page }) });
-    const nodes = [...first.nodes];
-    for (let page = first; page.pageInfo.hasNextPage; nodes.push(...page.nodes)) {
+  /** Only those that a person has dismissed keep the state `DISMISSED`. */
+  async #reviews(first: queries.DetailNode['reviews']): Promise<readonly Posted[]> {
+    const reviews = await this.#all(queries.REVIEWS, this.#id, first);
+    if (!reviews.some(({ body, state }) => state === 'DISMISSED' && body !== '')) return reviews;
+    const dismissals = await this.#all(queries.DISMISSALS, this.#id);
+    const stale = new Set(dismissals.filter(isStaleApproval).map(({ review }) => review?.id));
+    return reviews.map((review) => (stale.has(review.id) ? { ...review, state: 'APPROVED' } : review));
+  }
+
+  /** `id`: that of the node that has the list. `first`: its first page, if that is known. */
+  async #all<Node>(list: queries.Connection<Node>, id: string, first?: queries.Page<Node>): Promise<readonly Node[]> {
+    const pageAfter = (after: string | null) =>
+      this.#query(queries.pageQuery(list), { id, after }, queries.pageSchema(list));
+    let page = first ?? (await pageAfter(null));
+    const nodes = [...page.nodes];
+    while (page.pageInfo.hasNextPage) {
       checkCount(nodes.length + 1, list.field);
-      ({ page } = (
-        await this.#query(queries.nextPageQuery(list), { id, after: page.pageInfo.endCursor }, schema)
-      ).node);
+      page = await pageAfter(page.pageInfo.endCursor);
+      nodes.push(...page.nodes);
     }
     return nodes.filter((node) => node !== null);
   }
@@ -151,7 +189,8 @@ class GitHubForge implements Forge {
   }
 
   async reportOf({ id, rerunId }: Check): Promise<FailureReport> {
-    const { node } = await this.#query(queries.REPORT, { id }, queries.reportSchema);
+    const { node } = partialDataIn((await this.#send(queries.REPORT, { id })).stdout, queries.reportSchema) ?? {};
+    if (node === undefined) return { text: '', locations: [] };
     const failures = (node.annotations?.nodes ?? []).flatMap((one) => (one?.annotationLevel === 'FAILURE' ? one : []));
     const texts = [
       ...[node.title, node.summary, node.text],
@@ -180,15 +219,22 @@ class GitHubForge implements Forge {
       const latest = (await this.read()).comments.find(({ id }) => id === comment.id);
       return latest === undefined || hasAnswer(latest, reply) ? '' : undefined;
     };
-    const input = JSON.stringify({ query: comment.reply === undefined ? add : update, variables });
-    const result = await tryGh(this.#gh, graphqlArguments(this.host), { findEarlier, input });
+    const result = await this.#send(comment.reply === undefined ? add : update, variables, { findEarlier });
     // The comment may just have been deleted.
     if (result.exitCode !== 0 && (await findEarlier()) === undefined) throw ghErrorOf(result);
   }
 
   async #query<T>(query: string, variables: object, schema: z.ZodType<T>): Promise<T> {
-    const input = JSON.stringify({ query, variables });
-    return dataIn(await runGh(this.#gh, graphqlArguments(this.host), { input }), schema);
+    const result = await this.#send(query, variables);
+    if (result.exitCode !== 0) {
+      if (!refusesOnly(result.stdout, CHECK_FIELDS)) throw ghErrorOf(result);
+      this.#lacksChecks = true;
+    }
+    return dataIn(result.stdout, schema);
+  }
+
+  #send(query: string, variables: object, request: GhRequest = {}): ReturnType<typeof tryGh> {
+    return tryGh(this.#gh, graphqlArguments(this.host), { ...request, input: JSON.stringify({ query, variables }) });
   }
 
   #rest(path: string, flags: readonly string[] = [], request: GhRequest = {}): ReturnType<typeof tryGh> {

@@ -17,7 +17,24 @@ export function graphqlArguments(host: string): readonly string[] {
  * @throws SwarmError BAD_INPUT
  */
 export function dataIn<T>(output: string, schema: z.ZodType<T>): T {
-  const response = z.object({ data: schema }).safeParse(parseJson(output)).data;
-  if (response !== undefined) return response.data;
-  throw externalError('service', `unexpected response from GitHub: ${shortened(plain(output), 200) || 'no content'}`);
+  const data = partialDataIn(output, schema);
+  if (data !== undefined) return data;
+  // A proxy or the login page of a network has answered instead.
+  const kind = output.trimStart().startsWith('<') ? 'unavailable' : 'service';
+  throw externalError(kind, `unexpected response from GitHub: ${shortened(plain(output), 200) || 'no content'}`);
+}
+
+/** `gh` fails for an error in any field, but prints the response, in which only that field is null. Undefined if it is invalid. */
+export function partialDataIn<T>(output: string, schema: z.ZodType<T>): T | undefined {
+  return z.object({ data: schema }).safeParse(parseJson(output)).data?.data;
+}
+
+const refusals = z.object({
+  errors: z.array(z.object({ type: z.literal('FORBIDDEN'), path: z.array(z.unknown()) })).min(1),
+});
+
+/** Whether a response has errors, and each says that the token may not read one of `fields`, or a part of it. */
+export function refusesOnly(output: string, fields: readonly unknown[]): boolean {
+  const { errors } = refusals.safeParse(parseJson(output)).data ?? {};
+  return errors?.every(({ path }) => path.some((field) => fields.includes(field))) ?? false;
 }

@@ -9,6 +9,8 @@ export interface Connection<Node> {
   /** The type that has it. */
   readonly owner: string;
   readonly field: string;
+  /** Further arguments of the field. */
+  readonly filter?: string;
   readonly selection: string;
   readonly page: z.ZodType<Page<Node>>;
 }
@@ -24,13 +26,17 @@ function connection<Node>(path: `${string}.${string}`, selection: string, node: 
   return { owner, field, selection, page: z.object({ nodes: z.array(node.nullable()), pageInfo }) };
 }
 
-function pageOf({ field, selection }: Connection<unknown>, cursor = 'null'): string {
-  return `${field}(first: 100, after: ${cursor}) { pageInfo { hasNextPage endCursor } nodes { ${selection} } }`;
+function pageOf({ field, filter, selection }: Connection<unknown>, cursor = 'null'): string {
+  return `${field}(first: 100, after: ${cursor}${filter === undefined ? '' : `, ${filter}`}) { pageInfo { hasNextPage endCursor } nodes { ${selection} } }`;
 }
 
-/** The query for a later page, which is `node.page` of the response. */
-export function nextPageQuery(list: Connection<unknown>): string {
-  return `query Page($id: ID!, $after: String!) { node(id: $id) { ... on ${list.owner} { page: ${pageOf(list, '$after')} } } }`;
+/** The query for one page. */
+export function pageQuery(list: Connection<unknown>): string {
+  return `query Page($id: ID!, $after: String) { node(id: $id) { ... on ${list.owner} { ${pageOf(list, '$after')} } } }`;
+}
+
+export function pageSchema<Node>({ field, page }: Connection<Node>): z.ZodType<Page<Node>> {
+  return z.object({ node: z.object({ [field]: page }) }).transform(({ node }) => node[field] as Page<Node>);
 }
 
 const COMMENT = 'id url body createdAt lastEditedAt isMinimized viewerDidAuthor author { __typename login }';
@@ -54,23 +60,47 @@ export const REVIEWS = connection(
   comment.extend({ state: z.string(), authorCanPushToRepository: z.boolean() }),
 );
 
+const dismissal = z.object({
+  review: z.object({ id: z.string() }).nullish(),
+  previousReviewState: z.string().nullish(),
+  dismissalMessage: z.string().nullish(),
+  pullRequestCommit: z.object({}).nullish(),
+});
+export type DismissalNode = z.infer<typeof dismissal>;
+
+export const DISMISSALS: Connection<DismissalNode> = {
+  ...connection(
+    'PullRequest.timelineItems',
+    '... on ReviewDismissedEvent { review { id } previousReviewState dismissalMessage pullRequestCommit { id } }',
+    dismissal,
+  ),
+  filter: 'itemTypes: [REVIEW_DISMISSED_EVENT]',
+};
+
 export const THREAD_COMMENTS = connection(
   'PullRequestReviewThread.comments',
   `${COMMENT} state diffHunk`,
   comment.extend({ state: z.string(), diffHunk: z.string() }),
 );
 
+const thread = z.object({
+  id: z.string(),
+  isResolved: z.boolean(),
+  path: z.string(),
+  line: z.int().nullable(),
+  startLine: z.int().nullable(),
+  originalLine: z.int().nullable(),
+  originalStartLine: z.int().nullable(),
+  diffSide: z.string(),
+  startDiffSide: z.string().nullable(),
+  comments: THREAD_COMMENTS.page,
+});
+export type ThreadNode = z.infer<typeof thread>;
+
 export const THREADS = connection(
   'PullRequest.reviewThreads',
-  `id isResolved path line diffSide ${pageOf(THREAD_COMMENTS)}`,
-  z.object({
-    id: z.string(),
-    isResolved: z.boolean(),
-    path: z.string(),
-    line: z.int().nullable(),
-    diffSide: z.string(),
-    comments: THREAD_COMMENTS.page,
-  }),
+  `id isResolved path line startLine originalLine originalStartLine diffSide startDiffSide ${pageOf(THREAD_COMMENTS)}`,
+  thread,
 );
 
 const WORKFLOW_RUN = 'workflowRun { databaseId event url workflow { name } }';
@@ -149,7 +179,7 @@ const detail = z.object({
   mergeStateStatus: z.string(),
   mergeQueueEntry: z.object({}).nullable(),
   baseRef: z.object({ target: commit }).nullable(),
-  commits: z.object({ nodes: z.array(z.object({ commit })) }),
+  commits: z.object({ nodes: z.array(z.object({ commit }).nullable()) }),
   timelineItems: z.object({ nodes: z.array(z.object({ reason: z.string().nullish() }).nullable()) }),
   comments: COMMENTS.page,
   reviews: REVIEWS.page,
@@ -180,6 +210,15 @@ export const DEPENDENTS = `query Dependents($id: ID!, $branch: String!) { node(i
 } } }`;
 export const dependentsSchema = z.object({
   node: z.object({ headRepository: z.object({ pullRequests: z.object({ totalCount: z.int() }) }).nullable() }),
+});
+
+/** Only an annotation tells why a job was cancelled. */
+export const CANCELLATIONS = `query Cancellations($ids: [ID!]!) {
+  nodes(ids: $ids) { ... on CheckRun { id annotations(first: 100) { nodes { message } } } }
+}`;
+const messages = z.object({ nodes: z.array(z.object({ message: z.string() }).nullable()) });
+export const cancellationsSchema = z.object({
+  nodes: z.array(z.object({ id: z.string(), annotations: messages.nullable() }).nullable()),
 });
 
 /** An excerpt for a prompt, so further annotations are not needed. */

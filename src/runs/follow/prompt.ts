@@ -1,5 +1,5 @@
 /** The prompt of a repair, and how its agent answers each comment. Pure. */
-import type { Comment } from '../../integrations/forge.ts';
+import type { Comment, Thread } from '../../integrations/forge.ts';
 import { asBlock, splitBlocks } from '../../protocol/quote.ts';
 import { asPath, counted, firstItems } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
@@ -24,7 +24,7 @@ export interface Repair {
 /** Together they keep a prompt within `MAX_WORK_CHARS`, and the answers within the summary of a result. */
 export const MAX_TASK_COMMENTS = 8;
 export const MAX_REPORTS = 5;
-const MAX_CHARS = { comment: 10_000, thread: 4_000, diff: 2_000, report: 16_000, names: 4_000, prompt: 8_000 } as const;
+const MAX_CHARS = { comment: 10_000, thread: 4_000, diff: 5_000, report: 16_000, names: 4_000, prompt: 8_000 } as const;
 
 /** Also the subject of the commit, unless the agent proposes one. It has no text by others. */
 export function repairTitle({ checks, comments, hasConflict }: Repair): string {
@@ -89,7 +89,16 @@ function commentBlocks({ comment, earlier }: Repair['comments'][number], at: num
       ? []
       : [asBlock(`said before ${label}`, context.join('\n\n'), { maxChars: MAX_CHARS.thread })]),
     asBlock(label, `${plain(nameOf(comment))}:\n${body}`, { maxChars: MAX_CHARS.comment }),
+    ...(thread !== undefined && SUGGESTION.test(body) ? [suggestionRule(label, thread)] : []),
   ];
+}
+
+const SUGGESTION = /^[ \t]*(?:`{3,}|~{3,}) *suggestion\b/m;
+
+/** The numbers of the lines are unknown if later commits have changed them. */
+function suggestionRule(label: string, { lineCount }: Thread): string {
+  const lines = lineCount === undefined ? 'line' : `${lineCount} lines`;
+  return `The suggestion in ${label} replaces the last ${lines} of its code, not counting lines that the diff removes.`;
 }
 
 function repliesIn(reply: Comment['reply']): readonly string[] {

@@ -5,6 +5,7 @@ import { toolNamed } from '../../../src/integrations/import/tool.ts';
 import { MAX_PULL_REQUEST_ITEMS } from '../../../src/protocol/limits.ts';
 import { hostedRepository } from '../../support/forge/followed-project.ts';
 import { BAD_GATEWAY } from '../../support/forge/github-server.ts';
+import { FORBIDDEN } from '../../support/forge/resolvers.ts';
 
 async function open(host?: string) {
   const { github, repository } = await hostedRepository({ 'a.txt': 'a\n' }, host);
@@ -65,6 +66,78 @@ describe('reading', () => {
     ]);
   });
 
+  test('takes a job that has exceeded its time for failed, and judges the base by its push', async () => {
+    const { forge, head, model, states } = await open();
+    const noted = (name: string, message: string) => ({
+      name,
+      state: 'CANCELLED',
+      annotations: [{ path: '.github', line: 1, message }],
+    });
+    const hung = noted('hung', 'The job has exceeded the maximum execution time of 10m0s');
+    model.addRun(head, [hung, noted('stopped', 'The run was canceled by @ann.')]);
+    const base = model.tip('main') ?? '';
+    model.addRun(base, [hung, { name: 'test', state: 'SUCCESS' }], { event: 'push' });
+    model.addRun(base, [{ name: 'test', state: 'FAILURE' }], { event: 'schedule' });
+    model.addRun(base, [], { event: 'workflow_dispatch', state: 'QUEUED' });
+    model.statuses.push({ commit: base, context: 'external', state: 'ERROR' });
+    expect(await states()).toEqual(['CI / hung: failed', 'CI / stopped: cancelled']);
+    expect((await forge.read()).base.checks).toMatchObject([
+      { name: 'external', state: 'failed' },
+      { name: 'CI / hung', state: 'failed' },
+      { name: 'CI / test', state: 'passed' },
+    ]);
+  });
+
+  test('goes on without the checks that the token may not read, but not without comments', async () => {
+    const { forge, head, model } = await open();
+    model.addRun(
+      head,
+      times(101, (at) => ({ name: `job ${at}`, state: 'SUCCESS' })),
+    );
+    model.statuses.push({ commit: head, context: 'external', state: 'ERROR' });
+    model.comment('ann', 'Why?');
+    model.isFineGrained = true;
+    expect(await forge.read()).toMatchObject({
+      checks: [{ name: 'external', state: 'failed' }],
+      whyChecksMissing: expect.stringContaining('fine-grained token'),
+      comments: [{ body: 'Why?' }],
+    });
+    model.pull.fields = { comments: { pageInfo: { hasNextPage: false }, nodes: [new Error(FORBIDDEN)] } };
+    await expect(forge.read()).rejects.toThrow(FORBIDDEN);
+    model.pull.fields = {};
+    model.isFineGrained = false;
+    expect(await forge.read()).not.toHaveProperty('whyChecksMissing');
+  });
+
+  test('takes the page of a proxy for an outage', async () => {
+    const { forge, github } = await open();
+    github.intercept = async () => ({ status: 200, body: '<html>Log in to use this network</html>' });
+    await expect(forge.read()).rejects.toMatchObject({ kind: 'unavailable' });
+  });
+
+  test('keeps the text of an approval that a push has dismissed, and skips one that a person has', async () => {
+    const { forge, model } = await open();
+    const dismissals = {
+      push: { pullRequestCommit: { id: 'PC' } },
+      'push whose commit is gone': {},
+      'push to the base': { dismissalMessage: 'The merge-base changed after approval.' },
+      person: { dismissalMessage: 'Out of scope' },
+    };
+    for (const [by, dismissal] of Object.entries(dismissals))
+      model.review('ann', by, 'DISMISSED').dismissal = dismissal;
+    expect((await forge.read()).comments.map(({ isResolved }) => isResolved)).toEqual([false, false, false, true]);
+  });
+
+  test('has the range of a thread, also of an outdated one', async () => {
+    const { forge, model } = await open();
+    const original = { originalStartLine: 1, originalLine: 2 };
+    model.thread('ann', 'b.txt:6', 'moved').fields = { ...original, startLine: 3, startDiffSide: 'RIGHT' };
+    model.thread('ann', 'b.txt', 'outdated').fields = original;
+    model.thread('ann', 'b.txt:6', 'from a removed line').fields = { startLine: 3, startDiffSide: 'LEFT' };
+    model.thread('ann', 'b.txt:6', 'one line');
+    expect((await forge.read()).comments.map(({ thread }) => thread?.lineCount)).toEqual([4, 2, undefined, undefined]);
+  });
+
   test('takes no checks from a commit that is not the head', async () => {
     const { head, model, states } = await open();
     model.addRun(head, [{ name: 'test', state: 'SUCCESS' }]);
@@ -110,6 +183,7 @@ describe('reading', () => {
     await forge.reply(await first(), { revision: 'r', outcome: 'needs-decision', text: '' });
     model.post(comments, 'ann', 'By another');
     model.comment('me', 'Elsewhere');
+    model.post(comments, 'me', '/deploy staging');
     expect((await first()).reply?.hasResponse).toBe(false);
     model.post(comments, 'me', 'This one');
     expect((await first()).reply?.hasResponse).toBe(true);

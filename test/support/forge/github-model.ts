@@ -29,12 +29,16 @@ export interface Posted {
   lastEditedAt: string | null;
   /** Of a review, or `PENDING` for a comment of an unsent review. */
   state: string;
+  /** Of a dismissed review: the fields of its `ReviewDismissedEvent`. */
+  dismissal?: Record<string, unknown>;
 }
 
 export interface Thread {
   readonly id: string;
   readonly path: string;
   readonly line: number | null;
+  /** Further fields of GraphQL, such as `startLine`. */
+  fields?: Record<string, unknown>;
   isResolved: boolean;
   readonly comments: Posted[];
 }
@@ -69,6 +73,8 @@ export class GitHubModel {
   /** Default: `read`. */
   readonly permissions: Record<string, string> = { ann: 'write' };
   quota: { limit: number; remaining: number; resetAt: string } | null = null;
+  /** The token may not read check runs. */
+  isFineGrained = false;
   /** The jobs of the workflow `CI` for a commit. It runs when the commit is first looked at. */
   ci: (commit: string, attempt: number) => readonly Job[] = () => [];
   readonly #built = new Set<string>();
@@ -192,7 +198,7 @@ export class GitHubModel {
   runsOf(commit: string): readonly WorkflowRun[] {
     const jobs = this.#built.has(commit) ? [] : this.ci(commit, 1);
     this.#built.add(commit);
-    if (jobs.length > 0) this.addRun(commit, jobs);
+    if (jobs.length > 0) this.addRun(commit, jobs, commit === this.tip('main') ? { event: 'push' } : {});
     return this.runs.filter((run) => run.commit === commit);
   }
 

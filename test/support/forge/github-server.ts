@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers';
 import { schema as published } from '@octokit/graphql-schema';
 import { buildClientSchema, graphql, type IntrospectionQuery } from 'graphql';
 import { GitHubModel } from './github-model.ts';
-import { rootOf } from './resolvers.ts';
+import { FORBIDDEN, rootOf } from './resolvers.ts';
 
 const schema = buildClientSchema(published.json as unknown as IntrospectionQuery);
 
@@ -94,9 +94,11 @@ export class GitHubServer {
 
   async #graphql(source: string, variableValues: Record<string, unknown>): Promise<Response> {
     const result = await graphql({ schema, source, variableValues, rootValue: rootOf(this.model) });
-    const bugs = result.errors?.filter(({ message }) => !message.startsWith('Could not resolve')) ?? [];
-    this.invalid.push(...bugs.map(({ message }) => message));
-    return ok(result);
+    const errors = result.errors?.map(({ message, path }) => {
+      if (message !== FORBIDDEN && !message.startsWith('Could not resolve')) this.invalid.push(message);
+      return { type: message === FORBIDDEN ? 'FORBIDDEN' : 'NOT_FOUND', path, message };
+    });
+    return ok({ data: result.data, errors });
   }
 
   #rest({ name, path }: Request): Response {

@@ -12,6 +12,8 @@ import {
 type Input = { readonly input: Record<string, string> };
 type Paging = { readonly first?: number; readonly last?: number; readonly after?: string | null };
 
+export const FORBIDDEN = 'Resource not accessible by personal access token';
+
 function connection<T>(all: readonly T[]) {
   return ({ after, first, last }: Paging) => {
     const size = first ?? last;
@@ -43,6 +45,7 @@ export function rootOf(model: GitHubModel): object {
     ...one,
     __typename: 'PullRequestReviewThread',
     diffSide: 'RIGHT',
+    ...one.fields,
     comments: connection(one.comments.map(posted)),
   });
   const suite = (run: WorkflowRun) => ({
@@ -82,7 +85,8 @@ export function rootOf(model: GitHubModel): object {
     const [jobs, own] = [model.runsOf(oid).flatMap(jobsOf), statuses.filter((one) => one.commit === oid)];
     const byState = { checkRunCountsByState: counts(jobs), statusContextCountsByState: counts(own) };
     // The order is not specified.
-    const contexts = (paging: Paging) => ({ ...connection([...own, ...jobs].toReversed())(paging), ...byState });
+    const nodes = [...own, ...jobs.map((job) => (model.isFineGrained ? new Error(FORBIDDEN) : job))].toReversed();
+    const contexts = (paging: Paging) => ({ ...connection(nodes)(paging), ...byState });
     return jobs.length + own.length === 0 ? null : { __typename: 'StatusCheckRollup', id: `R_${oid}`, contexts };
   };
   // Every installed app gets a suite.
@@ -108,7 +112,12 @@ export function rootOf(model: GitHubModel): object {
       baseRef: base === undefined ? null : { target: commit(base) },
       mergeable: () => (model.mergedTree(one) === undefined ? 'CONFLICTING' : 'MERGEABLE'),
       commits: connection([{ commit: commit(head) }]),
-      timelineItems: connection([{ __typename: 'PullRequestCommit' }]),
+      timelineItems: ({ itemTypes, ...paging }: Paging & { readonly itemTypes: readonly string[] }) =>
+        connection<object>(
+          itemTypes.includes('REVIEW_DISMISSED_EVENT')
+            ? one.reviews.flatMap(dismissalOf)
+            : [{ __typename: 'PullRequestCommit' }],
+        )(paging),
       comments: connection(one.comments.map(posted)),
       reviews: connection(one.reviews.map(posted)),
       reviewThreads: connection(one.threads.map(thread)),
@@ -172,6 +181,11 @@ export function rootOf(model: GitHubModel): object {
     get: (target, name) =>
       name in target || name === 'then' ? Reflect.get(target, name) : new Error(`unexpected field ${String(name)}`),
   });
+}
+
+function dismissalOf({ dismissal, id }: Posted): readonly object[] {
+  const event = { __typename: 'ReviewDismissedEvent', review: { id }, previousReviewState: 'APPROVED' };
+  return dismissal === undefined ? [] : [{ ...event, ...dismissal }];
 }
 
 function missing(id: string): Error {
