@@ -43,7 +43,6 @@ export async function uploadLfsObjects(
     // The input of a pre-push hook. Git LFS finds out itself what the remote has.
     input: pushed.map(({ ref, to }) => `${ref} ${to} ${ref} ${'0'.repeat(40)}\n`).join(''),
     access: 'remote',
-    environment: { LC_ALL: 'C' },
     exitCodes: [1, 2, 127, 128],
     timeoutMs: UPLOAD_TIMEOUT_MS,
     signal,

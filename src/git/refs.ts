@@ -60,7 +60,6 @@ export async function updateRefs(
   const { exitCode, output } = await gitAt(place, ['update-ref', '-m', 'raft-manager', '--no-deref', '--stdin'], {
     input: updates.map(asCommand).join(''),
     settings: [`core.filesRefLockTimeout=${LOCK_TIMEOUT_MS}`],
-    environment: { LC_ALL: 'C' },
     exitCodes: [1, 128],
     signal,
   });

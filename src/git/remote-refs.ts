@@ -93,7 +93,7 @@ export async function pushRefs(
 
 function exchange(place: RunPlace, args: readonly string[], { signal }: AbortOptions): Promise<GitAnswer> {
   const exitCodes = [1, 128, USAGE_ERROR];
-  return gitAt(place, args, { environment: { LC_ALL: 'C' }, exitCodes, signal, timeoutMs: EXCHANGE_TIMEOUT_MS });
+  return gitAt(place, args, { exitCodes, signal, timeoutMs: EXCHANGE_TIMEOUT_MS });
 }
 
 /** Returns the URL of the remote. @throws SwarmError BAD_INPUT if it is not configured. */

@@ -1,4 +1,5 @@
 /** Selects the variables of this process that git and the programs that it starts inherit. */
+import { devNull } from 'node:os';
 import { anyOf, NETWORK_VARIABLES } from './tool-variables.ts';
 
 type Variables = Readonly<Record<string, string>>;
@@ -30,6 +31,15 @@ const CONNECTION = anyOf(
   'GITLAB_(TOKEN|HOST)|GLAB_CONFIG_DIR|CI_JOB_TOKEN',
   'AWS_(PROFILE|REGION|DEFAULT_REGION|CONFIG_FILE|SHARED_CREDENTIALS_FILE)|CLOUDSDK_CONFIG',
 );
+
+/**
+ * Makes git print the English messages by which we recognize its failures. Without a directory of translations it ignores
+ * the locale (gettext.c), so the hooks and filters that it starts can keep the user's.
+ */
+export const UNTRANSLATED: Variables = { GIT_TEXTDOMAINDIR: devNull };
+
+/** For a transfer without hooks. Git LFS has its own translations, and ssh passes the locale to the git of the remote. */
+export const UNTRANSLATED_TRANSFER: Variables = { ...UNTRANSLATED, LC_ALL: 'C' };
 
 /** The user's list of further variables for commands that connect to a remote, separated by commas. */
 export const FURTHER_VARIABLES = 'RAFT_MANAGER_GIT_ENV';

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { externalError, hasKind, ifSwarmError, isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { fullDiskError, NO_SPACE } from './full-disk.ts';
-import { basicVariables, connectionVariables } from './git-environment.ts';
+import { basicVariables, connectionVariables, UNTRANSLATED, UNTRANSLATED_TRANSFER } from './git-environment.ts';
 import { gitFailureKind, REMOTE_COMMANDS } from './git-errors.ts';
 import { isQuery, namesScripts } from './git-scripts.ts';
 import {
@@ -75,7 +75,7 @@ export function git(args: readonly string[], options: GitOptions = {}): string {
   const { error, signal, status, stderr, stdout } = spawnSync('git', command, {
     ...(cwd === undefined ? {} : { cwd }),
     // A look at the repository must not hold a lock that a commit needs at the same moment.
-    env: { ...process.env, PATH: absolutePath(process.env.PATH), GIT_OPTIONAL_LOCKS: '0' },
+    env: { ...process.env, ...UNTRANSLATED, PATH: absolutePath(process.env.PATH), GIT_OPTIONAL_LOCKS: '0' },
     encoding: 'utf8',
     maxBuffer: MAX_OUTPUT_BYTES,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -145,10 +145,16 @@ const PLAIN_SETTINGS = [
   'merge.verifySignatures=false',
 ];
 
+/** Whether a command talks to a remote, and runs no hook. */
+function isTransfer(subcommand: string, { access, hooks }: GitRun): boolean {
+  return hooks !== 'configured' && (access === 'remote' || REMOTE_COMMANDS.includes(subcommand));
+}
+
 /** Whether a command gets the user's credentials. It never does if the repository's hooks run. */
-function mayConnect(subcommand: string, { access, cwd, environment, hooks }: GitRun): boolean {
+function mayConnect(subcommand: string, run: GitRun): boolean {
+  const { cwd, environment, hooks } = run;
+  if (isTransfer(subcommand, run)) return true;
   if (hooks === 'configured') return false;
-  if (access === 'remote' || REMOTE_COMMANDS.includes(subcommand)) return true;
   // `commit-tree` reads no file, and must not ask for the passphrase of a signing key.
   return subcommand !== 'commit-tree' && isPartialClone(environment?.GIT_DIR ?? cwd);
 }
@@ -245,6 +251,7 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
       GIT_TERMINAL_PROMPT: '0',
       GIT_EDITOR: 'true',
       ...run.environment,
+      ...(isTransfer(subcommand, run) ? UNTRANSLATED_TRANSFER : UNTRANSLATED),
     },
     cwd,
     runsScripts: connects || (await mayRunScripts(subcommand, args, run)),

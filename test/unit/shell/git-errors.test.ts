@@ -3,11 +3,19 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { listRemote } from '../../../src/git/remote-refs.ts';
 import { git, runGit } from '../../../src/shell/git.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
+
+// Where git's translations are installed, these select German.
+beforeEach(() => {
+  vi.stubEnv('LANG', 'C.UTF-8');
+  vi.stubEnv('LANGUAGE', 'de');
+  vi.stubEnv('LC_ALL', undefined);
+  return () => void vi.unstubAllEnvs();
+});
 
 function repository(): string {
   const cwd = ownFolder();
@@ -44,7 +52,7 @@ test.each([
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/a.git`;
-  const run = { cwd: repository(), settings: ['http.proxy='], environment: { LC_ALL: 'C' } };
+  const run = { cwd: repository(), settings: ['http.proxy='] };
   await expect(runGit(['ls-remote', url], run)).rejects.toMatchObject({ code: 'BAD_INPUT', kind });
   git(['remote', 'add', 'origin', url], run);
   git(['config', 'http.proxy', ''], run);
@@ -63,4 +71,12 @@ test('a host that a filter cannot reach is no outage of the remote', async () =>
     settings,
   });
   await expect(checkout).rejects.toMatchObject({ kind: 'git', message: expect.stringContaining(said) });
+});
+
+test("git answers in English, and the programs that it starts keep the user's locale", async () => {
+  const cwd = repository();
+  const args = aliasFor('echo "$LANG $LANGUAGE [$LC_ALL]" >&2; git cat-file -p missing');
+  const message = expect.stringContaining('C.UTF-8 de []\nfatal: Not a valid object name');
+  await expect(runGit(args, { cwd, hooks: 'configured' })).rejects.toMatchObject({ message });
+  expect(() => git(args, { cwd })).toThrow(expect.objectContaining({ message }));
 });
