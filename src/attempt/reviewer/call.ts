@@ -12,6 +12,7 @@ import { bareId } from '../../tasks/task/task-id.ts';
 import { microsOf, type Usage, type UsageLimits } from '../../tasks/task/usage.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { readDiff } from '../../worktree/diff/review-diff.ts';
+import { cargoVariables } from '../../worktree/isolation/cargo.ts';
 import { enterDirectory } from '../../worktree/open/directory.ts';
 import { withReviewCheckout } from '../../worktree/open/review-checkout.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
@@ -72,7 +73,7 @@ export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<Ex
     const file = join(cwd, `review-${id}-diff.txt`);
     const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS });
     const message = reviewMessage({ ...call, diff, restored, spec, paths: { checkout: checkout.path, diff: file } });
-    const execution = executionOf(setting, call, { checkout, cwd, message });
+    const execution = await executionOf(setting, call, { checkout, cwd, message });
     const sandbox = confinement && { sandbox: confinement.policyIn(checkout.path) };
     const review = () =>
       guardSubmodules(checkout, confinement, () => agent.executor.execute({ ...execution, ...sandbox }));
@@ -89,14 +90,14 @@ export function filesNamedIn(executor: string, { directory = '' }: WorktreeSpec)
     .map((word) => posix.join(directory, word));
 }
 
-function executionOf(
+async function executionOf(
   { environmentIn, fence, history, onOutput, signal, swarmBudget }: CallSetting,
   { agent, id, onUsage, spent, task }: ReviewCall,
   { checkout, cwd, message }: { readonly checkout: Worktree; readonly cwd: string; readonly message: string },
-): Execution {
+): Promise<Execution> {
   // Without the fence, a program cannot complete or fail the task by mistake.
   const { FENCE: _fence, ...environment } = environmentIn(checkout);
-  const variables = { ...environment, RAFT_REVIEW_ID: id };
+  const variables = { ...environment, ...(await cargoVariables(checkout, { cwd, environment })), RAFT_REVIEW_ID: id };
   const format = { schema: VERDICT_SCHEMA, textFormat: verdictFormat(id) };
   return {
     ...consultationOf(agent, { checkout, cwd, variables, rules: REVIEW_RULES, message, ...format }),

@@ -9,6 +9,7 @@ import { asData, withoutMiddle } from '../../protocol/text.ts';
 import { rm } from '../../shell/files.ts';
 import { writeConflicts } from '../conflicts/conflict-record.ts';
 import { leftMarkers } from '../conflicts/resolution.ts';
+import { cargoVariables } from '../isolation/cargo.ts';
 import { grantWorktreeAccess } from '../open/access.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../record.ts';
 import type { Confinement } from '../steps/confinement.ts';
@@ -260,7 +261,7 @@ interface CommitRun extends CommitOptions {
 /** Runs `git commit` with the user's hooks, and returns their rejection. */
 async function runCommit(
   worktree: Worktree,
-  { confinement, environment, isAmended, message, settings, signal, timeoutMs = HOOKS_TIMEOUT_MS }: CommitRun,
+  { confinement, environment = {}, isAmended, message, settings, signal, timeoutMs = HOOKS_TIMEOUT_MS }: CommitRun,
 ): Promise<{ readonly output: string; readonly isAboutMessage: boolean } | undefined> {
   // Git writes this file after the pre-commit hook has passed, and before the hooks that read the message.
   const draft = gitFile(worktree, 'COMMIT_EDITMSG');
@@ -268,14 +269,13 @@ async function runCommit(
   const options = ['--quiet', '--allow-empty', '--cleanup=whitespace', '--file=-', ...(isAmended ? ['--amend'] : [])];
   try {
     const git = confinement ? gitIn : gitWithHooks;
+    const variables = confinement
+      ? identityIn(environment)
+      : { ...environment, ...(await cargoVariables(worktree, { cwd: worktree.path, environment })) };
     const { exitCode, output } = await git(worktree, ['commit', signingOption(settings), ...options], {
       input: message,
       settings: UTF8_MESSAGES,
-      environment: {
-        ...settings.identity,
-        ...(confinement ? identityIn(environment) : environment),
-        ...CHECKPOINT,
-      },
+      environment: { ...settings.identity, ...variables, ...CHECKPOINT },
       signal,
       timeoutMs,
       exitCodes: [1],

@@ -11,6 +11,7 @@ import { absolutePath, type ProgramResult, type ProgramRun } from '../../shell/p
 import { parentsOf } from '../commit/dependency-folders.ts';
 import { replaceFile } from '../shared-state/store.ts';
 import { type Confinement, runIn, withWritable } from '../steps/confinement.ts';
+import { cargoVariables } from './cargo.ts';
 import { isolationDirectory } from './directory.ts';
 import { counterpartOf, type Redirection, redirectionTo } from './other-checkouts.ts';
 import { copyingVariables, installCopyingWrappers } from './package-managers.ts';
@@ -121,18 +122,19 @@ async function isolate(
   ]);
 }
 
-/** Adds the settings of package managers, and puts `directories` into `PATH`, after the wrappers. */
-function finishEnvironment(
+/** Adds the settings of package managers and Cargo, and puts `directories` into `PATH`, after the wrappers. */
+async function finishEnvironment(
   worktree: Worktree,
   { cwd, environment }: Command,
   directories: readonly string[],
-): Variables {
+): Promise<Variables> {
   const parents = parentsOf(relative(worktree.path, cwd)).map((parent) => join(worktree.path, parent));
   const variables = copyingVariables([environment.HOME ?? homedir(), worktree.path, ...parents, cwd]);
   const wrappers = installCopyingWrappers(isolationDirectory(worktree), environment);
   const entries = (environment.PATH ?? absolutePath(undefined)).split(':');
   entries.splice(isGitWrapper(worktree, entries[0] ?? '') ? 1 : 0, 0, ...wrappers, ...directories);
-  return { ...variables, ...environment, PATH: entries.join(':') };
+  const cargo = await cargoVariables(worktree, { cwd, environment });
+  return { ...variables, ...environment, ...cargo, PATH: entries.join(':') };
 }
 
 function isGitWrapper({ slot }: Worktree, entry: string): boolean {
