@@ -29,8 +29,10 @@ const recordSchema = z.object({
   starts: z.array(commitId).readonly().optional(),
   /** The task's `WorktreeSpec.base`, if its start may not be a commit of the result. */
   base: commitId.optional(),
-  /** Hash of the last successful `setup` command and of the dependency files it used. */
+  /** The `SetupState.stamp` of the latest `setup`, if it has passed. */
   prepared: z.string().optional(),
+  /** True once any `setup` has passed in it. */
+  wasPrepared: z.boolean().optional(),
   /** True if that `setup` left processes running. */
   needsDaemons: z.boolean().optional(),
   /** The name of its directory in the run's archive, once it has one. See `archiveWork`. */

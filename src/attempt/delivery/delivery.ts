@@ -107,9 +107,9 @@ export class Delivery {
     return this.#result;
   }
 
-  /** Gets the worktree ready for the first round. `message`: the conflicts that the agent must resolve first. */
+  /** Gets the worktree ready for the first round. `message`: what the agent must repair first. */
   async start(): Promise<(Failed & CheckFailure) | { readonly kind: 'ready'; readonly message?: string }> {
-    const { environment, host, spec, worktree } = this.#attempt;
+    const { environment, host, spec, task, worktree } = this.#attempt;
     const conflicts = await this.#open();
     const missing = await whyNoDirectory(worktree, spec.directory);
     if (missing !== undefined) return { kind: 'failed', next: 'final', code: 'BAD_INPUT', reason: missing };
@@ -117,6 +117,9 @@ export class Delivery {
     // Conflict markers in a manifest make `setup` fail.
     if (conflicts.length > 0) return { kind: 'ready', message: conflictText(conflicts) };
     if (failure === undefined) return { kind: 'ready' };
+    // Unfinished work may be the cause, and then every attempt would fail before its agent could finish it.
+    const hasWorked = task.prompt !== undefined && !worktree.isNew && (await readRecord(worktree.record))?.wasPrepared;
+    if (hasWorked) return { kind: 'ready', message: setupText(failure) };
     const { code, output, reason } = withVariableAdvice(failure, { user: host.environment, check: environment });
     return { kind: 'failed', next: 'retry', code, reason, output };
   }

@@ -3,7 +3,7 @@
 import { gitAt } from '../../git/place.ts';
 import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
 import { shellWord } from '../../shell/processes.ts';
-import { DEPENDENCY_PATHSPECS } from '../../worktree/steps/step.ts';
+import { DEPENDENCY_PATHSPECS } from '../../worktree/setup/manifests.ts';
 import type { RunStore } from './run-store.ts';
 
 interface LandedChange {

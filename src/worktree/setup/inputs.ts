@@ -35,7 +35,7 @@ export async function setupInputsDigest(worktree: Checkout, step: SetupCommand):
 }
 
 /** Selects the files of `setupInputs`. A pattern that matches a directory selects its contents. */
-export function inputPathspecs(inputs: SetupCommand['inputs']): readonly string[] {
+function inputPathspecs(inputs: SetupCommand['inputs']): readonly string[] {
   return (inputs || []).flatMap((pattern) => [`:(glob)${pattern}`, `:(glob)${pattern}/**`]);
 }
 

@@ -6,7 +6,7 @@ import { sha256Of } from '../../shell/digest.ts';
 import { stampOf } from '../../shell/file-stamps.ts';
 import { programsIn, startsUnmarkedServer } from '../isolation/commands.ts';
 import type { Confinement } from '../steps/confinement.ts';
-import { setupInputsDigest } from './inputs.ts';
+import type { setupInputsDigest } from './inputs.ts';
 
 export type SetupStep = Parameters<typeof setupInputsDigest>[1] & { readonly confinement: Confinement | undefined };
 
@@ -16,11 +16,9 @@ const VARYING =
 /** Only some checkouts get these, and they do not affect an installation. */
 const IRRELEVANT = /^(?:SWARM_ID|RAFT_MANAGER_(?:DIR|RUN)|MISE_TRUSTED_CONFIG_PATHS)$/;
 
-/** Undefined if the command must run in every checkout. */
-export async function outputKey(worktree: Worktree, step: SetupStep): Promise<string | undefined> {
+/** `inputs`: their digest. Undefined if the command must run in every checkout. */
+export function outputKey(worktree: Worktree, step: SetupStep, inputs: string): string | undefined {
   const { command, confinement, directory = '' } = step;
-  const inputs = await setupInputsDigest(worktree, step);
-  if (inputs === undefined) return undefined;
   const varying = VARYING.exec(command)?.[0];
   if (varying !== undefined || startsUnmarkedServer(command)) {
     step.onNotReusable?.(varying === undefined ? 'it starts a server' : `it uses ${varying}`);

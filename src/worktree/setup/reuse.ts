@@ -10,13 +10,15 @@ import { attributeRepositories } from '../commit/nested-repositories.ts';
 import { asSetup, uncommittedWork } from '../commit/provenance.ts';
 import { pythonLayer } from '../isolation/python.ts';
 import { unconfirmedInputs } from './inputs.ts';
-import { lacksInputs, outputKey, pathBoundKey, type SetupStep } from './key.ts';
+import { lacksInputs, pathBoundKey, type SetupStep } from './key.ts';
 import { type Observation, watchSetup } from './output.ts';
 import { SourceReads } from './source-reads.ts';
 import { hasRecurringPath, readEntry, restoreOutput, saveOutput, writeEntry } from './store.ts';
 import { createEntryDirectory, ifStoreFails } from './store-directory.ts';
 
 type ReusableStep = SetupStep & {
+  /** See `outputKey`. */
+  readonly key: string | undefined;
   readonly isFresh?: boolean | undefined;
   readonly timeoutMs: Millis;
   readonly timeline?: Timeline | undefined;
@@ -45,7 +47,7 @@ export async function reuseOrRun<T extends { readonly kind: string }>(
   step: ReusableStep,
   run: (reads?: SourceReads) => Promise<T>,
 ): Promise<T | 'reused'> {
-  const key = await outputKey(worktree, step);
+  const { key } = step;
   if (key === undefined) return lacksInputs(step) ? timed(step.timeline, 'unknown-inputs', run) : run();
   const request = { worktree, step, key };
   const reportFailure = (error: unknown): undefined => {

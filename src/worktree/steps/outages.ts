@@ -7,7 +7,8 @@ import { withSandboxCause } from '../../sandbox/blocked.ts';
 import { hostsIn, PUBLIC_REGISTRIES, userRegistries } from '../../sandbox/registries.ts';
 import { fullDiskError, NO_SPACE } from '../../shell/full-disk.ts';
 import { networkErrorIn, unresolvedHostIn } from '../../shell/network-errors.ts';
-import { DEPENDENCY_PATHSPECS, type Step } from './step.ts';
+import { DEPENDENCY_PATHSPECS } from '../setup/manifests.ts';
+import type { Step } from './step.ts';
 
 /** A command that installs or resolves packages, and has failed. */
 interface FailedInstall extends Pick<Step, 'confinement' | 'environment'> {

@@ -1,11 +1,10 @@
 import { join } from 'node:path';
-import { gitIn, type Worktree } from '../../git/place.ts';
+import type { Worktree } from '../../git/place.ts';
 import { durationText } from '../../protocol/duration.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { timeoutReason } from '../../protocol/reasons.ts';
 import { withSandboxCause } from '../../sandbox/blocked.ts';
 import { runBash } from '../../shell/bash.ts';
-import { sha256Of } from '../../shell/digest.ts';
 import { failureOf, type ProgramResult } from '../../shell/program.ts';
 import { type Timeline, timed } from '../../shell/timeline.ts';
 import { attributeRepositories } from '../commit/nested-repositories.ts';
@@ -14,9 +13,9 @@ import { runIsolated } from '../isolation/environment.ts';
 import { unshareFiles } from '../isolation/shared-files.ts';
 import { widenCheckout } from '../open/sparse-checkout.ts';
 import { changeRecord, readRecord } from '../record.ts';
-import { inputPathspecs } from '../setup/inputs.ts';
 import { reuseOrRun } from '../setup/reuse.ts';
 import type { SourceReads } from '../setup/source-reads.ts';
+import { readSetupState } from '../setup/state.ts';
 import type { Confinement } from './confinement.ts';
 import { daemonMark, endDaemons, hasDaemons } from './daemons.ts';
 import { removeDependencyLinks } from './dependency-links.ts';
@@ -65,82 +64,15 @@ export interface StepResult {
 /** Longer, and others could not verify their work for too long. */
 export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
 
-/** Files from which dependencies are installed. */
-const DEPENDENCIES = [
-  'package.json',
-  'package-lock.json',
-  'npm-shrinkwrap.json',
-  '.npmrc',
-  'yarn.lock',
-  '.yarnrc*',
-  '.yarn/releases/**',
-  '.yarn/plugins/**',
-  'pnpm-lock.yaml',
-  'pnpm-workspace.yaml',
-  '.pnpmfile.*',
-  'patches/**',
-  'bun.lock*',
-  'bunfig.toml',
-  'requirements*.txt',
-  'requirements*.in',
-  'requirements/*.txt',
-  'constraints*.txt',
-  'pyproject.toml',
-  'setup.py',
-  'setup.cfg',
-  'poetry.lock',
-  'uv.lock',
-  'uv.toml',
-  'pdm.lock',
-  'pylock*.toml',
-  'environment.y*ml',
-  'pixi.*',
-  'Pipfile*',
-  'Gemfile*',
-  '*.gemspec',
-  'composer.*',
-  'go.mod',
-  'go.sum',
-  'go.work*',
-  'Cargo.*',
-  '.cargo/config*',
-  'rust-toolchain*',
-  'pom.xml',
-  '*.gradle*',
-  '*.versions.toml',
-  'gradle.lockfile',
-  '*.csproj',
-  'Directory.Packages.props',
-  'packages.lock.json',
-  'mix.*',
-  'pubspec.*',
-  'Package.swift',
-  'Package.resolved',
-  'Podfile*',
-  'deno.*',
-  '.gitmodules',
-  '.tool-versions',
-  'mise.toml',
-  '.mise.toml',
-  '.nvmrc',
-  '.node-version',
-  '.python-version',
-  '.ruby-version',
-];
-
-export const DEPENDENCY_PATHSPECS: readonly string[] = DEPENDENCIES.map((name) => `:(glob)**/${name}`);
-
 /**
- * Runs `setup` in a worktree, unless it has succeeded there and the files that name dependencies are still the same. Call
- * it before each use: also after a merge, the packages of others may be missing. Its daemons keep running until
- * `endDaemons`, after which it is needed again. The first call after `populate` may reuse the output of an earlier run.
+ * Runs `setup` in a worktree, unless it has succeeded there and its inputs are still the same. Call it before each use,
+ * also after a merge. Its daemons keep running until `endDaemons`, after which it is needed again. The first call after
+ * `populate` may reuse the output of an earlier run.
  */
 export async function runSetup(worktree: Worktree, step: Step, onStart?: () => void): Promise<StepResult> {
-  const pathspecs = [...DEPENDENCY_PATHSPECS, ...inputPathspecs(step.inputs)];
-  const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...pathspecs], { signal: step.signal });
-  const prepared = sha256Of(`${step.command}\0${stdout}`);
   const { isSetupReused, isUnused, needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
-  const isCurrent = earlier === prepared && !(step.isFresh && isSetupReused);
+  const state = await readSetupState(worktree, isUnused ? step : { ...step, onNotReusable: () => undefined });
+  const isCurrent = state.matches(earlier) && !(step.isFresh && isSetupReused);
   if (isCurrent && (!needsDaemons || (await hasDaemons(worktree)))) return NOT_NEEDED;
   await endDaemons(worktree);
   // A setup that fails or is killed may have removed what the earlier one installed.
@@ -151,10 +83,13 @@ export async function runSetup(worktree: Worktree, step: Step, onStart?: () => v
     onStart?.();
     return runSetupCommand(worktree, step, reads);
   };
-  const result = await timed(step.timeline, 'setup', async () => (isUnused ? reuseOrRun(worktree, step, run) : run()));
+  const result = await timed(step.timeline, 'setup', async () =>
+    isUnused ? reuseOrRun(worktree, { ...step, key: state.key }, run) : run(),
+  );
   if (result !== 'reused' && result.kind !== 'passed') return result;
   await changeRecord(worktree.record, {
-    prepared,
+    prepared: await state.stamp(),
+    wasPrepared: true,
     isSetupReused: result === 'reused' || undefined,
     needsDaemons: await hasDaemons(worktree),
   });

@@ -63,6 +63,23 @@ test('a task that was only interrupted keeps its reused setup', async () => {
   expect([b, read(swarm.repository.folder, 'installs')]).toMatchObject([{ attempts: 2, merged: true }, 'x']);
 });
 
+test('an agent whose unfinished work makes setup fail is told so in its next attempt', async () => {
+  const swarm = new WorktreeSwarm({ files: { schema: '' }, setup: '! grep half schema' });
+  swarm.beforeCommand = ({ kind }) => {
+    if (kind === 'fail') queueMicrotask(() => void swarm.execute({ kind: 'retry', taskId: 'a' }));
+  };
+  const messages: (string | undefined)[] = [];
+  const { a } = await swarm.work({
+    a({ cwd, followUp }) {
+      const isFirst = messages.push(followUp) === 1;
+      write(cwd, { schema: isFirst ? 'half' : 'whole' });
+      swarm.repository.in(cwd, 'add', 'schema');
+      return isFirst ? { outcome: 'failed', reason: 'crashed', output: '' } : 'done';
+    },
+  });
+  expect([a?.merged, messages[1]]).toEqual([true, expect.stringMatching(/Setup failed.*half/s)]);
+});
+
 test('log level 6 gets no evidence of a reused setup, which it would refuse', async () => {
   const { folder: bin } = new TestRepository();
   const install = '#!/bin/sh\necho >> ~/installs; mkdir node_modules; touch node_modules/a';

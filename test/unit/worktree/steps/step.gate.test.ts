@@ -1,7 +1,10 @@
-import { expect, test } from 'vitest';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { runVerify } from '../../../../src/checks/verify.ts';
 import { runSetup, type Step } from '../../../../src/worktree/steps/step.ts';
 import { openWorktree } from '../../../../src/worktree/worktree.ts';
+import { pathWith } from '../../../support/worktree/isolation.ts';
 import { preparedTask } from '../../../support/worktree/prepared.ts';
 import { commitWork, read, startedRun, write } from '../../../support/worktree/repository.ts';
 
@@ -19,28 +22,36 @@ function step(command: string, changed: Partial<Step> = {}): Step {
   };
 }
 
-test('setup runs once, and again when the dependencies have changed', async () => {
-  const { place } = await startedRun({ 'package.json': '{}', 'a.txt': 'a' });
-  const worktree = await openWorktree(place, 't');
-  const setup = step('echo run >> "../$RAFT_SLOT.log"');
-  for (const _ of [1, 2]) expect(await runSetup(worktree, setup)).toMatchObject({ kind: 'passed' });
-  write(worktree.path, { 'package.json': '{"type":"module"}', 'a.txt': 'b' });
-  await commitWork(worktree, 'x');
-  await runSetup(worktree, setup);
-  expect(read(worktree.path, '../1.log')).toBe('run\nrun\n');
-  expect(await runSetup(worktree, step('exit 3'))).toMatchObject({ kind: 'failed', exitCode: 3 });
-  worktree.release();
-});
+/** Stands for npm: logs each run, and installs a package whose script runs `$SCRIPT`. */
+const NPM = `#!/bin/sh
+echo run >>../log; mkdir -p node_modules/a; cd node_modules/a
+echo '{"scripts":{"postinstall":"x"}}' >package.json; eval "$SCRIPT"`;
 
-test('setup runs again when one of its listed inputs has changed', async () => {
-  const { worktree } = await startedTask();
-  const setup = step('cat a.txt >> ../log', { inputs: ['*.txt'] });
-  await runSetup(worktree, setup);
-  write(worktree.path, { 'a.txt': 'b' });
-  await commitWork(worktree);
-  for (const _ of [1, 2]) await runSetup(worktree, setup);
-  expect(read(worktree.path, '../log')).toBe('ab');
-});
+test.for([
+  { why: 'unknown inputs', command: 'npm run generate', changed: 'a.txt', runs: 2 },
+  { why: 'inputs that are turned off', inputs: false as const, changed: 'a.txt', runs: 2 },
+  { why: 'a pattern that matches nothing', inputs: ['*.md'], changed: 'a.txt', runs: 2 },
+  { why: 'a listed input', inputs: ['*.txt'], changed: 'a.txt', runs: 2 },
+  { why: 'a manifest that is not listed', inputs: ['*.txt'], changed: 'package.json', runs: 1 },
+  { why: 'an inferred input', changed: 'package.json', runs: 2 },
+  { why: 'a file that is no inferred input', changed: 'a.txt', runs: 1 },
+  { why: 'a source that an install script reads', script: 'cat ../../a.txt >client', changed: 'a.txt', runs: 2 },
+])(
+  'after a change, setup has run $runs times: $why',
+  async ({ changed, command = 'npm ci', inputs, runs, script = '' }) => {
+    const files = { '.gitignore': 'node_modules', 'package.json': '{}', 'package-lock.json': '{}', 'a.txt': 'a' };
+    const { folder, place } = await startedRun(files);
+    writeFileSync(join(folder, 'npm'), script === '' ? NPM.replace('postinstall', 'test') : NPM, { mode: 0o755 });
+    const worktree = await openWorktree(place, 't');
+    onTestFinished(() => worktree.release());
+    const setup = step(command, { inputs, environment: { ...pathWith(folder), SCRIPT: script } });
+    for (const _ of [1, 2]) expect(await runSetup(worktree, setup)).toMatchObject({ kind: 'passed' });
+    write(worktree.path, { [changed]: '{"type":"module"}' });
+    await commitWork(worktree);
+    for (const _ of [1, 2]) await runSetup(worktree, setup);
+    expect(read(worktree.path, '../log')).toBe('run\n'.repeat(runs));
+  },
+);
 
 test('setup runs again after a failure, even if the dependencies are back at their earlier state', async () => {
   const { worktree } = await startedTask();
@@ -49,18 +60,6 @@ test('setup runs again after a failure, even if the dependencies are back at the
   await runSetup(worktree, step('echo run >> ../log'));
   expect(read(worktree.path, '../log')).toBe('run\nrun\n');
 });
-
-test.each(['pnpm-workspace.yaml', 'web/.npmrc', '.yarnrc.yml', '.yarn/patches/a.patch', 'go.work'])(
-  'setup runs again when %s has changed',
-  async (path) => {
-    const { repository, worktree } = await startedTask();
-    await runSetup(worktree, step('echo run >> ../log'));
-    write(worktree.path, { [path]: '' });
-    repository.in(worktree.path, 'add', '--all');
-    await runSetup(worktree, step('echo run >> ../log'));
-    expect(read(worktree.path, '../log')).toBe('run\nrun\n');
-  },
-);
 
 test('one verify runs at a time, unless more are allowed', async () => {
   const { place } = await startedRun({ 'a.txt': '1' });
