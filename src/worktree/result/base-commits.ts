@@ -58,7 +58,10 @@ export async function divideResult(
     firstParents.push(entry);
   }
   // A restack moves the result onto commits that the log does not record, so its first task marks where it begins.
-  const chain = firstParents.slice(0, firstParents.findLastIndex(isOfTask) + 1).toReversed();
+  // The updates directly below that task are ours too: the queue takes in the base of a task before it merges the task.
+  const firstTask = firstParents.findLastIndex(isOfTask);
+  const start = firstParents.findIndex((entry, at) => at > firstTask && !isUpdate(entry));
+  const chain = (start === -1 ? firstParents : firstParents.slice(0, start)).toReversed();
   const updates = chain.filter((entry) => isUpdate(entry) || (isOfTask(entry) && !isTaskMerge(entry)));
   const candidates = [chain[0]?.parents[0] ?? '', ...updates.flatMap(({ parents }) => parents.slice(1)), ...bases];
   const baseTips = [...new Set(candidates)].filter((id) => entries.has(id));

@@ -62,6 +62,16 @@ describe.each([{}, { history: 'merge' }, { remote: 'origin' }] as const)('with %
   });
 });
 
+test('an update that precedes the first task is not a commit of the user', async () => {
+  const { authorship, base, commit, divide, place, root, task, update } = await open({ history: 'merge' });
+  // As in the repair of a pull request: its branch is at `base`, and the task starts from the new tip of main.
+  const main = commit(root, { unrelated: '' });
+  authorship.bases.add(main);
+  const division = await divide(await task(await update(base, main), 'a'), base);
+  expect(division).toMatchObject({ base: [{ id: main }], work: [{ tasks: ['r1/a'] }] });
+  expect(await fateOfBase(place, division, { base: main, target: base })).toBe('included');
+});
+
 test('commits that the user adds on the result are work', async () => {
   const { base, commit, files, move, root, task } = await open();
   const head = commit(await task(base, 'a'), { fix: '' });
