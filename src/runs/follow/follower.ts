@@ -6,22 +6,13 @@ import { sleep } from '../../shell/retry.ts';
 import type { FollowStatus } from '../../tasks/run/follow.ts';
 import { fetchPullBase, fetchPullBranch } from '../land/pull-branch.ts';
 import { hasLandedOnBase, removeBranches } from './clean-up.ts';
-import {
-  type Assessment,
-  assess,
-  bareFacts,
-  countRound,
-  endedStreaks,
-  type Facts,
-  hasWork,
-  isRoundDue,
-  isRunning,
-} from './policy.ts';
+import { type Assessment, assess, bareFacts, type Facts, hasWork, isRoundDue, isRunning } from './policy.ts';
 import type { Poller } from './poller.ts';
 import { runsOfPullRequest } from './pull-request-runs.ts';
 import { planRepairRun } from './repair-run.ts';
 import { type RoundOptions, Rounds } from './rounds.ts';
 import { observationOf } from './status.ts';
+import { afterReading, countersOfRound, stuckText } from './tries.ts';
 
 interface FollowerOptions extends RoundOptions {
   readonly poller: Poller;
@@ -104,7 +95,8 @@ export class PullRequestFollower {
       if (await this.#rounds.settle(pull)) return true;
     }
     const writers = await this.#writersAmong(pull);
-    const seen = { ...bareFacts(pull, ledger.journal), writers };
+    const read = { ...bareFacts(pull, ledger.journal), writers };
+    const seen = { ...read, journal: { ...read.journal, tries: afterReading(read, assess(read)) } };
     const facts = { ...seen, rerunning: await this.#rerunFailed(seen) };
     const assessment = assess(facts);
     await this.#record(facts, assessment);
@@ -115,9 +107,10 @@ export class PullRequestFollower {
   }
 
   #record(facts: Facts, assessment: Assessment): Promise<void> {
-    const journal = { streaks: endedStreaks(facts, assessment) };
     const seen = observationOf(facts.pull, assessment);
-    return this.#options.ledger.save({ status: { ...seen, reason: seen.reason || this.#rounds.obstacles }, journal });
+    const reasons = [seen.reason, this.#rounds.obstacles, stuckText(facts, assessment)];
+    const status = { ...seen, reason: reasons.filter((one) => one !== '').join('; ') };
+    return this.#options.ledger.save({ status, journal: { tries: facts.journal.tries } });
   }
 
   /** Fetches the branch. GitHub's API may still show the head before a push. */
@@ -181,8 +174,6 @@ export class PullRequestFollower {
   async #repair(facts: Facts, { work }: Assessment): Promise<void> {
     const { forge, host, ledger, place, run } = this.#options;
     const { journal, pull } = facts;
-    const streaks = countRound(journal.streaks, work);
-    if (typeof streaks === 'string') throw new SwarmError('WRONG_STATE', streaks);
     this.#rounds.checkBudget();
     const { commit: base, name } = pull.base;
     if (base === undefined) throw new SwarmError('WRONG_STATE', `the base branch ${name} no longer exists`);
@@ -190,10 +181,11 @@ export class PullRequestFollower {
     await fetchPullBase(place, pull.base, { remote, signal: host.signal });
     const range = { head: pull.head, base };
     const { items, planned } = await planRepairRun({ facts, forge, range, remote, run, work });
-    const round = { runKey: planned.key, head: pull.head, items, used: { tokens: 0, costMicros: 0 } };
+    const used = { tokens: 0, costMicros: 0 };
+    const round = { runKey: planned.key, ...range, items, counters: countersOfRound(work), used };
     const keys = new Set(items.map(({ key }) => key));
     const answers = Object.fromEntries(Object.entries(journal.answers).filter(([key]) => !keys.has(key)));
-    const next = { ...journal, answers, streaks, rounds: [...journal.rounds, round] };
+    const next = { ...journal, answers, rounds: [...journal.rounds, round] };
     await ledger.save({ journal: next, status: observationOf(pull, assess({ ...facts, journal: next })) });
     this.#permissions.clear();
     this.#since = undefined;

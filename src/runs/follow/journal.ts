@@ -10,7 +10,7 @@ import { addUsage, NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
 const item = z.object({
   /** The id of a comment, or see `checkKey` and `CONFLICT_KEY`. */
   key: z.string(),
-  /** That of a comment; otherwise the head. */
+  /** That of a comment; otherwise see `buildRevision`. */
   revision: z.string(),
   taskId: z.string(),
   /** For a comment: its number in the prompt. */
@@ -22,16 +22,26 @@ const round = z.object({
   runKey: z.string(),
   /** The head of the pull request at which it starts. */
   head: z.string(),
+  /** The tip of the base at that time. */
+  base: z.exactOptional(z.string()),
   /** Those whose outcome may still change. */
   items: z.readonly(z.array(item)),
+  /** The counts of `tries` that it has yet to raise. */
+  counters: z.exactOptional(z.readonly(z.array(z.string()))),
   /** The log may forget the run before the pull request is merged. */
   used: z.object({ tokens: z.int(), costMicros: z.int() }),
 });
 
 const answer = z.object({ revision: z.string(), outcome: z.enum(['addressed', 'answered', 'needs-decision']) });
 
-/** `rounds` have been started since the number of problems of one kind has fallen to `fewest`. `names`: of failed checks. */
-const streak = z.object({ fewest: z.int(), rounds: z.int(), names: z.readonly(z.array(z.string())) });
+const tries = z.object({
+  /** The rounds without progress, by the counters of `tries.ts`. */
+  counts: z.record(z.string(), z.int()),
+  /** The head after the latest round for a bot. */
+  head: z.string(),
+});
+
+export const NO_TRIES: Tries = { counts: {}, head: '' };
 
 const schema = z.object({
   /** See `PullRequestState.id`. */
@@ -48,12 +58,13 @@ const schema = z.object({
   rounds: z.readonly(z.array(round)),
   /** The latest outcome of each item, by its key. */
   answers: z.record(z.string(), answer),
-  streaks: z.object({ checks: z.optional(streak), conflict: z.optional(streak), bots: z.optional(streak) }),
+  tries: z._default(tries, NO_TRIES),
 });
 
 export type Journal = Readonly<z.output<typeof schema>>;
 export type Round = Readonly<z.output<typeof round>>;
 export type RoundItem = Readonly<z.output<typeof item>>;
+export type Tries = Readonly<z.output<typeof tries>>;
 
 export const CONFLICT_KEY = 'conflict';
 
@@ -72,7 +83,8 @@ export function usageWith({ usage }: RunJson, rounds: readonly Round[]): Usage {
 }
 
 export function encodeJournal(journal: Journal): string {
-  return JSON.stringify({ format: 1, ...journal });
+  // An earlier release on another machine may take over, and requires `streaks`.
+  return JSON.stringify({ format: 1, ...journal, streaks: {} });
 }
 
 /** Undefined if the run was never followed. @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote it. */

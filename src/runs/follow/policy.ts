@@ -2,6 +2,7 @@
 import type { Author, Check, Comment, PullRequestState } from '../../integrations/forge.ts';
 import type { CheckState, CommentState } from '../../tasks/run/follow.ts';
 import { CONFLICT_KEY, checkKey, type Journal } from './journal.ts';
+import { countersOf, isStuck } from './tries.ts';
 
 export interface Facts {
   readonly pull: PullRequestState;
@@ -21,6 +22,8 @@ export interface Assessment {
   readonly checks: readonly { readonly check: Check; readonly state: CheckState }[];
   readonly comments: readonly { readonly comment: Comment; readonly state: CommentState }[];
   readonly work: Work;
+  /** No round will resolve the conflict with the base. */
+  readonly isConflictLeft: boolean;
 }
 
 /** What the next round would be sent. */
@@ -41,7 +44,8 @@ export function assess(facts: Facts): Assessment {
   const repairOf = (key: string): 'repairing' | 'needs-decision' | undefined => {
     const answer = journal.answers[key];
     if (sent.has(key)) return answer === undefined ? 'repairing' : 'needs-decision';
-    return answer?.revision === pull.head ? 'needs-decision' : undefined;
+    const wasTried = answer?.revision === pull.head || answer?.revision === buildRevision(pull);
+    return wasTried || isStuck(journal.tries, [key]) ? 'needs-decision' : undefined;
   };
   const checkState = ({ name, rerunId, state }: Check): CheckState => {
     if (state !== 'failed') return state;
@@ -50,14 +54,25 @@ export function assess(facts: Facts): Assessment {
   };
   const checks = pull.checks.map((check) => ({ check, state: checkState(check) }));
   const comments = pull.comments.map((comment) => ({ comment, state: commentState(comment, facts, sent) }));
+  const conflict = pull.mergeability === 'conflicting' ? (repairOf(CONFLICT_KEY) ?? 'failed') : undefined;
   const work = {
     checks: checks.flatMap(({ check, state }) => (state === 'failed' ? check : [])),
     comments: comments
       .flatMap(({ comment, state }) => (state === 'waiting' ? comment : []))
       .slice(0, MAX_ROUND_COMMENTS),
-    hasConflict: pull.mergeability === 'conflicting' && repairOf(CONFLICT_KEY) === undefined,
+    hasConflict: conflict === 'failed',
   };
-  return { checks, comments, work };
+  return { checks, comments, work, isConflictLeft: conflict === 'needs-decision' };
+}
+
+/** Whether a repair of a check leaves out the new commits of the base, because they would only add failures. */
+export function isBaseFailing({ base }: PullRequestState): boolean {
+  return base.checks.some(({ state }) => state === 'failed');
+}
+
+/** That of a failed check or a conflict. What an agent could not fix without the base is tried again once that passes. */
+export function buildRevision(pull: PullRequestState): string {
+  return isBaseFailing(pull) ? `${pull.head} on a failing base` : pull.head;
 }
 
 function commentState(comment: Comment, facts: Facts, sent: ReadonlySet<string>): CommentState {
@@ -70,7 +85,8 @@ function commentState(comment: Comment, facts: Facts, sent: ReadonlySet<string>)
   if (outcome === 'needs-decision' && reply?.hasResponse && !sent.has(id)) return 'resolved';
   if (outcome !== undefined) return outcome;
   if (sent.has(id)) return recorded?.outcome ?? 'repairing';
-  return isTrusted(author, facts) ? 'waiting' : 'untrusted';
+  if (!isTrusted(author, facts)) return 'untrusted';
+  return isStuck(facts.journal.tries, countersOf(comment)) ? 'needs-decision' : 'waiting';
 }
 
 const MAX_EARLIER_COMMENTS = 10;
@@ -125,45 +141,4 @@ export function isRoundDue(
 
 export function isRunning(state: CheckState): boolean {
   return state === 'pending' || state === 'rerunning';
-}
-
-type Streaks = Journal['streaks'];
-
-/** Ends the streaks of the problems that are gone. */
-export function endedStreaks({ journal, pull }: Facts, { checks }: Assessment): Streaks {
-  const isOpen = (state: CheckState): boolean => !['passed', 'fails-on-base', 'needs-approval'].includes(state);
-  // A quick check may pass before the one that keeps failing has appeared.
-  const haveAppeared = journal.streaks.checks?.names.every((name) => checks.some(({ check }) => check.name === name));
-  const arePassing = haveAppeared === true && !checks.some(({ state }) => isOpen(state));
-  const isMergeable = pull.mergeability !== 'conflicting' && pull.mergeability !== 'unknown';
-  return { ...journal.streaks, ...(arePassing && { checks: undefined }), ...(isMergeable && { conflict: undefined }) };
-}
-
-const MAX_ROUNDS_WITHOUT_PROGRESS = 3;
-const MAX_STREAK_NAMES = 20;
-
-const PROBLEMS: Readonly<Record<keyof Streaks, string>> = {
-  checks: 'the failed checks',
-  conflict: 'the conflict with the base',
-  bots: 'the comments of bots',
-};
-
-/**
- * The streaks with a round for `work`, or why it must not start. Progress means fewer problems of a kind than ever in its
- * streak, so two checks that break each other do not count. People bound their own comments, and renew the streak of bots.
- */
-export function countRound(streaks: Streaks, { checks, comments, hasConflict }: Work): Streaks | string {
-  const bots = comments.filter(({ author }) => author.kind === 'bot').length;
-  const counts = { checks: checks.length, conflict: Number(hasConflict), bots };
-  const next = { ...streaks, ...(bots < comments.length && { bots: undefined }) };
-  for (const kind of ['checks', 'conflict', 'bots'] as const) {
-    if (counts[kind] === 0) continue;
-    const before = next[kind];
-    const { fewest, rounds } =
-      before !== undefined && counts[kind] >= before.fewest ? before : { fewest: counts[kind], rounds: 0 };
-    if (rounds === MAX_ROUNDS_WITHOUT_PROGRESS) return `${rounds} rounds have made no progress on ${PROBLEMS[kind]}`;
-    const names = new Set(kind === 'checks' ? [...(before?.names ?? []), ...checks.map(({ name }) => name)] : []);
-    next[kind] = { fewest, rounds: rounds + 1, names: [...names].slice(0, MAX_STREAK_NAMES) };
-  }
-  return next;
 }

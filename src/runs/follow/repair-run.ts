@@ -17,7 +17,7 @@ import { planLaterRun, validated } from '../submit/continuation.ts';
 import { type CommitRange, changedByBoth, tasksBehind } from './authors.ts';
 import { CONFLICT_KEY, checkKey, type RoundItem } from './journal.ts';
 import { checkNoToken } from './options.ts';
-import { earlierComments, type Facts, type Work } from './policy.ts';
+import { buildRevision, earlierComments, type Facts, isBaseFailing, type Work } from './policy.ts';
 import { MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt, repairTitle } from './prompt.ts';
 import { type MergedTask, mergedTasksOf, runsOfPullRequest } from './pull-request-runs.ts';
 
@@ -93,9 +93,9 @@ export async function planRepairRun(
   };
 }
 
-/** CI tests the merge with the base, so a failure may need its new commits. A base that fails would only add failures. */
+/** CI tests the merge with the base, so a failure may need its new commits. */
 async function needsBase({ facts, range, work }: RepairRequest, place: Pick<RunPlace, 'repository'>): Promise<boolean> {
-  const helpsChecks = work.checks.length > 0 && !facts.pull.base.checks.some(({ state }) => state === 'failed');
+  const helpsChecks = work.checks.length > 0 && !isBaseFailing(facts.pull);
   return (work.hasConflict || helpsChecks) && !(await isMergedInto(place, range.base, range.head));
 }
 
@@ -134,10 +134,10 @@ function repairOf(share: Share, facts: Facts, situation: Pick<Repair, 'hasSiblin
   };
 }
 
-function itemsOf({ checks, comments, hasConflict }: Share, taskId: string, { head }: PullRequestState): RoundItem[] {
+function itemsOf({ checks, comments, hasConflict }: Share, taskId: string, pull: PullRequestState): RoundItem[] {
   const keys = new Set([...(hasConflict ? [CONFLICT_KEY] : []), ...checks.map(({ name }) => checkKey(name))]);
   return [
-    ...[...keys].map((key) => ({ key, revision: head, taskId })),
+    ...[...keys].map((key) => ({ key, revision: buildRevision(pull), taskId })),
     ...comments.map(({ id, revision }, at) => ({ key: id, revision, taskId, number: at + 1 })),
   ];
 }

@@ -17,9 +17,18 @@ import { landEndedRun } from '../land/land-ended.ts';
 import { Project } from '../project.ts';
 import { readTranscript } from '../read/transcript.ts';
 import type { NamedRun } from '../run.ts';
-import { isCommentKey, type Journal, type Round, type RoundItem, usageWith } from './journal.ts';
+import {
+  CONFLICT_KEY,
+  isCommentKey,
+  type Journal,
+  type Round,
+  type RoundItem,
+  type Tries,
+  usageWith,
+} from './journal.ts';
 import type { Ledger } from './ledger.ts';
 import { outcomeOf } from './outcome.ts';
+import { withRound } from './tries.ts';
 
 export interface RoundOptions {
   /** The run that is followed. */
@@ -35,8 +44,8 @@ export interface RoundOptions {
 /** Its methods throw SwarmError WRONG_STATE or BUDGET_EXHAUSTED with the reason if following must stop for review. */
 export class Rounds {
   readonly #options: RoundOptions;
-  /** The keys of the runs that this process has hosted, and of those that it has tried to deliver again. */
-  readonly #tried = { hosting: new Set<string>(), delivery: new Set<string>() };
+  /** The keys of the runs that this process has hosted, and the head at which it has tried to deliver one again. */
+  readonly #tried = { hosting: new Set<string>(), delivery: new Map<string, string>() };
   /** By the key of the run, as of the latest `settle`. */
   readonly #obstacles = new Map<string, string>();
 
@@ -116,12 +125,13 @@ export class Rounds {
     return new Project(this.#options.run.context).run(runKey).catch(ifCode('UNKNOWN_RUN'));
   }
 
-  /** Its items are sent again, even those whose reply has asked for a decision. */
+  /** It does not count as a try. Its items are sent again, even those whose reply has asked for a decision. */
   async #drop(round: Round, used = round.used): Promise<void> {
     await this.cancel([round]);
     const outdated = round.items.map(({ key }) => [key, { revision: '', outcome: 'needs-decision' }] as const);
     const { answers } = this.#options.ledger.journal;
-    await this.#update(round, { items: [], used }, { ...answers, ...Object.fromEntries(outdated) });
+    const change = { items: [], counters: [], used };
+    await this.#update(round, change, { answers: { ...answers, ...Object.fromEntries(outdated) } });
   }
 
   async #settle(round: Round, repair: NamedRun, pull: PullRequestState): Promise<boolean> {
@@ -140,13 +150,28 @@ export class Rounds {
     const isParked = state === 'needs-review';
     if (isParked) await this.#leaveToUser(repair);
     const awaitsDelivery = !isDelivered && (state === 'finished' || (isParked && !this.#tried.delivery.has(key)));
-    const { answers, items } = awaitsDelivery
-      ? { items: round.items }
-      : await this.#answer(round, repair, { isDelivered, pull });
-    await this.#update(round, { items, used }, answers);
-    if (state === 'interrupted') await this.#resume(repair);
-    else if (awaitsDelivery) await this.#deliverAgain(repair);
-    return state === 'interrupted' || awaitsDelivery;
+    if (awaitsDelivery) {
+      await this.#update(round, { used });
+      await this.#deliverAgain(round, repair, pull);
+      return true;
+    }
+    const { answers, items } = await this.#answer(round, repair, { isDelivered, pull });
+    if (state === 'interrupted') {
+      await this.#update(round, { items, used }, { answers });
+      await this.#resume(repair);
+      return true;
+    }
+    await this.#update(round, { items, counters: [], used }, { answers, tries: await this.#triesWith(round, pull) });
+    return false;
+  }
+
+  /** A round that has merged the base has resolved its conflict, even if the base has caused another one since. */
+  async #triesWith({ base, counters = [], head }: Round, pull: PullRequestState): Promise<Tries> {
+    const { ledger, place } = this.#options;
+    const has = async (commit: string): Promise<boolean> => base !== undefined && isAncestor(place, base, commit);
+    const isResolved = counters.includes(CONFLICT_KEY) && (await has(pull.head)) && !(await has(head));
+    const raised = counters.filter((key) => !isResolved || key !== CONFLICT_KEY);
+    return withRound(ledger.journal.tries, raised, pull.head);
   }
 
   /** The user's decision resumes the run without this process. */
@@ -162,7 +187,7 @@ export class Rounds {
     round: Round,
     repair: NamedRun,
     { isDelivered, pull }: { readonly isDelivered: boolean; readonly pull: PullRequestState },
-  ): Promise<{ readonly answers?: Journal['answers']; readonly items: readonly RoundItem[] }> {
+  ): Promise<{ readonly answers: Journal['answers']; readonly items: readonly RoundItem[] }> {
     const answers = { ...this.#options.ledger.journal.answers };
     const items: RoundItem[] = [];
     for (const item of round.items) {
@@ -204,24 +229,29 @@ export class Rounds {
     throw new SwarmError('WRONG_STATE', `run ${id} was interrupted${cause === null ? '' : `: ${cause}`}`);
   }
 
-  /** Once, because someone may have pushed at the same moment. */
-  async #deliverAgain(repair: NamedRun): Promise<void> {
+  /** Once for each head, because someone may have pushed at the same moment. */
+  async #deliverAgain(round: Round, repair: NamedRun, pull: PullRequestState): Promise<void> {
+    const { host, place } = this.#options;
     const { context, record } = repair;
-    const { id, key, result, state } = record;
-    if (this.#tried.delivery.has(key)) {
+    const { id, key, queue, result, state } = record;
+    if (this.#tried.delivery.get(key) === pull.head) {
+      if (!(await isAncestor(place, pull.head, queue?.head ?? round.head))) {
+        context.warn(`run ${id} does not fit the new commits of ${pull.branch}, so its work is done again on them`);
+        return this.#drop(round, usedBy(repair));
+      }
       const cause = result?.error ?? 'its work was not pushed';
       throw new SwarmError('WRONG_STATE', `run ${id}: ${cause}\nto discard that run: raft-manager runs delete ${id}`);
     }
-    const { onEvent, signal } = this.#options.host;
+    const { onEvent, signal } = host;
     if (state === 'finished') await landEndedRun(repair, { onEvent, signal }).catch(ifCode('WRONG_STATE'));
     else await this.host(await planResume({ run: key }, {}, context));
-    this.#tried.delivery.add(key);
+    this.#tried.delivery.set(key, pull.head);
   }
 
-  #update({ runKey }: Round, change: Partial<Round>, answers?: Journal['answers']): Promise<void> {
+  #update({ runKey }: Round, change: Partial<Round>, journal: Partial<Journal> = {}): Promise<void> {
     const { ledger } = this.#options;
     const rounds = ledger.journal.rounds.map((round) => (round.runKey === runKey ? { ...round, ...change } : round));
-    return ledger.save({ journal: { rounds, ...(answers && { answers }) } });
+    return ledger.save({ journal: { ...journal, rounds } });
   }
 }
 

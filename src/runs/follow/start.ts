@@ -1,5 +1,6 @@
 /** Starts to follow the pull request of a run in this process. */
 
+import type { Forge } from '../../integrations/forge.ts';
 import { openGitHub } from '../../integrations/github/forge.ts';
 import { pushRemoteOf } from '../../integrations/github/pull-request.ts';
 import { toolNamed } from '../../integrations/import/tool.ts';
@@ -24,7 +25,7 @@ import { Project } from '../project.ts';
 import type { NamedRun } from '../run.ts';
 import { checkUnattendedKeys } from '../unattended-keys.ts';
 import { isOutage, PullRequestFollower } from './follower.ts';
-import { isCommentKey, type Journal, journalOf } from './journal.ts';
+import { isCommentKey, type Journal, journalOf, NO_TRIES } from './journal.ts';
 import { Ledger } from './ledger.ts';
 import { checkNoToken, pollIntervalOf } from './options.ts';
 import { assess, bareFacts } from './policy.ts';
@@ -49,6 +50,8 @@ export interface FollowOptions {
 export interface FollowHost extends RunHost {
   /** Called with each new status, once the log has it. */
   onStatus(status: FollowStatus): void;
+  /** Default: GitHub, through the user's `gh`. */
+  readonly forge?: Forge;
 }
 
 /** GitHub asks for this much between two writes. */
@@ -112,7 +115,8 @@ export async function followPullRequest(
     };
     const opened = await waitOutOutage(
       // The run is read again, because the last holder of the lock may have written.
-      async () => recordStart(await new Project(context).run(record.key), options, { onStatus, signal: stop.signal }),
+      async () =>
+        recordStart(await new Project(context).run(record.key), options, { ...host, onStatus, signal: stop.signal }),
       { show: (reason) => reason && context.warn(reason), signal: stop.signal },
       (error) => (options.isUnattended && isOutage(error) ? { cause: 'network', detail: messageOf(error) } : undefined),
     );
@@ -148,11 +152,8 @@ async function projectNotifyTarget(context: RunContext): Promise<string | undefi
 }
 
 /** Reads the pull request, and records that it is followed. */
-async function recordStart(
-  run: NamedRun,
-  options: FollowOptions,
-  { onStatus, signal }: Pick<FollowHost, 'onStatus' | 'signal'>,
-) {
+async function recordStart(run: NamedRun, options: FollowOptions, host: FollowHost) {
+  const { onStatus, signal } = host;
   const { context, record } = run;
   const settings = settingsOf(context.project, record);
   const url = record.follow?.url ?? record.result?.pullRequest;
@@ -161,7 +162,7 @@ async function recordStart(
   const intervalMs = pollIntervalOf(context.environment);
   const earlier = journalOf(record);
   const gh = toolNamed('gh', repository, { onRetry: context.warn, signal });
-  const forge = await openGitHub(gh, { url, id: earlier?.pullRequestId });
+  const forge = host.forge ?? (await openGitHub(gh, { url, id: earlier?.pullRequestId }));
   const pull = await forge.read();
   const journal = journalAtStart({ earlier, options, pullRequestId: pull.id, run: record, settings });
   checkNoToken(await mergedSpecs(run));
@@ -191,7 +192,7 @@ function journalAtStart({ earlier, options, pullRequestId, run, settings }: Jour
   const budget = { ...(earlier?.budget ?? limitsOfRun(run)), ...limitsOf(options.budget ?? {}) };
   const error = hardBudgetError(budget);
   if (error !== undefined) throw new SwarmError('BAD_INPUT', error);
-  const { answers = {}, rounds = [], streaks = {} } = earlier ?? {};
+  const { answers = {}, rounds = [], tries = NO_TRIES } = earlier ?? {};
   const isRetry = run.follow?.state === 'needs-review';
   const open = new Set(rounds.flatMap(({ items }) => items.map(({ key }) => key)));
   const kept = Object.entries(answers).filter(([key]) => !isRetry || isCommentKey(key) || open.has(key));
@@ -202,6 +203,6 @@ function journalAtStart({ earlier, options, pullRequestId, run, settings }: Jour
     sharesBudget: options.sharesBudget ?? earlier?.sharesBudget ?? settings.sharesBudget ?? false,
     rounds,
     answers: Object.fromEntries(kept),
-    streaks: isRetry ? {} : streaks,
+    tries: isRetry ? NO_TRIES : tries,
   };
 }

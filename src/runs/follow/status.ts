@@ -16,14 +16,16 @@ const MAX_NAME_CHARS = 200;
 
 export function observationOf(
   { base, branch, head, mergeability, reason, url }: PullRequestState,
-  { checks, comments }: Assessment,
+  { checks, comments, isConflictLeft }: Assessment,
 ): Omit<FollowStatus, 'remote' | 'repairRuns' | 'state'> {
+  // Listed with the checks, so that every surface shows that it waits for the user.
+  const conflict = { name: `conflict with ${base.name}`, state: 'needs-decision', url } as const;
   return {
     ...{ reason: shortened(plain(reason), MAX_LINE_CHARS), url, branch, base: base.name, head, mergeability },
-    checks: listed(
-      CHECK_STATES,
-      checks.map(({ check, state }) => ({ name: check.name, state, url: check.url })),
-    ),
+    checks: listed(CHECK_STATES, [
+      ...(isConflictLeft ? [conflict] : []),
+      ...checks.map(({ check, state }) => ({ name: check.name, state, url: check.url })),
+    ]),
     comments: listed(
       COMMENT_STATES,
       comments.map(({ comment, state }) => ({ name: nameOf(comment), state, url: comment.url })),

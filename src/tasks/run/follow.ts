@@ -8,7 +8,7 @@
 type FollowState = (typeof FOLLOW_STATES)[number];
 export const FOLLOW_STATES = ['following', 'stopped', 'needs-review', 'merged', 'closed'] as const;
 
-/** Most urgent first. `failed` waits for a repair, and `needs-decision` has had one that pushed nothing. */
+/** Most urgent first. `failed` waits for a repair, and `needs-decision` is left to the user. */
 export type CheckState = (typeof CHECK_STATES)[number];
 export const CHECK_STATES = [
   'needs-decision',
@@ -22,7 +22,7 @@ export const CHECK_STATES = [
   'passed',
 ] as const;
 
-/** Most urgent first. `addressed`, `answered` and `needs-decision` have a reply. */
+/** Most urgent first. `addressed` and `answered` have a reply, and so has `needs-decision` unless a bot is at its limit. */
 export type CommentState = (typeof COMMENT_STATES)[number];
 export const COMMENT_STATES = [
   'needs-decision',

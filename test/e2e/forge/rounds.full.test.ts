@@ -28,31 +28,6 @@ test('a flaky job passes on its rerun, and checks that no agent can fix are only
   expect(it.refs).toContain(`refs/heads/${model.pull.branch}`);
 });
 
-test('three rounds that do not fix a check stop following, and following again gives it more', async () => {
-  const it = await FollowedProject.open();
-  const { model } = it;
-  const id = await it.deliver();
-  const tries = (commit: string) => model.read(commit, 'tries.txt')?.split('\n').length ?? 0;
-  model.ci = (commit) =>
-    commit === model.tip('main') ? [] : [it.job('test', tries(commit) < 4, 'do: echo try >> tries.txt')];
-
-  expect(await it.follow().ended).toMatchObject({
-    exitCode: 1,
-    stdout: expect.stringMatching(
-      /needs review\n +reason +3 rounds have made no progress on the failed checks.*runs follow plan-/s,
-    ),
-  });
-  expect(tries(model.headOf())).toBe(3);
-  expect((await it.project.run(['status'])).stdout).toContain(`next: raft-manager runs show ${id}`);
-
-  await ok(it.project, ['runs', 'follow', '--detach']);
-  expect(await it.status('a green check', ({ checks }) => checks.counts.passed)).toMatchObject({
-    repairRuns: { length: 4 },
-  });
-  expect(await json(it.project, ['stop'])).toMatchObject({ runs: [{ id, follow: { state: 'stopped' } }] });
-  await allGone(it.project);
-});
-
 test('an edited comment is answered again in the same reply, and a follow-up joins the pull request', async () => {
   const it = await FollowedProject.open();
   const { model, project } = it;

@@ -1,22 +1,23 @@
 import { describe, expect, test } from 'vitest';
-import type { Author, PullRequestState } from '../../../../src/integrations/forge.ts';
+import type { Author, Comment, PullRequestState } from '../../../../src/integrations/forge.ts';
 import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '../../../../src/protocol/limits.ts';
-import { encodeJournal, type Journal, journalOf } from '../../../../src/runs/follow/journal.ts';
+import { encodeJournal, type Journal, journalOf, NO_TRIES } from '../../../../src/runs/follow/journal.ts';
 import {
   assess,
   bareFacts,
-  countRound,
+  buildRevision,
   earlierComments,
-  endedStreaks,
+  hasWork,
   isRoundDue,
 } from '../../../../src/runs/follow/policy.ts';
 import { observationOf } from '../../../../src/runs/follow/status.ts';
+import { afterReading, countersOfRound, stuckText, withRound } from '../../../../src/runs/follow/tries.ts';
 import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
 import type { RunJson } from '../../../../src/tasks/run/run.ts';
 import { check, comment, HEAD, PULL, STATUS } from '../../../support/forge/readings.ts';
 
 const JOURNAL: Journal = {
-  ...{ pullRequestId: 'PR', bots: ['Helper[bot]'], sharesBudget: false, rounds: [], answers: {}, streaks: {} },
+  ...{ pullRequestId: 'PR', bots: ['Helper[bot]'], sharesBudget: false, rounds: [], answers: {}, tries: NO_TRIES },
   budget: { maxTokens: null, maxCostMicros: null, hardBudget: false },
 };
 
@@ -34,6 +35,7 @@ const answered = (key: string, revision: string, outcome: 'answered' | 'needs-de
   answers: { [key]: { revision, outcome } },
 });
 const baseWith = (...checks: PullRequestState['checks']) => ({ base: { ...PULL.base, checks } });
+const withoutBase = answered('check test', buildRevision({ ...PULL, ...baseWith(check('lint', 'failed')) }));
 
 test.each([
   { why: 'nothing else is known', state: 'failed' },
@@ -42,6 +44,13 @@ test.each([
   { why: 'it waits for its rerun', rerunId: 'running', state: 'rerunning' },
   { why: 'it is in a round', journal: sent('check test'), state: 'repairing' },
   { why: 'its repair pushed nothing', journal: answered('check test', HEAD), state: 'needs-decision' },
+  {
+    why: 'the base still fails',
+    pull: baseWith(check('lint', 'failed')),
+    journal: withoutBase,
+    state: 'needs-decision',
+  },
+  { why: 'its repair lacked the base, which passes now', journal: withoutBase, state: 'failed' },
   { why: 'its repair was for an earlier head', journal: answered('check test', 'old'), state: 'failed' },
   {
     why: 'its repair is parked',
@@ -134,39 +143,96 @@ describe('a round', () => {
     const facts = factsOf({ comments: [comment()], ...pull });
     expect(isRoundDue(facts.pull, assess(facts), { headAge: 0, workAge: 0, ...ages })).toBe(isDue);
   });
+});
 
-  /** Each reading is a word: a digit counts failed checks, `q` has only a quick check, `x` is a conflict, `b` a bot's comment and `p` a person's. */
-  test.each([
-    { why: 'the same failure', readings: '1 1 1 1', stopsAt: 3 },
-    { why: 'fewer failures', readings: '3 3 2 2 2 1 1 1 1', stopsAt: 8 },
-    { why: 'checks that break each other', readings: '1 2 1 2', stopsAt: 3 },
-    { why: 'a green head in between', readings: '1 1 1 0 1 1 1', stopsAt: undefined },
-    { why: 'a head without checks in between', readings: '1 1 1 - 1', stopsAt: 4 },
-    { why: 'a quick check passes first', readings: '1 q 1 q 1 q 1', stopsAt: 6 },
-    { why: 'people do not excuse a check', readings: '1p 1p 1p 1p', stopsAt: 3 },
-    { why: 'people bound themselves', readings: '0p 0p 0p 0p 0p', stopsAt: undefined },
-    { why: 'a bot that reviews every push', readings: '0b 0 0b 0 0b 0 0b', stopsAt: 6 },
-    { why: 'a person renews the bots', readings: '0b 0b 0b 0bp 0b', stopsAt: undefined },
-    { why: 'a conflict that stays', readings: 'x x x x', stopsAt: 3 },
-    { why: 'a busy base', readings: 'x 0 x 0 x 0 x', stopsAt: undefined },
-  ])('is bounded: $why', ({ readings, stopsAt }) => {
-    let streaks: Journal['streaks'] = {};
-    const stops = readings.split(' ').map((word) => {
-      const slow = [0, 1, 2].map((at) => check(`${at}`, at < Number.parseInt(word, 10) ? 'failed' : 'passed'));
-      const facts = factsOf(
-        {
-          checks: /\d/.test(word) ? [passed, ...slow] : word === 'q' ? [passed] : [],
-          comments: [...word.matchAll(/[bp]/g)].map(([kind]) => comment(kind === 'b' ? by('helper', 'bot') : {})),
-          mergeability: word === 'x' ? 'conflicting' : 'mergeable',
-        },
-        { streaks },
-      );
-      const next = countRound(endedStreaks(facts, assess(facts)), assess(facts).work);
-      if (typeof next !== 'string') streaks = next;
-      return typeof next === 'string';
+describe('rounds are counted for each item', () => {
+  const bot = by('helper', 'bot');
+  const inThread = (id: string) => ({ thread: { id, path: 'a', diff: '' } });
+  const COMMENTS: Readonly<Record<string, (at: number) => Partial<Comment>>> = {
+    person: () => ({}),
+    joins: () => inThread('T'),
+    thanks: () => bot,
+    argues: () => ({ ...bot, ...inThread('T') }),
+    finds: (at) => ({ ...bot, ...inThread(`T${at}`) }),
+    edits: (at) => ({ ...bot, id: 'summary', revision: `${at}`, ...(at > 0 && { reply }) }),
+  };
+
+  /**
+   * Each reading has the failed (`A`), passed (`a`) and pending (`a?`) checks, a `conflict`, and the `COMMENTS` that are new.
+   * Each round pushes a commit; `push` is that of someone else. The result has what each reading leaves to the user.
+   */
+  function leftIn(readings: string): string {
+    let [tries, head] = [NO_TRIES, 'first'];
+    const left = readings.split(' ').map((reading, at) => {
+      const words = reading.split(',');
+      const stateOf = (word: string) => (word.endsWith('?') ? 'pending' : /[A-Z]/.test(word) ? 'failed' : 'passed');
+      const pull: Partial<PullRequestState> = {
+        head: words.includes('push') ? `pushed ${at}` : head,
+        checks: words.flatMap((word) =>
+          /^\w\??$/.test(word) ? check(word.charAt(0).toUpperCase(), stateOf(word)) : [],
+        ),
+        comments: words.flatMap((word) =>
+          word in COMMENTS ? comment({ id: `${word}${at}`, body: word, ...COMMENTS[word]?.(at) }) : [],
+        ),
+        mergeability: words.includes('conflict') ? 'conflicting' : 'mergeable',
+      };
+      const facts = factsOf(pull, { tries: afterReading(factsOf(pull, { tries }), assess(factsOf(pull, { tries }))) });
+      const assessment = assess(facts);
+      head = hasWork(assessment.work) ? `round ${at}` : facts.pull.head;
+      tries = withRound(facts.journal.tries, countersOfRound(assessment.work), head);
+      const { checks } = observationOf(facts.pull, assessment);
+      const names = [
+        ...checks.items.filter(({ state }) => state === 'needs-decision').map(({ name }) => name.split(' ')[0]),
+        ...assessment.comments.filter(({ state }) => state === 'needs-decision').map((one) => one.comment.body),
+      ];
+      expect(stuckText(facts, assessment).split(' ')[0]).toBe(`${names.length || ''}`);
+      return names.join() || '-';
     });
-    expect(stops.includes(true) ? stops.indexOf(true) : undefined).toBe(stopsAt);
+    return left.join(' ');
+  }
+
+  test.each([
+    { why: 'the same failure', readings: 'A A A A A,push', left: '- - - A A' },
+    { why: 'a stuck check beside another', readings: 'A A A,B A,B A,B A,B', left: '- - - A A A,B' },
+    { why: 'a stuck check beside people', readings: 'A,person A,person A,person A,person', left: '- - - A' },
+    { why: 'progress beside a stuck check', readings: 'A,B A,B A,B A,b A,B', left: '- - - A A' },
+    { why: 'checks that break each other', readings: 'A,b a,B A,b a,B A,b a,B A,b', left: '- - - - - - A' },
+    { why: 'a green head in between', readings: 'A A A a A', left: '- - - - -' },
+    { why: 'a head without checks in between', readings: 'A A A none A', left: '- - - - A' },
+    { why: 'a pass while another check runs', readings: 'A A A a,b? A', left: '- - - - A' },
+    { why: 'a check that is pending for ever', readings: 'A A A a,b?,person A', left: '- - - - -' },
+    { why: 'a conflict that stays', readings: 'conflict conflict conflict conflict', left: '- - - conflict' },
+    { why: 'a busy base', readings: 'conflict conflict conflict none conflict', left: '- - - - -' },
+    { why: 'people bound themselves', readings: 'joins joins joins joins', left: '- - - -' },
+    {
+      why: 'a summary that is edited',
+      readings: 'edits edits,push edits,person edits,finds,thanks',
+      left: '- - - edits',
+    },
+    { why: 'a bot that thanks for each reply', readings: 'thanks thanks thanks thanks,finds', left: '- - - thanks' },
+    {
+      why: 'a bot that comments on the pushes of others',
+      readings: 'thanks thanks thanks thanks,push',
+      left: '- - - -',
+    },
+    { why: 'a bot that has the last word', readings: 'argues argues argues argues,finds', left: '- - - argues' },
+    { why: 'a person elsewhere', readings: 'argues argues argues argues,person', left: '- - - argues' },
+    { why: 'a person in that thread', readings: 'argues argues argues argues,joins', left: '- - - -' },
+    {
+      why: 'a bot that finds more in each push',
+      readings: `${'finds '.repeat(11)}finds,person`,
+      left: `${'- '.repeat(10)}finds -`,
+    },
+  ])('$why', ({ left, readings }) => {
+    expect(leftIn(readings)).toBe(left);
   });
+});
+
+test('the journal of an earlier release is continued, and that release can read ours', () => {
+  const { tries: _tries, ...rest } = JOURNAL;
+  const journal = JSON.stringify({ format: 1, ...rest, streaks: { checks: { fewest: 1, rounds: 2, names: ['a'] } } });
+  expect(journalOf({ id: 'r', follower: { version: 1, journal } } as RunJson)).toEqual(JOURNAL);
+  expect(JSON.parse(encodeJournal(JOURNAL))).toMatchObject({ format: 1, ...rest, streaks: {} });
 });
 
 test('the record of a pull request at the limit fits into a command, with its most urgent items as plain text', () => {
@@ -175,7 +241,7 @@ test('the record of a pull request at the limit fits into a command, with its mo
   const hostile = check(`\x1b[2J${'x'.repeat(999)}`, 'failed', { url: 'javascript:alert(1)' });
   const facts = factsOf(
     { comments: many.map((id) => comment({ id })), checks: [...many.map((name) => check(name, 'passed')), hostile] },
-    { answers },
+    { answers, tries: { head: HEAD, counts: Object.fromEntries(many.map((id) => [id, 3])) } },
   );
   const status = { ...STATUS, ...observationOf(facts.pull, assess(facts)) };
   const follow = { version: 1, status, journal: encodeJournal(facts.journal) };

@@ -1,0 +1,68 @@
+/** Counts the rounds without progress, separately for each item of a pull request. Pure. */
+import type { Comment } from '../../integrations/forge.ts';
+import { counted } from '../../protocol/text.ts';
+import { CONFLICT_KEY, checkKey, type Tries } from './journal.ts';
+import type { Assessment, Facts, Work } from './policy.ts';
+
+const MAX_TRIES = 3;
+
+/** A bot that finds something new in each push would never reach the limit of a single thread. */
+const ALL_BOTS = { key: 'bots', maxTries: 10 } as const;
+const ONE_BOT = 'bot ';
+
+/** The counts that a round for this comment raises. People bound their own comments. */
+export function countersOf({ author, id, reply, thread }: Comment): readonly string[] {
+  if (author.kind !== 'bot') return [];
+  if (thread !== undefined) return [thread.id, ALL_BOTS.key];
+  // Outside a thread, each answer of a bot to our reply is a new comment.
+  return [id, ...(reply === undefined ? [`${ONE_BOT}${author.login}`] : []), ALL_BOTS.key];
+}
+
+export function countersOfRound({ checks, comments, hasConflict }: Work): readonly string[] {
+  const conflict = hasConflict ? [CONFLICT_KEY] : [];
+  return [...new Set([...conflict, ...checks.map(({ name }) => checkKey(name)), ...comments.flatMap(countersOf)])];
+}
+
+/** Whether an item with these counters gets no further round. */
+export function isStuck({ counts }: Tries, counters: readonly string[]): boolean {
+  return counters.some((key) => (counts[key] ?? 0) >= (key === ALL_BOTS.key ? ALL_BOTS.maxTries : MAX_TRIES));
+}
+
+/** Why items are left to the user, and what to do about it. Empty if none is stuck. */
+export function stuckText({ journal: { tries } }: Facts, { checks, comments, isConflictLeft }: Assessment): string {
+  const left = [
+    ...(isConflictLeft ? [[CONFLICT_KEY]] : []),
+    ...checks.flatMap(({ check, state }) => (state === 'needs-decision' ? [[checkKey(check.name)]] : [])),
+    ...comments.flatMap(({ comment, state }) => (state === 'needs-decision' ? [countersOf(comment)] : [])),
+  ].filter((counters) => isStuck(tries, counters));
+  const remedy = 'to get another, say what to do in a comment on the pull request';
+  return left.length === 0
+    ? ''
+    : `${counted(left.length, 'item')} left to you after rounds without progress; ${remedy}`;
+}
+
+/** With a round that has had its turn, and has left the pull request at `head`. */
+export function withRound(tries: Tries, counters: readonly string[], head: string): Tries {
+  const raised = Object.fromEntries(counters.map((key) => [key, (tries.counts[key] ?? 0) + 1]));
+  return { counts: { ...tries.counts, ...raised }, head: counters.includes(ALL_BOTS.key) ? head : tries.head };
+}
+
+/** Without the counts of the items that have made progress. */
+export function afterReading({ journal: { tries }, pull }: Facts, { checks, work }: Assessment): Tries {
+  // Two checks may break each other, so a pass counts only if no further round is due to checks. Other work need not wait
+  // for that, because a check may stay pending for ever.
+  const hasOtherWork = work.hasConflict || work.comments.length > 0;
+  const open = ['failed', 'rerunning', 'repairing', ...(hasOtherWork ? [] : ['pending'])];
+  const passed = checks.some(({ state }) => open.includes(state))
+    ? []
+    : checks.filter(({ state }) => state === 'passed');
+  const ofPeople = work.comments.filter(({ author }) => author.kind !== 'bot');
+  const ended = new Set([
+    ...passed.map(({ check }) => checkKey(check.name)),
+    ...(pull.mergeability === 'conflicting' || pull.mergeability === 'unknown' ? [] : [CONFLICT_KEY]),
+    ...ofPeople.flatMap(({ thread }) => [ALL_BOTS.key, ...(thread === undefined ? [] : [thread.id])]),
+  ]);
+  // What a bot writes about a push that no bot has asked for is not an answer to our reply.
+  const hasEnded = (key: string): boolean => ended.has(key) || (key.startsWith(ONE_BOT) && pull.head !== tries.head);
+  return { ...tries, counts: Object.fromEntries(Object.entries(tries.counts).filter(([key]) => !hasEnded(key))) };
+}
