@@ -4,9 +4,10 @@ import { type CleanedRuns, cleanRuns } from '../../runs/act/clean-branches.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { archiveText } from '../../views/archived-files.ts';
-import { isAtRisk, listWorktrees, sizesOf, type WorktreeEntry } from '../../worktree/cleanup/clean-up.ts';
+import { listWorktrees, sizesOf, type WorktreeEntry } from '../../worktree/cleanup/clean-up.ts';
 import {
   archivesText,
+  discardLines,
   freeArchivesLine,
   type KeptArchives,
   keptArchives,
@@ -14,7 +15,7 @@ import {
 } from '../../worktree/cleanup/remains.ts';
 import { findRepository } from '../../worktree/open/check.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
-import { printLine, printResult, tableLines } from '../reach.ts';
+import { printResult, tableLines } from '../reach.ts';
 import { contextOf } from '../run-context.ts';
 
 /** The worktrees and branches that runs with `workspace: worktree` leave. */
@@ -95,9 +96,6 @@ async function clean({ force, run, ...options }: CleanOptions): Promise<void> {
   const repository = await findRepository(process.cwd());
   const cleaned = await cleanRuns(contextOf(openProject(), options), repository, { run, force: force === true });
   printResult(options, cleaned, () => cleanupLines(cleaned));
-  const isKept = cleaned.kept.some(({ state, usedBy }) => usedBy === null && isAtRisk(state));
-  if (isKept && !options.json)
-    printLine('To delete these changes permanently: raft-manager worktrees clean --run RUN --force');
 }
 
 function cleanupLines(cleaned: CleanedRuns): readonly string[] {
@@ -110,6 +108,7 @@ function cleanupLines(cleaned: CleanedRuns): readonly string[] {
     ...removedArchives.map((archives) => `removed ${archivesText(archives)}`),
     ...kept.map((entry) => `kept ${nameOf(entry)}: ${plain(entry.reason)}`),
     ...keptRuns.map(keptRunLine),
+    ...discardLines(cleaned),
     ...cleaned.keptArchives.flatMap(archivesLines),
     ...foreignBranches.map((branch) => `kept branch ${plain(branch)}: it has commits that were not made by the run`),
   ];

@@ -25,7 +25,7 @@ export function archivesText({ bytes, files, location, run }: RunArchives): stri
 /** The advice that frees the archives before they expire. It names what else the command discards. */
 export function freeArchivesLine({ bytes, hasBranches, run }: KeptArchives): string {
   const archives = `the archives (${megabytes(bytes)})`;
-  return discardLine(run, hasBranches ? `${archives} and all unmerged work of the run` : archives);
+  return discardLine(run, hasBranches ? `${archives} and all unmerged work, once the run has ended` : archives);
 }
 
 const REASONS: Readonly<Record<KeptRun['reason'], string>> = {
@@ -38,8 +38,17 @@ export function keptRunLine({ reason, run }: KeptRun): string {
   return `kept the branches of ${plain(run)}: ${REASONS[reason]}`;
 }
 
+/** The advice that discards the work which a clean-up has kept. An unfinished run still needs it, and gets none. */
+export function discardLines({ kept, keptRuns }: Cleaned): string[] {
+  const ended = keptRuns.flatMap(({ reason, run }) => (reason === 'unfinished' ? [] : run));
+  const hasWork = (run: string) =>
+    kept.some((entry) => entry.run === run && entry.usedBy === null && isAtRisk(entry.state));
+  return ended.filter(hasWork).map((run) => discardLine(run, 'all unmerged work of the run'));
+}
+
 /** What remains of a run that has ended and needs no branch any more, and how to remove it. Empty if nothing does. */
-export async function remainsLines(repository: string, run: string, { kept, keptRuns }: Cleaned): Promise<string[]> {
+export async function remainsLines(repository: string, run: string, cleaned: Cleaned): Promise<string[]> {
+  const { kept, keptRuns } = cleaned;
   const [archives] = await keptArchives(repository, run);
   const free = archives === undefined ? [] : [freeArchivesLine(archives)];
   if (keptRuns.length === 0) return free;
@@ -53,7 +62,7 @@ export async function remainsLines(repository: string, run: string, { kept, kept
   }
   return [
     `run ${plain(run)} keeps its branches, because it has work that was not merged: ${unmerged.join(', ')}`,
-    ...(free.length > 0 ? free : [discardLine(run, 'all unmerged work of the run')]),
+    ...(free.length > 0 ? free : discardLines(cleaned)),
   ];
 }
 
