@@ -8,7 +8,8 @@ import { FILE_ONLY, REVIEWER, SHARED, TASK_ONLY } from '../../src/task-file/keys
 import { code, page, table } from './markdown.ts';
 
 const INTRODUCTION = `A task file is one YAML or JSON document of at most ${MAX_TASK_FILE_BYTES / 2 ** 20} MiB. Unknown keys, duplicate keys and YAML aliases are
-errors. A number or boolean in place of a string is read as it is written. Keys marked † are an error unless the task has
+errors. A number or boolean in place of a string is read as it is written, and a number may be in quotes.
+Some text [needs quotes](../guides/task-files.md#quoting). Keys marked † are an error unless the task has
 \`workspace: worktree\`; at the top level, at least one task must have it.
 
 [Task files](../guides/task-files.md) shows how to write and run one. [\`raft-manager.yaml\`](../guides/project.md) has the same

@@ -313,5 +313,6 @@ function hooksOf(fields: Fields): Record<string, unknown> {
 }
 
 function scriptsOf(fields: Fields, key: string, value: unknown): string[] {
+  fields.checkScripts('hooks', key);
   return value === null ? [] : (readValue(fields, ['hooks', key], value, SCRIPTS) ?? []);
 }

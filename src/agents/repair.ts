@@ -76,6 +76,7 @@ const CODES: Partial<Record<YamlFault['code'], DiagnosticCode>> = {
   ALIAS: 'alias-refused',
   BAD_ALIAS: 'alias-refused',
   UNKNOWN_ALIAS: 'alias-refused',
+  DROPPED_TEXT: 'dropped-text',
   ODD_SPACE: 'odd-space',
   TOO_COMPLEX: 'too-complex',
   TOO_DEEP: 'too-deep',
@@ -138,6 +139,7 @@ const LOCAL: ReadonlySet<YamlFault['code']> = new Set([
   'BAD_SCALAR_START',
   'BAD_ALIAS',
   'UNKNOWN_ALIAS',
+  'DROPPED_TEXT',
 ]);
 
 function quoteScalars(source: MappedText, errors: readonly YamlFault[]): Repair | undefined {
@@ -149,18 +151,22 @@ function quoteScalars(source: MappedText, errors: readonly YamlFault[]): Repair 
     // Errors are in order of place, and one pair of quotes repairs all those of one value.
     if (value === undefined || value.start < (edits.at(-1)?.at ?? -1)) continue;
     const text = source.text.slice(value.start, value.end);
-    if (!mayBeQuoted(text, error)) continue;
+    if (error.code === 'DROPPED_TEXT' ? error.at !== value.start : !mayBeQuoted(text, error)) continue;
     edits.push(...singleQuotes(text, value));
-    findings.push({
-      at: source.origin(value.start),
-      code: 'quoted-scalar',
-      message: `\`${value.key}\` is not valid YAML (${error.message}); its value was read as a quoted string${
-        source.text[value.end] === '\r' ? '; with CRLF line endings, older releases of Claude Code do not load it' : ''
-      }`,
-      hint: 'quote the value',
-    });
+    findings.push(quotedFinding(source, value, error));
   }
   return edits.length === 0 ? undefined : { source: editText(source, edits), findings };
+}
+
+function quotedFinding(source: MappedText, { end, key, start }: TopLevelValue, error: YamlFault): Finding {
+  const at = source.origin(start);
+  if (error.code === 'DROPPED_TEXT') {
+    return { at, code: 'yaml-tag', message: `\`${key}\` was read as typed, but ${error.message}`, hint: error.hint };
+  }
+  const crlf =
+    source.text[end] === '\r' ? '; with CRLF line endings, older releases of Claude Code do not load it' : '';
+  const message = `\`${key}\` is not valid YAML (${error.message}); its value was read as a quoted string${crlf}`;
+  return { at, code: 'quoted-scalar', message, hint: 'quote the value' };
 }
 
 function topLevelValueAt(text: string, at: number): TopLevelValue | undefined {

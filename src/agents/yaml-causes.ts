@@ -1,5 +1,6 @@
 import { type ParseError as JsonError, parseTree, visit as visitJson } from 'jsonc-parser';
 import type { YamlFault } from './yaml.ts';
+import { codePointName } from './yaml-slips.ts';
 
 /**
  * Replaces the parser's `errors` with their common cause, if there is a known one. The parser only reports the position at
@@ -9,6 +10,7 @@ export function explain(text: string, errors: readonly YamlFault[]): readonly Ya
   const [first] = errors;
   if (first === undefined || UNPARSED.has(first.code)) return errors;
   if (first.code === 'TAB_AS_INDENT') return [first];
+  if (first.code === 'DROPPED_TEXT') return errors.filter(({ code }) => code === first.code);
   const cause =
     otherFormat(text) ?? commentInJson(text) ?? oddSpace(text) ?? deeperKey(text, errors) ?? openQuote(text, first);
   return cause === undefined ? errors : [cause];
@@ -78,8 +80,7 @@ export function oddSpace(text: string): YamlFault | undefined {
   for (let found = search.exec(text); found !== null; found = search.exec(text)) {
     const { 0: space, index: at } = found;
     if (BEFORE_SPACE.test(text.slice(text.lastIndexOf('\n', at) + 1, at).trim())) {
-      const code = space.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
-      const message = `the character U+${code} looks like a space, but is not whitespace in YAML`;
+      const message = `the character ${codePointName(space)} looks like a space, but is not whitespace in YAML`;
       return { at, code: 'ODD_SPACE', message, hint: 'replace it with a regular space' };
     }
     // Only the first one of a line can be the cause, and looking at all would be quadratic.

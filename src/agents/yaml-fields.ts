@@ -1,6 +1,7 @@
-import type { Finding } from './diagnostic.ts';
+import type { DiagnosticCode, Finding } from './diagnostic.ts';
 import type { ReadFrontmatter } from './repair.ts';
 import type { YamlEntries, YamlEntry, YamlValue } from './yaml.ts';
+import { type Slip, slipsIn } from './yaml-slips.ts';
 
 /** The keys of one file as plain values that know their places, and a way to report findings about them. */
 export interface Fields {
@@ -12,7 +13,17 @@ export interface Fields {
   /** What follows the key's colon on its line, comments included; empty when there is no such key. */
   readonly restOfLine: (key: string) => string;
   readonly report: (finding: Finding) => void;
+  /** Reports where the script or the scripts at `path` are not what their author sees. */
+  readonly checkScripts: (...path: readonly string[]) => void;
 }
+
+const SLIP_CODES: Readonly<Record<Slip['kind'], DiagnosticCode>> = {
+  lost: 'dropped-text',
+  emptied: 'comment-value',
+  cut: 'comment-value',
+  joined: 'joined-lines',
+  invisible: 'invisible-character',
+};
 
 /** Keys that have a meaning in JavaScript objects. No agent needs one. */
 const UNSAFE_KEYS: ReadonlySet<string> = new Set(['__proto__', 'constructor', 'prototype']);
@@ -62,14 +73,21 @@ export function toFields(
       return at === undefined ? '' : (/:(.*)/.exec(source.text.slice(at + key.length))?.[1]?.trim() ?? '');
     },
     report,
+    checkScripts: (...path) => {
+      const { keyAt, value } = find(entries, path);
+      const scripts = value.kind === 'list' ? value.items.map((item) => ({ value: item })) : [{ keyAt, value }];
+      const name = `\`${path.join('.')}\``;
+      const slips = scripts.flatMap((script) => slipsIn(source.text, { name, use: 'command', ...script }));
+      for (const { at, hint, kind, message } of slips) warn(at, { code: SLIP_CODES[kind], message, hint });
+    },
   };
 }
 
-/** The places of what is at `path`, or of the nearest thing above it. */
+/** What is at `path` with its places, or the nearest thing above it. */
 function find(
   entries: YamlEntries,
   path: readonly (string | number)[],
-): { readonly keyAt: number; readonly valueAt: number } {
+): { readonly keyAt: number; readonly valueAt: number; readonly value: YamlValue } {
   let parent: YamlValue = { kind: 'map', at: 0, entries };
   let found = { keyAt: 0, valueAt: 0 };
   for (const step of path) {
@@ -79,7 +97,7 @@ function find(
     found = { keyAt, valueAt: value.kind === 'empty' ? keyAt : value.at };
     parent = value;
   }
-  return found;
+  return { ...found, value: parent };
 }
 
 function childOf(parent: YamlValue, step: string | number): Omit<YamlEntry, 'key'> | undefined {

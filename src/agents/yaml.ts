@@ -13,6 +13,7 @@ import {
   type YAMLError,
 } from 'yaml';
 import { printable } from './diagnostic.ts';
+import { droppedProperties } from './yaml-properties.ts';
 
 /** A value with its place in the text. All places are offsets. */
 export type YamlValue =
@@ -23,8 +24,10 @@ export type YamlValue =
       /** As written, without quotes: `1.10` stays `1.10`. */
       readonly text: string;
       readonly value: string | number | boolean;
-      /** Where it ends, if it is neither quoted nor a block. */
-      readonly plainEnd?: number;
+      /** Absent if it is not from a text. */
+      readonly end?: number;
+      /** It is neither quoted nor a block. */
+      readonly isPlain?: boolean;
     }
   | { readonly kind: 'list'; readonly at: number; readonly items: readonly YamlValue[] }
   | { readonly kind: 'map'; readonly at: number; readonly entries: YamlEntries };
@@ -50,6 +53,8 @@ export interface YamlFault {
     | 'ALIAS'
     /** Usually text that begins with `*`. */
     | 'UNKNOWN_ALIAS'
+    /** Text that begins with `!` or `&`. */
+    | 'DROPPED_TEXT'
     /** Text that only resembles YAML or JSON. */
     | 'OTHER_FORMAT'
     | 'ODD_SPACE';
@@ -82,6 +87,8 @@ export interface YamlLimits {
   readonly tokens?: number;
   /** On all levels together. */
   readonly keys?: number;
+  /** Of one list or map. */
+  readonly items?: number;
 }
 
 const MAX_ERRORS = 100;
@@ -96,15 +103,20 @@ export function readYaml(text: string, limits: YamlLimits): YamlDocument {
   if (refusal !== undefined) return { ...nothing, errors: [refusal], tokens };
 
   const [document, second] = withoutStackTraces(() => compose(tree, text.length));
-  const warnings = (document?.warnings ?? []).map(toFault);
+  const dropped = droppedProperties(text, tree, MAX_ERRORS).map((one): YamlFault => ({ ...one, code: 'DROPPED_TEXT' }));
+  const isNew = ({ at }: YamlFault): boolean => !dropped.some((one) => one.at === at);
+  const warnings = (document?.warnings ?? []).map(toFault).filter(isNew);
   const errors = [...(document?.errors ?? []), ...(second?.errors ?? [])].map(toFault);
   if (second !== undefined) errors.push(secondDocument(second.range[0]));
-  if (errors.length > 0) {
-    errors.sort((a, b) => a.at - b.at);
-    return { ...nothing, errors: errors.slice(0, MAX_ERRORS), warnings, tokens };
-  }
+  const broken = (faults: readonly YamlFault[]): YamlDocument => {
+    const all = [...dropped, ...faults.filter(isNew)].sort((a, b) => a.at - b.at);
+    return { ...nothing, errors: all.slice(0, MAX_ERRORS), warnings, tokens };
+  };
+  if (errors.length > 0) return broken(errors);
   const found: Found = { anchors: new Set(), aliases: [], repeatedKeys: [] };
   const root = toValue(document?.contents, 0, found);
+  // An anchor that has an alias is not meant as text.
+  if (dropped.length > 0 && !found.aliases.some(({ code }) => code === 'ALIAS')) return broken(found.aliases);
   return { root, errors: found.aliases, warnings, repeatedKeys: found.repeatedKeys, tokens };
 }
 
@@ -146,16 +158,21 @@ interface Progress {
 
 function excessOf(
   { keys, stack, tokens }: Progress,
-  { depth, keys: maxKeys = keys, tokens: maxTokens = tokens }: YamlLimits,
+  { depth, items = Number.POSITIVE_INFINITY, keys: maxKeys = keys, tokens: maxTokens = tokens }: YamlLimits,
 ): Omit<YamlFault, 'at'> | undefined {
   if (isDeeper(stack, depth)) {
     const hint = 'reduce the nesting, or quote a value that contains many `: `';
     return { code: 'TOO_DEEP', message: `lists and maps are nested more than ${depth} levels deep`, hint };
   }
+  if (stack.some((token) => 'items' in token && token.items.length > items)) {
+    return { code: 'TOO_COMPLEX', message: `a list or map has more than ${items} items`, hint: MOVE_DATA };
+  }
   if (tokens <= maxTokens && keys <= maxKeys) return undefined;
   const bound = tokens > maxTokens ? `${maxTokens} YAML tokens` : `${maxKeys} keys`;
-  return { code: 'TOO_COMPLEX', message: `more than ${bound}`, hint: 'move data into a separate file' };
+  return { code: 'TOO_COMPLEX', message: `more than ${bound}`, hint: MOVE_DATA };
 }
+
+const MOVE_DATA = 'move data into a separate file';
 
 /** The stack also holds the document and the scalar that is being read. */
 function isDeeper(stack: readonly CST.Token[], depth: number): boolean {
@@ -208,7 +225,7 @@ function toValue(node: unknown, parentAt: number, found: Found): YamlValue {
 }
 
 function toScalar({ range, source, type, value }: Scalar, at: number): YamlValue {
-  const end = type === 'PLAIN' && range ? { plainEnd: range[1] } : {};
+  const end = { end: range?.[1] ?? at, isPlain: type === 'PLAIN' };
   if (typeof value === 'string') return { kind: 'scalar', at, text: value, value, ...end };
   if (typeof value !== 'number' && typeof value !== 'boolean') return { kind: 'empty', at };
   return { kind: 'scalar', at, text: source ?? String(value), value, ...end };
@@ -254,7 +271,7 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
 };
 
 const HINTS: Partial<Record<YamlFault['code'], string>> = {
-  ALIAS: 'replace the alias with its value',
+  ALIAS: 'replace the alias with its value, and remove the anchor',
   BAD_ALIAS: 'quote text that starts with `*`',
   BAD_INDENT: 'align the keys of each map, and close every `[` and `{`',
   BAD_SCALAR_START: 'quote the value',

@@ -176,7 +176,7 @@ function checkWebhookAllowed(notify: YamlEntry | undefined, { sandbox }: TaskDef
 /** A value that a comment has swallowed may explain another problem. */
 function addEmptyCuts(cuts: readonly Cut[], problems: Problem[]): void {
   if (problems.length === 0) return;
-  for (const cut of whileFew(problems, cuts)) if (cut.isEmpty) problems.push(cut);
+  for (const cut of whileFew(problems, cuts)) if (cut.kind === 'emptied') problems.push(cut);
 }
 
 function refuseInline(problems: readonly Problem[]): void {

@@ -46,7 +46,7 @@ export function parseTaskFile(name: string, text: string, besides?: Besides): Ta
 }
 
 export function yamlInput(name: string, text: string): TaskInput {
-  const { errors, repeatedKeys, root, warnings } = readYaml(text, { depth: MAX_TASK_FILE_DEPTH });
+  const { errors, repeatedKeys, root, warnings } = readYaml(text, LIMITS);
   const place = placesIn(text);
   const problems = explain(text, [...errors, ...warnings])
     .slice(0, MAX_SYNTAX_PROBLEMS)
@@ -55,10 +55,18 @@ export function yamlInput(name: string, text: string): TaskInput {
     const { line } = place(earlierAt);
     problems.push({ at, message: `duplicate key ${quoted(key)}, ${firstUse(line)}; remove one of them` });
   }
+  const cuts = findCuts(text, root);
+  for (const cut of whileFew(problems, cuts)) if (cut.kind === 'lost') problems.push(cut);
   // After a syntax error, complaints about missing tasks would be misleading.
   const isBroken = root.kind === 'empty' && errors.length > 0;
-  return { name, place, root: isBroken ? undefined : root, problems, cuts: findCuts(text, root) };
+  return { name, place, root: isBroken ? undefined : root, problems, cuts };
 }
+
+/**
+ * Parsing takes some microseconds for each token. The longest valid list is that of the tasks, and the largest import
+ * has about half as many tokens.
+ */
+const LIMITS = { depth: MAX_TASK_FILE_DEPTH, items: 10_000, tokens: 1_000_000 };
 
 /** Later ones mostly follow from the first. */
 const MAX_SYNTAX_PROBLEMS = 3;

@@ -23,8 +23,9 @@ import {
   kindName,
   listOf,
   MAX_NAME_CHARS,
-  numberName,
+  numberOf,
   type Placed,
+  QUOTED_NUMBER,
   type Reader,
   readNames,
   readText,
@@ -85,12 +86,12 @@ export const WORK = text(limits.MAX_WORK_CHARS);
 export function integer(min: number, max: number): ValueType<number> {
   return {
     name: `integer, ${min} to ${grouped(max)}`,
-    schema: { type: 'integer', minimum: min, maximum: max },
+    schema: { type: ['integer', 'string'], pattern: QUOTED_NUMBER, minimum: min, maximum: max },
     form: { kind: 'integer', min, max },
     read({ key, value }, problems) {
-      const count = scalarOf(value);
-      if (typeof count === 'number' && Number.isInteger(count) && count >= min && count <= max) return count;
-      return reject(value, `\`${key}\` must be an integer from ${min} to ${max}, got ${numberName(value)}`, problems);
+      const count = numberOf(value);
+      if (count !== undefined && Number.isInteger(count) && count >= min && count <= max) return count;
+      return reject(value, `\`${key}\` must be an integer from ${min} to ${max}, got ${kindName(value)}`, problems);
     },
   };
 }
@@ -188,14 +189,14 @@ export const DURATION: ValueType<number, number | string> = {
   name: `seconds, or a number with \`ms\`, \`s\`, \`m\` or \`h\`; up to ${limits.MAX_TIMEOUT_MS / 86_400_000} days`,
   schema: {
     type: ['string', 'number'],
-    pattern: '^\\s*\\d{1,9}(\\.\\d{1,3})? ?(ms|s|m|h)\\s*$',
+    pattern: `${QUOTED_NUMBER}|^\\s*\\d{1,9}(\\.\\d{1,3})? ?(ms|s|m|h)\\s*$`,
     patternErrorMessage: 'Expected seconds, or a number with ms, s, m or h.',
     exclusiveMinimum: 0,
     maximum: limits.MAX_TIMEOUT_MS / 1_000,
   },
   form: { kind: 'duration' },
   read({ key, value }, problems) {
-    const millis = value.kind === 'scalar' ? parseDuration(value.value) : undefined;
+    const millis = value.kind === 'scalar' ? parseDuration(numberOf(value) ?? value.value) : undefined;
     if (millis !== undefined && millis >= 1 && millis <= limits.MAX_TIMEOUT_MS) return millis;
     return reject(value, `\`${key}\` must be ${DURATION_RULE}, got ${kindName(value)}`, problems);
   },
@@ -262,13 +263,13 @@ export const FILE_SIZE: ValueType<number, number | string> = {
 /** Read as millionths of a dollar. */
 export const DOLLARS: ValueType<number> = {
   name: `number above 0, up to ${grouped(usdOf(limits.MAX_USAGE))}`,
-  schema: { type: 'number', exclusiveMinimum: 0, maximum: usdOf(limits.MAX_USAGE) },
+  schema: { type: ['number', 'string'], pattern: QUOTED_NUMBER, exclusiveMinimum: 0, maximum: usdOf(limits.MAX_USAGE) },
   form: { kind: 'dollars' },
   read({ key, value }, problems) {
-    const usd = scalarOf(value);
-    const micros = typeof usd === 'number' && usd > 0 && Number.isFinite(usd) ? microsOf(usd) : 0;
+    const usd = numberOf(value) ?? 0;
+    const micros = usd > 0 && Number.isFinite(usd) ? microsOf(usd) : 0;
     if (micros >= 1 && micros <= limits.MAX_USAGE) return micros;
-    return reject(value, `\`${key}\` must be a dollar amount such as \`0.5\`, got ${numberName(value)}`, problems);
+    return reject(value, `\`${key}\` must be a dollar amount such as \`0.5\`, got ${kindName(value)}`, problems);
   },
   write: usdOf,
 };

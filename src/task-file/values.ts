@@ -96,10 +96,14 @@ export function checkText(
   }
 }
 
-/** Names the quotes around a number, which messages would otherwise omit. */
-export function numberName(value: YamlValue): string {
-  const isQuoted = value.kind === 'scalar' && typeof value.value === 'string' && Number.isFinite(Number(value.text));
-  return isQuoted ? `the quoted string ${quoted(`"${value.text}"`)}` : kindName(value);
+/** Templates and other programs put numbers in quotes. */
+export const QUOTED_NUMBER = String.raw`^\d+(\.\d+)?$`;
+
+/** The number that `value` is, with or without quotes. */
+export function numberOf(value: YamlValue): number | undefined {
+  if (value.kind !== 'scalar') return undefined;
+  if (typeof value.value === 'number') return value.value;
+  return new RegExp(QUOTED_NUMBER).test(value.text) ? Number(value.text) : undefined;
 }
 
 export function kindName(value: YamlValue): string {

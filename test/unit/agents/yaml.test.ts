@@ -88,6 +88,9 @@ const SYNTAX = [
     lines: ['files:', '  - *.js'],
     remarks: ['5:5 error alias-refused'],
   },
+  { why: 'a negated hook', lines: ['hooks:', '  pre: ! grep -q a b'], remarks: ['5:8 error dropped-text'] },
+  { why: 'a negated hook in braces', lines: ['hooks: {pre: [! a]}'], remarks: ['4:15 error dropped-text'] },
+  { why: 'a hook cut inside quotes', lines: ['hooks:', '  pre: echo "a #1"'], remarks: ['5:16 error dropped-text'] },
   {
     why: 'a no-break space after a colon',
     lines: ['color:\u00a0red'],
@@ -126,6 +129,21 @@ describe('YAML that is remarked upon', () => {
     const { definition, remarks } = lintFields('color: !!js/function "red"');
     expect(remarks).toEqual(['4:8 warning yaml-tag']);
     expect(definition?.color).toBe('red');
+  });
+
+  test.each(['! Use with care', '&mut is its subject', '!important'])('the description %j is kept', (text) => {
+    const { definition, remarks } = lint(`---\nname: x\ndescription: ${text}\n---\n`);
+    expect(remarks).toEqual(['3:14 warning yaml-tag']);
+    expect(definition?.description).toBe(text);
+  });
+
+  test('hooks that are not what their author sees', () => {
+    const { remarks } = lintFields('hooks:', '  pre:', '    - a\u00a0b', '    - a #1', '  post: a', '    b');
+    expect(remarks).toEqual([
+      '6:8 warning invisible-character',
+      '7:9 warning comment-value',
+      '9:5 warning joined-lines',
+    ]);
   });
 
   test('only the core schema: no dates, no yes and no', () => {

@@ -56,7 +56,9 @@ test('only criteria that are checked need worktrees', () => {
 });
 
 test('a criterion that a comment has cut gets a warning', () => {
-  expect(planWith('criteria: [{text: Fixes #12\n}]').warnings).toEqual([expect.stringContaining('`criteria`')]);
+  expect(planWith('criteria: [{text: Shows the # of rows\n}]').warnings).toEqual([
+    expect.stringContaining('`criteria`'),
+  ]);
 });
 
 test.each(['title: T', 'criteria: [A]', 'assumptions: [A]'])('the project file rejects %s', (text) => {

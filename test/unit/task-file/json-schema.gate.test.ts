@@ -107,7 +107,7 @@ test.each([
   { why: 'a key of the top level in a task', text: withTask('batch: 1'), ...INVALID },
   { why: 'a key of a task at the top level', text: `priority: high\n${TASKS}`, ...INVALID },
   { why: 'a name in place of a list', text: withTask('dependsOn: a'), ...INVALID },
-  { why: 'a quoted number', text: withTask('retries: "1"'), ...INVALID },
+  { why: 'a quoted number', text: withTask('retries: "1"'), ...VALID },
   { why: 'too many retries', text: withTask('retries: 100'), ...INVALID },
   { why: 'stall: off', text: withTask('stall: off'), parser: true, schema: true },
   { why: 'stall: true', text: withTask('stall: true'), ...INVALID },

@@ -95,9 +95,9 @@ describe('one task', () => {
       told: '4:14: `retries` must be an integer from 0 to 99, got `-1`',
     },
     {
-      why: 'retries in quotes',
-      lines: ['run: x', 'retries: "2"'],
-      told: '4:14: `retries` must be an integer from 0 to 99, got the quoted string `"2"`',
+      why: 'empty quotes, which are not 0',
+      lines: ['run: x', 'retries: ""'],
+      told: '4:14: `retries` must be an integer from 0 to 99, got ``',
     },
     {
       why: 'one capability, no list',

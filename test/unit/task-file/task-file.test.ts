@@ -77,9 +77,9 @@ describe('a sound task file', () => {
   test.each([
     { why: 'no turns', line: 'maxTurns: 0', told: '`maxTurns` must be an integer from 1 to 10000, got `0`' },
     {
-      why: 'a number in quotes',
-      line: 'maxTurns: "5"',
-      told: '`maxTurns` must be an integer from 1 to 10000, got the quoted string `"5"`',
+      why: 'a fraction in quotes',
+      line: 'maxTurns: "5.5"',
+      told: '`maxTurns` must be an integer from 1 to 10000, got `5.5`',
     },
     {
       why: 'tokens in words',
@@ -247,7 +247,7 @@ describe('syntax', () => {
     },
     {
       why: 'a tag that wants to run something',
-      text: taskA('run: !!js/function x'),
+      text: taskA('run: !!js/function "x"'),
       told: '3:10: Unresolved tag: tag:yaml.org,2002:js/function; remove the tag, or quote a value that starts with `!`',
     },
     {
@@ -258,7 +258,12 @@ describe('syntax', () => {
     {
       why: 'an alias, which could grow without end',
       text: taskA('run: &x y', 'prompt: *x'),
-      told: '4:13: `*x` is a YAML alias; replace the alias with its value',
+      told: '4:13: `*x` is a YAML alias; replace the alias with its value, and remove the anchor',
+    },
+    {
+      why: 'a list that is too long to parse, before its end is read',
+      text: `envFrom:\n${'- a\n'.repeat(10_001)}[`,
+      told: '10002:1: a list or map has more than 10000 items; move data into a separate file',
     },
     {
       why: 'a key given twice',
