@@ -5,7 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { listCheckouts } from '../git/checkouts.ts';
 import { linkFilterKeys } from '../git/filter-keys.ts';
 import { copyHooks } from '../git/git-hooks.ts';
-import { lockOneOf, machineFolder } from '../git/locks.ts';
+import { lockOneOf } from '../git/locks.ts';
 import {
   type AbortOptions,
   commitOf,
@@ -34,19 +34,11 @@ import { checkOutHead } from './open/checkout-files.ts';
 import { directoryName } from './open/directory-names.ts';
 import { copyIncluded, copyLocalInstructions, LOCAL_INSTRUCTIONS } from './open/include.ts';
 import { recordMiseTrust } from './open/mise-trust.ts';
+import { type CurrentRecord, forgetLostWorktree, lockSlots, readCurrentRecord } from './open/moved.ts';
 import { rebuildIndex, widenCheckout } from './open/sparse-checkout.ts';
 import { refreshUnchanged } from './open/unchanged-files.ts';
 import { checkOutsideCheckouts, usableRoot } from './open/worktree-root.ts';
-import {
-  changeRecord,
-  isRegistered,
-  readRecord,
-  recordedPaths,
-  recordFolder,
-  takeSlot,
-  type WorktreeRecord,
-  writeRecord,
-} from './record.ts';
+import { changeRecord, recordedPaths, recordFolder, takeSlot, type WorktreeRecord, writeRecord } from './record.ts';
 import { forgetGitConfig } from './shared-state/git-wrapper.ts';
 import { takeSpare } from './spares/pool.ts';
 
@@ -66,8 +58,6 @@ export interface OpenTaskOptions extends AbortOptions {
 
 /** An attempt that has lost its lease takes a few seconds to stop. */
 const BUSY_TIMEOUT_MS = 60_000;
-/** About as long as a task holds the lock of the slots. Tasks often start together. */
-const SLOTS_PAUSE_MS = 30;
 
 /** Internal id and record of the first merge checkout. No id of a task ends with `+`. */
 export const MERGE_FOLDER = 'merge+';
@@ -109,9 +99,10 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
   const release = await lockOneOf([record], { signal: target.signal, timeoutMs: target.timeoutMs ?? BUSY_TIMEOUT_MS });
   try {
     await target.onLocked?.();
-    const known = await readRecord(record);
-    const isOwn = known !== undefined && (await isRegistered(record, known));
-    const { path, state } = await locate(place, target, known && { path: known.path, isOwn });
+    const known = await readCurrentRecord(place.repository, record);
+    const isOwn = known?.isOwn === true;
+    const { path, state } = await locate(place, target, known);
+    if (known?.isOwn === false) await forgetLostWorktree(place.repository, known.path);
     await grantWorktreeAccess({ path });
     if (state === 'cut-off') await reconnect(place, target, path);
     const isReadyThere = state !== 'missing' && known?.isReady !== false;
@@ -169,7 +160,7 @@ interface Location {
  * Finds the directory of a worktree, or the place for a new one. That of a task stays where an earlier release or another
  * root has put it. A checkout without a branch has no work, and is replaced.
  */
-async function locate(place: RunPlace, { branch, name }: Target, stored: StoredPath | undefined): Promise<Location> {
+async function locate(place: RunPlace, { branch, name }: Target, stored: CurrentRecord | undefined): Promise<Location> {
   const { repository, root, run } = place;
   const inspect = async (path: string): Promise<Location> => {
     await finishMove(path);
@@ -191,14 +182,8 @@ async function locate(place: RunPlace, { branch, name }: Target, stored: StoredP
   if (!(await isOfAnother(location))) return location;
   throw new SwarmError(
     'BAD_INPUT',
-    `${usual} already exists and is not a worktree of ${repository} for this task; move or remove it`,
+    `${usual} already exists and is not a worktree of ${repository} for this task; it may have uncommitted work, so rename it`,
   );
-}
-
-/** The path in a worktree's record. `isOwn`: see `isRegistered`. */
-interface StoredPath {
-  readonly path: string;
-  readonly isOwn: boolean;
 }
 
 /** `isKnown`: this machine has a record of it. */
@@ -240,11 +225,6 @@ async function register(
   } finally {
     unlock();
   }
-}
-
-/** Concurrent calls of `addWorktree` would fail on git's config lock, and slots are machine-wide. */
-function lockSlots(signal: AbortSignal | undefined): Promise<() => void> {
-  return lockOneOf([machineFolder('slots')], { signal, hasHeartbeat: true, maxPauseMs: SLOTS_PAUSE_MS });
 }
 
 /** The commit at which a new branch or a detached HEAD starts; undefined if the branch exists. */

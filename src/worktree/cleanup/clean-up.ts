@@ -12,7 +12,8 @@ import { savePatch } from '../diff/task-work.ts';
 import { discardIsolation } from '../isolation/directory.ts';
 import { grantWorktreeAccess } from '../open/access.ts';
 import { isMergeCheckout } from '../open/merge-checkout.ts';
-import { isRegistered, readRecord, recordFile, recordsOf } from '../record.ts';
+import { readCurrentRecord } from '../open/moved.ts';
+import { readRecord, recordFile, recordsOf } from '../record.ts';
 import { hasLanded, USER_BRANCHES } from '../result/landed.ts';
 import { removeSetupStores } from '../setup/store-directory.ts';
 import { recycleCheckout, type SpareOptions } from '../spares/create.ts';
@@ -419,12 +420,8 @@ async function locate(repository: string, run: string, name: string): Promise<Lo
   const record = join(recordsOf(repository), refName(run), name);
   const task = isMergeCheckout(name) ? null : idOf(name);
   const branch = task === null ? resultBranch(run) : taskBranch(run, task);
-  const known = await readRecord(record);
-  const isOwn = known !== undefined && (await isRegistered(record, known));
-  const isThere = isOwn
-    ? existsSync(known.path)
-    : known && stateOf(known.path, gitFolder(repository), false) === 'linked';
-  const path = isThere && known !== undefined ? known.path : null;
+  const known = await readCurrentRecord(repository, record);
+  const path = known?.isOwn && existsSync(known.path) ? known.path : null;
   const usedBy = (path === null ? undefined : holderOf(record)) ?? null;
   return { run, task, branch, path, usedBy, usedAt: known?.openedAt ?? null, record };
 }
@@ -439,10 +436,10 @@ async function removeFolder(
   ignored?: readonly string[],
   recycle?: (trash: string) => Promise<void>,
 ): Promise<Removal> {
-  const known = await readRecord(record);
+  const known = await readCurrentRecord(repository, record);
   if (known === undefined) return {};
   await endDaemons({ record });
-  const isOwn = await isRegistered(record, known);
+  const { isOwn } = known;
   const state = stateOf(known.path, gitFolder(repository), isOwn);
   if (state === 'foreign' && isOwn)
     return { reason: 'it is no longer a worktree of this repository; delete it manually' };

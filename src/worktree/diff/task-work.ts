@@ -18,7 +18,8 @@ import { gitFolderOf } from '../../shell/git.ts';
 import { otherMachine } from '../../shell/machine-name.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import { newFiles } from '../commit/stage.ts';
-import { isRegistered, readRecord, recordFolder } from '../record.ts';
+import { readCurrentRecord } from '../open/moved.ts';
+import { readRecord, recordFolder } from '../record.ts';
 import { fetchCommits, fetchResult } from '../result/result-branch.ts';
 import { findStart } from '../task-start.ts';
 
@@ -86,9 +87,8 @@ async function startOf(place: RunPlace, { id, worktree }: LookedAtTask, commit: 
 /** The worktree of a task, without locking it; undefined if this machine has none. `id` is the bare id. */
 export async function worktreeOf(place: RunPlace, id: string): Promise<Pick<Worktree, 'path' | 'record'> | undefined> {
   const record = recordFolder(place, refName(bareId(id)));
-  const stored = await readRecord(record);
-  if (stored === undefined || !existsSync(stored.path) || !(await isRegistered(record, stored))) return undefined;
-  return { path: stored.path, record };
+  const stored = await readCurrentRecord(place.repository, record);
+  return stored?.isOwn && existsSync(stored.path) ? { path: stored.path, record } : undefined;
 }
 
 /** No program runs that the repository's own settings name. */
