@@ -164,7 +164,11 @@ export class RunHandle implements Run {
 
   async resume(options: Options<'resume'> = {}): Promise<void> {
     checkOptions('resume', options);
-    const planned = await planResume({ run: this.#key }, {}, this.#hosting.context);
+    const planned = await planResume(
+      { run: this.#key },
+      present({ executor: options.executor }),
+      this.#hosting.context,
+    );
     if (options.signal !== undefined) this.#hosting.interruptOn(options.signal);
     const budget = { ...limitsFrom(options.budget), ...present({ hardBudget: options.hardBudget }) };
     await this.#hosting.start(planned, { budget });

@@ -54,7 +54,7 @@ const SCHEMAS = {
     leaseMs: z.int().min(limits.MIN_LEASE_MS).max(limits.MAX_LEASE_MS),
     notify,
   }),
-  resume: z.strictObject({ budget, hardBudget: z.boolean(), signal }),
+  resume: z.strictObject({ budget, executor: executorName, hardBudget: z.boolean(), signal }),
   grant: z.strictObject({ scope: z.enum(GRANT_SCOPES) }),
   revert: z.strictObject({ signal }),
   follow: z.strictObject({ budget, followBots: z.array(text), hardBudget: z.boolean(), notify, signal }),

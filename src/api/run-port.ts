@@ -228,11 +228,12 @@ export interface Run {
 
   /**
    * Starts a stopped run again, with the edits to its task file, and retries its failed and parked tasks. `signal` replaces
-   * that of the handle, and an absent `hardBudget` or limit of `budget` keeps its value.
+   * that of the handle, and an absent `hardBudget` or limit of `budget` keeps its value. `executor` replaces that of all workers.
    *
-   * @throws SwarmError ALREADY_RUNNING; WRONG_STATE if the run has ended.
+   * @throws SwarmError ALREADY_RUNNING; WRONG_STATE if the run has ended; BAD_INPUT if the executor cannot be used.
    */
   resume(options?: {
+    readonly executor?: ExecutorName;
     readonly budget?: RunBudget;
     readonly hardBudget?: boolean;
     readonly signal?: AbortSignal;

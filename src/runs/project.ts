@@ -6,7 +6,7 @@ import type { SwarmFolder } from '../shell/state-layout.ts';
 import { expectRunning } from '../swarm/client/client.ts';
 import { chooseScope, findRun, type Scope } from '../swarm/client/run-scope.ts';
 import { type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
-import { findSwarmOrJoined, isUp, realPathOf, runFolders } from '../swarm/data-dir/discovery.ts';
+import { findSwarmOrJoined, isUp, runFolders } from '../swarm/data-dir/discovery.ts';
 import { isResumable } from '../swarm/data-dir/run-folder.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
@@ -77,9 +77,10 @@ export class Project {
 
   /** The newest run that was started from the task file at `path`, and has not ended. Resuming it reads the file again. */
   async unfinishedRunOf(path: string): Promise<RunJson | undefined> {
-    const taskFile = realPathOf(resolve(this.context.cwd, path));
+    const { cwd, project } = this.context;
     const records = (await this.runs()).map(({ record }) => record);
-    return records.find(({ file, state }) => !hasEnded(state) && file !== null && realPathOf(file) === taskFile);
+    const { isRunOfFile } = await import('./host/settings.ts');
+    return records.find((run) => !hasEnded(run.state) && isRunOfFile(project, run, resolve(cwd, path)));
   }
 
   /** `name`: an id, a key or the start of an id. @throws SwarmError UNKNOWN_RUN with the candidates. */

@@ -40,7 +40,7 @@ export type KeyOptions = Fields<OptionKey>;
 /** How the merge queue adds work to a result. These keys apply to the whole result, so a task cannot set them. */
 export type MergeOptions = Fields<(typeof MERGE_KEYS)[number]>;
 
-export type StartFields = Fields<(typeof START_KEYS)[number]>;
+export type StartFields = Fields<(typeof FIXED_KEYS)[number]>;
 
 /** `title` has the row of a task. That of the top level has the same type, but no flag or surface. */
 export const KEYS: Readonly<Record<KeyName, Key>> = {
@@ -73,6 +73,8 @@ export const SHARED_KEYS = namesOf(SHARED);
 export const EXECUTION_KEYS = namesOf(EXECUTION);
 /** Keys that a run reads only when it first starts. */
 export const START_KEYS = ['agents', 'budgetTokens', 'budgetUsd', 'pr', 'follow', 'followBots', 'remote'] as const;
+/** Keys whose edits a resumed run reports, but does not apply. */
+export const FIXED_KEYS = [...START_KEYS, 'executor', 'into'] as const;
 export const MERGE_KEYS = ['history', 'batch'] as const;
 export const CHECK_KEYS = FILE_KEYS.filter((name): name is CheckKey => KEYS[name].worktree === 'check');
 export const STEP_KEYS = SHARED_KEYS.filter((name): name is StepKey => KEYS[name].worktree === 'setting');

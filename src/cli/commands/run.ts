@@ -69,6 +69,7 @@ const WITH_RESUME: readonly string[] = [
   'budgetTokens',
   'budgetUsd',
   'compactEtcd',
+  'executor',
   'follow',
   'hardBudget',
   'outageLimitMs',

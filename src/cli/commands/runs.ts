@@ -11,7 +11,15 @@ import { interruptionLines } from '../../views/interruption.ts';
 import { compactOption } from '../compact-etcd.ts';
 import { Interrupts, warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';
-import { budgetOptions, collectChoice, parseInteger, type ReachOptions, withExamples, withReach } from '../options.ts';
+import {
+  budgetOptions,
+  collectChoice,
+  parseExecutor,
+  parseInteger,
+  type ReachOptions,
+  withExamples,
+  withReach,
+} from '../options.ts';
 import { ownCommand } from '../own-package.ts';
 import { printLine, printResult, tableOptions } from '../reach.ts';
 import { readProject, runContext } from '../run-context.ts';
@@ -87,6 +95,11 @@ function resumeCommand(): Command {
   const command = withRunFlags(new Command('resume'))
     .description('resume a stopped run, and retry its failed and parked tasks')
     .argument('[run]', `${RUN} (default: the latest stopped run)`)
+    .option(
+      '--executor <kind>',
+      'replace the executor of all workers; "exec: COMMAND" is a custom agent',
+      parseExecutor,
+    )
     .option('--pr', 'push the result and open or update a pull request with gh')
     .option('--no-pr', 'open no pull request, even if a file asks for one')
     .addOption(prePushOption())

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
-import { type Fields, pickFields, START_KEYS, type StartFields } from '../../task-file/fields.ts';
+import { FIXED_KEYS, type Fields, pickFields, type StartFields } from '../../task-file/fields.ts';
 import { isNotifyTarget, notifyVariableOf } from '../../task-file/notify-target.ts';
 import type { RunContext } from '../context.ts';
 
@@ -49,10 +49,17 @@ const REMEDIES: Readonly<Record<keyof StartFields, string>> = {
   follow: 'resume with --follow or --no-follow',
   followBots: 'pass --follow-bot to "raft-manager runs follow"',
   remote: 'start a new run',
+  executor: 'resume with --executor',
+  into: 'a run keeps its target',
 };
 
-/** A model may edit a task file and resume its run, so an edit cannot raise the budget or change the delivery. */
-export function ignoredEdits(atStart: StartFields, file: TaskFile): readonly string[] {
-  const edited = START_KEYS.filter((key) => !isDeepStrictEqual(atStart[key], file[key]));
+/**
+ * A model may edit a task file and resume its run, so an edit cannot raise the budget, or change the executor or the
+ * delivery. `inUse`: values that the run has anyway.
+ */
+export function ignoredEdits(atStart: StartFields, file: TaskFile, inUse: StartFields = {}): readonly string[] {
+  const edited = FIXED_KEYS.filter(
+    (key) => !isDeepStrictEqual(atStart[key], file[key]) && !(key in inUse && inUse[key] === file[key]),
+  );
   return edited.map((key) => `ignoring the change of \`${key}\` in the task file; ${REMEDIES[key]}`);
 }

@@ -1,6 +1,6 @@
 /** Prepares a stopped run for another start. Nothing is changed, and no process is started. */
 
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Workforce } from '../../executors/registry.ts';
@@ -8,7 +8,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { otherMachine } from '../../shell/machine-name.ts';
 import { runListText } from '../../swarm/client/run-scope.ts';
-import { isJoined, outlineOf, realPathOf } from '../../swarm/data-dir/discovery.ts';
+import { isJoined, outlineOf } from '../../swarm/data-dir/discovery.ts';
 import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import { readRunOrder, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
@@ -28,8 +28,8 @@ import { checkDirectories } from '../submit/task-directories.ts';
 import { ignoredEdits } from './file-options.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 import { lostCheckWarnings, withGoal, withTester } from './resumed-goal.ts';
-import { type RunSettings, settingsOf } from './settings.ts';
-import { checkWorkersHere, isShared, rejectSharedWorkspace, workersHere } from './sharing.ts';
+import { isRunOfFile, type RunSettings, settingsOf, taskFileOf } from './settings.ts';
+import { checkWorkersHere, isShared, memberSwarmFor, rejectSharedWorkspace, workersHere } from './sharing.ts';
 import { findPullRequestTarget } from './worktree-plan.ts';
 
 /** A run by name, or the latest stopped run of a task file. Default: the latest stopped run. */
@@ -41,7 +41,16 @@ export interface ResumeChoice {
 /** The options of a run that can change when it is resumed. */
 export type ResumeOptions = Pick<
   PlanOptions,
-  'compactEtcd' | 'follow' | 'outageLimitMs' | 'pr' | 'prePush' | 'review' | 'sandbox' | 'sandboxHosts' | 'tester'
+  | 'compactEtcd'
+  | 'executor'
+  | 'follow'
+  | 'outageLimitMs'
+  | 'pr'
+  | 'prePush'
+  | 'review'
+  | 'sandbox'
+  | 'sandboxHosts'
+  | 'tester'
 >;
 
 /**
@@ -58,13 +67,16 @@ export async function planResume(
   const { environment, project } = context;
   const { log, run } = await findStopped(new Catalog(context), which, context);
   await checkHostable({ log, run }, context);
-  const stored = withOutageLimit(withPrePush(settingsOf(project, run), options), options);
+  const found = withExecutor(settingsOf(project, run), options, context);
+  checkWorkspace(run, found);
+  const stored = withOutageLimit(withPrePush(found, options), options);
   const delivered = options.pr ? await withPullRequest(stored, run) : withoutPullRequest(stored, options);
   const settings = withFollow(delivered, options);
   await checkTargetCurrent(run, settings.worktrees && { ...settings.worktrees, into: run.into ?? undefined });
   const { roster } = settings;
   const retentionMs = chooseRetention(options, { ...roster, isNew: false }, environment);
   const workforce = await workforceFor(run, settings, context);
+  const file = taskFileOf(project, run);
   const planned: PlannedRun = {
     key: run.key,
     name: run.id,
@@ -74,7 +86,7 @@ export async function planResume(
     tasks: readRunOrder(runFolderOf(project, run.key))?.tasks ?? [],
     changed: [],
     ...present({ goal: run.plannedGoal }),
-    ...present({ base: run.base ?? undefined, file: run.file ?? undefined, into: run.into ?? undefined, retentionMs }),
+    ...present({ base: run.base ?? undefined, file, into: run.into ?? undefined, retentionMs }),
   };
   if (planned.tasks.length === 0 && Object.values(run.counts).every((count) => count === 0)) {
     throw new SwarmError(
@@ -83,6 +95,7 @@ export async function planResume(
     );
   }
   const resumed = await withOptions(withTester(planned, options), { options, workforce }, context);
+  if (workforce !== undefined && options.executor !== undefined) checkAccepted(resumed.tasks, workforce);
   const here = { ...resumed.settings, roster: workersHere(project, resumed.settings) };
   if (workforce !== undefined) await checkReviews(resumed.tasks, here, environment);
   checkStrictKept(planned.tasks, resumed.tasks);
@@ -156,6 +169,35 @@ async function checkHostable({ log, run }: RunEntry, { project }: RunContext): P
   for (const { id } of open) if ((await log.spec(id))?.worktree === undefined) rejectSharedWorkspace(id);
 }
 
+/** Another checkout cannot stand in for one that tasks change directly. @throws SwarmError BAD_INPUT if it is gone. */
+function checkWorkspace({ id }: RunJson, { roster: { workspace } }: RunSettings): void {
+  if (existsSync(workspace)) return;
+  const remedy = `restore it and resume again, or cancel the run: raft-manager runs cancel ${id}`;
+  throw new SwarmError('BAD_INPUT', `run ${id} works in ${workspace}, which no longer exists; ${remedy}`);
+}
+
+/** Gives all workers the executor of the options. @throws SwarmError BAD_INPUT if the run has no workers of its own. */
+function withExecutor(settings: RunSettings, { executor }: ResumeOptions, context: RunContext): RunSettings {
+  if (executor === undefined) return settings;
+  if (context.embedWorkers !== undefined) {
+    throw new SwarmError('BAD_INPUT', 'cannot change the executor: a function executes the tasks');
+  }
+  if (memberSwarmFor(context.project, settings) !== undefined) {
+    throw new SwarmError(
+      'BAD_INPUT',
+      'cannot change the executor: this machine works with the agents that have joined',
+    );
+  }
+  const nodes = settings.roster.nodes.map(({ executor: _replaced, ...node }) => node);
+  return { ...settings, roster: { ...settings.roster, executor, nodes } };
+}
+
+/** For the saved tasks, which the task file may no longer have. @throws SwarmError BAD_INPUT */
+function checkAccepted(tasks: readonly TaskSpec[], workforce: Workforce): void {
+  const [reason] = tasks.flatMap((task) => workforce.refuse(task) ?? []);
+  if (reason !== undefined) throw new SwarmError('BAD_INPUT', `cannot change the executor: ${reason}`);
+}
+
 export function stillRunning({ id, sharing }: Pick<RunJson, 'id' | 'sharing'>): SwarmError {
   const host = otherMachine(sharing?.host);
   const hint = host === undefined ? '' : `. If ${host} is lost, try again in half a minute`;
@@ -175,9 +217,8 @@ async function findStopped(catalog: Catalog, which: ResumeChoice, context: RunCo
 
 async function findLatest(catalog: Catalog, file: string | undefined, { cwd, project }: RunContext): Promise<RunEntry> {
   const unfinished = (await catalog.runs()).filter(({ run }) => !hasEnded(run.state));
-  const path = (name: string): string => realPathOf(resolve(cwd, name));
   const isWanted = ({ run }: RunEntry): boolean =>
-    file === undefined || (run.file === null ? file === '-' : path(run.file) === path(file));
+    file === undefined || (run.file === null ? file === '-' : isRunOfFile(project, run, resolve(cwd, file)));
   const wanted = unfinished.filter(isWanted);
   const entry = wanted.find(({ run }) => run.state !== 'running') ?? wanted[0];
   if (entry !== undefined) return entry;
@@ -200,7 +241,8 @@ async function withEdits(
     return run;
   }
   const read = await readTaskFile(file, settings.besides);
-  for (const warning of [...read.warnings, ...ignoredEdits(settings.startKeys ?? {}, read)]) warn(warning);
+  const inUse = present({ executor: settings.roster.executor, into: run.into });
+  for (const warning of [...read.warnings, ...ignoredEdits(settings.startKeys ?? {}, read, inUse)]) warn(warning);
   const { directory, remote, repository } = settings.worktrees ?? {};
   const merging = mergingAfter(read, settings, warn);
   const taskFile =

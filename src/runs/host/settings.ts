@@ -1,26 +1,27 @@
 /** The settings of a run, which the log stores as JSON so that any process of the project can resume it. */
 
 import { existsSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import * as z from 'zod/mini';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { DEFAULT_OUTAGE_LIMIT_MS } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
-import { isWithin } from '../../shell/files.ts';
 import { type ProjectPlace, workingTreesAround } from '../../shell/state-layout.ts';
+import { realPathOf } from '../../swarm/data-dir/discovery.ts';
 import { fromStored, parseRoster, type Roster, toStored } from '../../swarm/data-dir/roster.ts';
 import { type RunWorktrees, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import { KEYS, type MergeOptions, START_KEYS, type StartFields, type TaskDefaults } from '../../task-file/fields.ts';
+import { FIXED_KEYS, KEYS, type MergeOptions, type StartFields, type TaskDefaults } from '../../task-file/fields.ts';
 import type { Keys } from '../../task-file/key.ts';
 import { FILE_ONLY, REVIEWER, SHARED } from '../../task-file/keys.ts';
 import { PROJECT_KEYS, type ProjectKeys } from '../../task-file/project-keys.ts';
 import type { Form } from '../../task-file/value-types.ts';
 import type { AgentChoice } from '../../tasks/goal/goal.ts';
-import type { RunJson } from '../../tasks/run/run.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import { possibleRoots } from '../../worktree/open/directory-names.ts';
 import { defaultRoot } from '../../worktree/open/worktree-root.ts';
+import { existingPath, findCheckout, followMove, isCopy, type Move, movedPath } from './relocation.ts';
 
 /** Without the bounds of the reader, so that the values of every release stay valid. */
 function storedValue(form: Form): z.ZodMiniType {
@@ -46,7 +47,7 @@ function storedFields<Stored>(keys: Keys): z.ZodMiniType<Stored> {
 
 const defaults = storedFields<TaskDefaults>(SHARED);
 const merging = storedFields<MergeOptions>({ history: FILE_ONLY.history, batch: FILE_ONLY.batch });
-const startKeys = storedFields<StartFields>(Object.fromEntries(START_KEYS.map((key) => [key, FILE_ONLY[key]])));
+const startKeys = storedFields<StartFields>(Object.fromEntries(FIXED_KEYS.map((key) => [key, FILE_ONLY[key]])));
 const projectKeys = storedFields<ProjectKeys>(Object.fromEntries(PROJECT_KEYS.map((key) => [key, KEYS[key]])));
 
 const schema = z.object({
@@ -87,6 +88,8 @@ const schema = z.object({
       directory: z.exactOptional(z.string()),
       /** The branch that was checked out when the run started. */
       branch: z.exactOptional(z.string()),
+      /** As in `RunWorktrees`. */
+      existingTarget: z.exactOptional(z.string()),
       /** The git remote through which machines share the branches. */
       remote: z.exactOptional(z.string()),
       /** Present if the result is delivered as a pull request. */
@@ -122,34 +125,76 @@ export function encodeSettings(project: Project, key: string, settings: RunSetti
 }
 
 /**
- * A repository that has moved or was copied together with its state directory is found at its new location, so that a run
- * in a copy never changes the original. A run with a remote works in the clone of whichever machine reads it.
+ * With the paths of today: see `findCheckout`. A run in a copy of the repository never changes the original, and a run with
+ * a remote works in the clone of whichever machine reads it.
  *
  * @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote them.
  */
-export function settingsOf(project: Project, { id, key, settings }: RunJson): RunSettings {
-  const what = `the settings of run ${id}`;
-  const parsed = schema.safeParse(parseJson(settings, what));
-  if (!parsed.success) throw new SwarmError('DATA_DAMAGED', `${what} are invalid; delete the run`);
-  const { storedIn, worktrees: stored, ...rest } = parsed.data;
-  const roster = fromStored(runFolderOf(project, key), parseRoster(rest.roster, what));
-  if (stored === undefined) return { ...rest, roster };
-  const [before, now] = [dirname(dirname(storedIn)), dirname(dirname(project.runs))];
-  const moved = isWithin(before, stored.repository) ? join(now, relative(before, stored.repository)) : undefined;
-  const isShared = stored.remote !== undefined;
-  const likely = [storedIn === project.runs ? stored.repository : undefined, before === now ? undefined : moved];
-  const repository = (isShared ? cloneHere(project, likely) : undefined) ?? moved ?? stored.repository;
-  if (repository === stored.repository) return { ...rest, roster, worktrees: stored };
-  const root =
-    isShared || possibleRoots(stored.repository).includes(stored.root) ? defaultRoot(repository) : stored.root;
-  const workspace = isShared ? join(repository, stored.directory ?? '') : roster.workspace;
+export function settingsOf(project: Project, run: RunJson): RunSettings {
+  const { storedIn, worktrees: stored, ...rest } = readSettings(run);
+  const home = homeMove(project, storedIn);
+  const workers = fromStored(runFolderOf(project, run.key), parseRoster(rest.roster, `the settings of run ${run.id}`));
+  const repository = stored && repositoryFor(project, run, { ...stored, storedIn });
+  const checkout = stored && repository !== undefined ? { from: stored.repository, to: repository } : home;
+  const nodes = workers.nodes.map((node) => ({ ...node, agentFile: existingPath(node.agentFile, [home, checkout]) }));
+  const roster = { ...workers, nodes, workspace: movedPath(home, workers.workspace) };
+  if (stored === undefined || repository === undefined || repository === stored.repository)
+    return { ...rest, roster, ...present({ worktrees: stored }) };
+  // A directory that the user has chosen would be that of another machine, or have the worktrees of the original.
+  const isChosen =
+    stored.remote === undefined && !isCopy(home) && !possibleRoots(stored.repository).includes(stored.root);
+  const root = isChosen ? movedPath(home, stored.root) : defaultRoot(repository);
+  const directory = join(repository, stored.directory ?? '');
+  const workspace = existsSync(directory) ? directory : repository;
   return { ...rest, roster: { ...roster, workspace, worktrees: root }, worktrees: { ...stored, repository, root } };
 }
 
-/** The first of `likely` that is a checkout, or else the one in which the command runs. */
-function cloneHere({ project: cwd }: Project, likely: readonly (string | undefined)[]): string | undefined {
-  const found = likely.find((path) => path !== undefined && existsSync(join(path, '.git')));
-  return found ?? (cwd === undefined ? undefined : workingTreesAround(cwd)[0]?.top);
+/**
+ * Where the task file of a run is today. A file of the same name in another checkout is not used, because it may be another
+ * plan.
+ *
+ * @throws SwarmError as `settingsOf`.
+ */
+export function taskFileOf(project: Project, run: RunJson): string | undefined {
+  if (run.file === null) return undefined;
+  const home = homeMove(project, readSettings(run).storedIn);
+  const inProject = followMove(home, run.file);
+  return inProject !== undefined && existsSync(inProject) ? inProject : existingPath(run.file, [home]);
+}
+
+/** Whether the run was started from the task file that is now at the absolute `path`. @throws SwarmError as `settingsOf` */
+export function isRunOfFile(project: Project, run: RunJson, path: string): boolean {
+  const file = taskFileOf(project, run);
+  return file !== undefined && realPathOf(file) === realPathOf(path);
+}
+
+function readSettings({ id, settings }: RunJson): z.output<typeof schema> {
+  const what = `the settings of run ${id}`;
+  const parsed = schema.safeParse(parseJson(settings, what));
+  if (!parsed.success) throw new SwarmError('DATA_DAMAGED', `${what} are invalid; delete the run`);
+  return parsed.data;
+}
+
+function homeMove({ runs }: Project, storedIn: string): Move {
+  return { from: dirname(dirname(storedIn)), to: dirname(dirname(runs)) };
+}
+
+function repositoryFor(
+  { project: cwd, runs }: Project,
+  { base, queue, state }: RunJson,
+  { remote, repository: stored, storedIn }: NonNullable<RunSettings['worktrees']> & { readonly storedIn: string },
+): string {
+  const home = homeMove({ runs }, storedIn);
+  const moved = home.from === home.to ? undefined : followMove(home, stored);
+  if (remote !== undefined && storedIn !== runs) {
+    // The paths are those of another machine.
+    if (moved !== undefined && existsSync(join(moved, '.git'))) return moved;
+    const clone = cwd === undefined ? undefined : workingTreesAround(cwd)[0]?.top;
+    if (clone !== undefined) return clone;
+  }
+  // The head of an ended run may have been deleted with its branches.
+  const commit = (hasEnded(state) || remote !== undefined ? undefined : queue?.head) ?? base ?? undefined;
+  return findCheckout({ commit, cwd, home, stored }) ?? moved ?? stored;
 }
 
 export function outageLimitOf({ outageLimitMs }: RunSettings): Millis {
@@ -160,7 +205,8 @@ export function outageLimitOf({ outageLimitMs }: RunSettings): Millis {
 export function worktreesOf(project: Project, run: RunJson): RunWorktrees | undefined {
   const { worktrees } = settingsOf(project, run);
   if (worktrees === undefined) return undefined;
-  const { branch, prePush, pullRequest, repository, root, withBase } = worktrees;
-  const delivery = present({ branch, into: run.into ?? undefined, prePush, pullRequest, withBase });
+  // Earlier releases stored only the branch that was checked out.
+  const { branch, existingTarget = branch, prePush, pullRequest, repository, root, withBase } = worktrees;
+  const delivery = present({ branch, existingTarget, into: run.into ?? undefined, prePush, pullRequest, withBase });
   return { repository, root, run: run.id, ...delivery };
 }

@@ -1,7 +1,7 @@
 /** Assigns branches to tasks that run in worktrees, before they are submitted. */
 
 import { basename, extname } from 'node:path';
-import { checkBranchName, currentBranch } from '../../git/branches.ts';
+import { checkBranchName, currentBranch, tipOf } from '../../git/branches.ts';
 import { hasPrePushHook } from '../../git/git-hooks.ts';
 import { commitOf, resultBranch } from '../../git/place.ts';
 import { checkRemote } from '../../git/remote-refs.ts';
@@ -101,6 +101,7 @@ export async function planWorktrees(
   const branch = await currentBranch({ repository });
   const review = await reviewBase({ base, branch, into, pullRequest, repository, withBase: options.withBase });
   if (review.warning !== undefined) warn(review.warning);
+  const existingTarget = into !== undefined && (await tipOf({ repository }, into)) !== undefined ? into : undefined;
   const directory = repository === realPathOf(cwd) ? undefined : directoryOf(cwd);
   const taskFile = inWorktrees(file, { run, base, ...present({ directory, remote }), ...effective });
   for (const warning of await checkTasksIn(repository, taskFile.tasks, environment)) warn(warning);
@@ -111,7 +112,7 @@ export async function planWorktrees(
       repository,
       root,
       continues: [],
-      ...present({ branch, directory, prePush, pullRequest, remote, withBase: review.approval }),
+      ...present({ branch, directory, existingTarget, prePush, pullRequest, remote, withBase: review.approval }),
     },
     ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
   };

@@ -32,6 +32,8 @@ export interface RunWorktrees {
   readonly prePush?: boolean;
   /** The branch that was checked out when the run started. */
   readonly branch?: string;
+  /** A branch that existed when the run started. If it is the target and has been deleted, it is not created again. */
+  readonly existingTarget?: string | undefined;
   /** Whether, or which, commits land that the run builds on and its target lacks. Default: none. */
   readonly withBase?: boolean | BaseApproval;
 }

@@ -25,3 +25,12 @@ test('an edit of the budget is reported with the flag that changes it', () => {
     'ignoring the change of `budgetUsd` in the task file; resume with --budget-usd',
   ]);
 });
+
+test('an edit of `executor` is reported, unless the run uses that executor', () => {
+  const warningsWith = (executor: 'claude-code' | 'codex') =>
+    ignoredEdits({}, fileWith('executor: codex'), { executor });
+  expect(warningsWith('claude-code')).toEqual([
+    'ignoring the change of `executor` in the task file; resume with --executor',
+  ]);
+  expect(warningsWith('codex')).toEqual([]);
+});
