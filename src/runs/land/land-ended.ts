@@ -122,18 +122,18 @@ async function landOnce(context: RunContext, store: RunStore, options: LandOptio
   if (earlier !== undefined) return { landing: earlier };
   const { prePush, withBase } = options;
   const into = isDeleted && !options.pr ? (run.result?.into ?? undefined) : undefined;
-  const worktrees = await targetOf({ ...stored, ...present({ into, prePush, withBase }) }, options);
+  // A user who names a deleted branch wants it back.
+  const existingTarget = options.into === undefined ? stored.existingTarget : undefined;
+  const worktrees = await targetOf({ ...stored, existingTarget, ...present({ into, prePush, withBase }) }, options);
   await checkTargetCurrent(run, { ...worktrees, remote: settingsOf(context.project, run).worktrees?.remote });
   // All tasks of a result are strict, or none is.
   const merged = await lastMerged(store);
   await checkStrict(merged === undefined ? [] : [merged], { ...context, repository: stored.repository });
-  const isNew = worktrees.into !== undefined && (await tipOf(worktrees, worktrees.into)) === undefined;
   const lander = new Lander({ context, hasEnded: true, onEvent, run, signal, store, worktrees });
   const landing = await lander.cleanUp(await lander.land('all'), 'all');
   const { mismatch } = lander;
   if (mismatch !== undefined) return { landing, agent: await planLandingRun(mismatch, { context, run, store }) };
-  const created = isNew && landing.into !== null ? [`created branch ${landing.into}`] : [];
-  return { landing: { ...landing, lines: [...created, ...landing.lines] } };
+  return { landing };
 }
 
 /** The refs of a result are deleted once it has landed, whether through this program or by hand, or was discarded. */

@@ -236,6 +236,7 @@ export class Lander {
         ? this.#known?.blocker
         : await this.#attempt(signal, (held) => landInto(held, into, veto));
       if (this.#outcome === undefined) {
+        if (previousTip === undefined) this.#notices.add(`created branch ${into}`);
         const record = { into, ...present({ setup: await this.#neededSetup(into, previousTip).catch(ifSwarmError) }) };
         return { result, ...record, lines: [`${merged} into ${into}`, ...setupLines(record)], record };
       }

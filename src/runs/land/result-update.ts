@@ -1,9 +1,10 @@
 /** Brings the result of a run up to date with its target, and moves the target. The caller holds the merge queue. */
 
-import { advanceBranch, mergeCommand, tipOf } from '../../git/branches.ts';
+import { advanceBranch, currentBranch, mergeCommand, tipOf } from '../../git/branches.ts';
 import { operationOn } from '../../git/operation.ts';
 import { isAncestor, isMergedInto, resultBranch } from '../../git/place.ts';
 import { invariant } from '../../protocol/errors.ts';
+import { shellWord } from '../../shell/processes.ts';
 import { divideResult, lackedText } from '../../worktree/result/base-commits.ts';
 import type { HeldResult } from './held-result.ts';
 import { hasDiscarded, localBranch, type NamedCommit } from './landing-base.ts';
@@ -142,6 +143,7 @@ function keptMoving(result: HeldResult): Refusal {
 
 async function runRound(result: HeldResult, into: string, onReady: OnReady): ReturnType<OnReady> {
   const target = await localBranch(result.place, into);
+  if (target === undefined && into === result.worktrees.existingTarget) return targetDeleted(result, into);
   const isStale = async (): Promise<boolean> => (await tipOf(result.place, into)) !== target?.commit;
   const onto = target ?? (await startOfNewBranch(result));
   const update = await updateOnce(result, { onto, isStale });
@@ -155,6 +157,18 @@ async function whileBusy({ place, retryCommand }: HeldResult, into: string): Pro
   const reason = await operationOn(place, into);
   if (reason === undefined) return undefined;
   return { kind: 'obstacle', reason, advice: `finish or abort it, then run: ${retryCommand}` };
+}
+
+/** The user has merged, renamed or abandoned the branch, and would not look for the work on it. */
+async function targetDeleted({ place }: HeldResult, into: string): Promise<Refusal> {
+  const landOn = (branch: string): string => `raft-manager land ${place.run} --into ${shellWord(branch)}`;
+  const current = await currentBranch(place);
+  const isUsable = current !== undefined && current !== into && !current.startsWith('raft/');
+  const advice = [
+    ...(isUsable ? [`to land on ${current}: ${landOn(current)}`] : []),
+    `to create ${into} again: ${landOn(into)}`,
+  ];
+  return { kind: 'obstacle', reason: 'it has been deleted since the run started', advice: advice.join('\n') };
 }
 
 /** A new branch starts where the run did, unless the user has rewritten that history since. */

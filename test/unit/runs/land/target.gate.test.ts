@@ -1,9 +1,10 @@
-import { chmodSync } from 'node:fs';
+import { execSync } from 'node:child_process';
+import { chmodSync, cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { addRemote, commitOn } from '../../../support/worktree/queue.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
-import { mergedRun, RESULT } from './merged-run.ts';
+import { type MergedRun, mergedRun, onFeature, RESULT } from './merged-run.ts';
 
 describe('a target with new commits', () => {
   test('gets a linear history that was verified with them, and the log gets the new ids', async () => {
@@ -103,4 +104,66 @@ test('a run with a failed task does not land until that is dropped', async () =>
   run.resume();
   await run.host();
   expect(run.history()).toEqual(['a', 'b']);
+});
+
+describe('a target that is missing', () => {
+  async function mergedAndDeleted(): Promise<MergedRun> {
+    const run = await mergedRun({ into: 'feature', before: onFeature });
+    run.git('switch', '--quiet', 'main');
+    run.git('merge', '--quiet', '--no-ff', '--message', 'merge', 'feature');
+    run.git('branch', '--delete', 'feature');
+    return run;
+  }
+
+  test.each(['main', 'feature'])('is not created again unasked, and the advice to land on %s works', async (into) => {
+    const run = await mergedAndDeleted();
+    const { lines, record } = await run.host();
+    expect(record).toEqual({ error: 'feature was not updated: it has been deleted since the run started' });
+    expect(lines).toContainEqual(expect.stringContaining(`: raft-manager land r1 --into ${into}`));
+    await expect(run.land()).rejects.toThrow('it has been deleted');
+    expect(run.refs()).not.toContain('refs/heads/feature');
+    await run.land({ into });
+    expect(run.files(into)).toEqual(['a.txt', 'b.txt', 'base.txt', 'wip.txt']);
+  });
+
+  test('is created, with a notice, if it never existed', async () => {
+    const run = await mergedRun({ into: 'new' });
+    expect((await run.host()).lines).toEqual(['created branch new', 'merged 2 of 2 tasks into new']);
+  });
+});
+
+describe('a target whose linked worktree', () => {
+  async function checkedOutElsewhere() {
+    const run = await mergedRun({ into: 'side' });
+    const path = join(run.repository.folder, 'side');
+    run.git('worktree', 'add', '--quiet', '-b', 'side', path);
+    return { path, run };
+  }
+
+  test('was deleted without git lands', async () => {
+    const { path, run } = await checkedOutElsewhere();
+    rmSync(path, { recursive: true });
+    expect(await run.host()).toMatchObject({ into: 'side' });
+  });
+
+  test('belongs to the original of a copied repository lands without changing that', async () => {
+    const { path, run } = await checkedOutElsewhere();
+    const original = join(run.repository.folder, 'original');
+    cpSync(run.repository.top, original, { recursive: true });
+    write(path, { '.git': `gitdir: ${original}/.git/worktrees/side\n` });
+    expect(await run.host()).toMatchObject({ into: 'side' });
+    expect([run.repository.in(path, 'rev-parse', 'HEAD'), run.files('side')]).toEqual([
+      run.base,
+      ['a.txt', 'b.txt', 'base.txt'],
+    ]);
+  });
+
+  test('has lost a repository that moved lands after the printed repair', async () => {
+    const { path, run } = await checkedOutElsewhere();
+    write(path, { '.git': `gitdir: ${run.repository.folder}/former/.git/worktrees/side\n` });
+    const [, repair = ''] = /run: (git .+)/.exec((await run.host()).lines.join('\n')) ?? [];
+    execSync(repair, { stdio: 'ignore' });
+    await run.land();
+    expect(read(path, 'b.txt')).toBe('b\n');
+  });
 });
