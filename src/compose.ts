@@ -1,7 +1,5 @@
 import { randomInt, randomUUID } from 'node:crypto';
-import type { AgentDefinition } from './agents/definition.ts';
 import type { ExecutorName } from './agents/executor-name.ts';
-import { loadAgentFile } from './agents/load.ts';
 import type { AttemptOptions, InstanceServices } from './attempt/worker/attempt-options.ts';
 import { mergeSettingsOf, resultPlaceOf } from './attempt/worker/queue-workspace.ts';
 import { SpareSupply } from './attempt/worker/spare-supply.ts';
@@ -17,7 +15,7 @@ import { systemClock } from './node/clock.ts';
 import { createNode } from './node/node.ts';
 import type { NodeListener, NodeStatus } from './node/port.ts';
 import type { ReplicatedLog } from './node/replicated-log.ts';
-import { SwarmError } from './protocol/errors.ts';
+import { hasCode, SwarmError } from './protocol/errors.ts';
 import type { ClusterId, NodeId } from './protocol/ids.ts';
 import { DEFAULT_VERIFY_MS } from './protocol/limits.ts';
 import { raftConfig } from './raft/config.ts';
@@ -43,6 +41,7 @@ import { AddressBook, registryIn } from './swarm/data-dir/endpoints.ts';
 import { loadRetention } from './swarm/data-dir/etcd-retention.ts';
 import { readIfThere, writeWhole } from './swarm/data-dir/files.ts';
 import { checkNoQuarantine, confirmIdentity, noteQuarantine, quarantined } from './swarm/data-dir/identity.ts';
+import { loadNodeAgents, type NodeAgents } from './swarm/data-dir/node-agents.ts';
 import {
   bootstrapConfiguration,
   executorOf,
@@ -123,14 +122,14 @@ export interface RunningInstance {
 export async function startInstance(options: ComposeOptions): Promise<RunningInstance> {
   const { folder, id: name, version, onTrouble } = options;
   const state = await openState(options, (error) => stopWith(error, options, stop));
-  const { addresses, definition, executor, log, machine, member, memberId, roster, security } = state;
+  const { addresses, agents, executor, log, machine, member, memberId, roster, security } = state;
   const clusterId = roster.clusterId as ClusterId;
   // Tells this process from earlier ones of the same member.
   const life = randomUUID();
 
   // The worker with its hooks and executor, the coordinator, and the plugins.
   const blobs = new BlobStore(folder.blobs(name));
-  const tracer = await openTracer({ clusterId, instance: memberId, agent: definition.name, version }, options);
+  const tracer = await openTracer({ clusterId, instance: memberId, agent: agents.own.name, version }, options);
   const history = { folder: new TranscriptFolder(stateAround(folder.root)), onTrouble };
   const attempts: AttemptOptions = {
     ...attemptSettings(roster, folder),
@@ -140,11 +139,11 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     life,
     executor,
     machine,
-    ...(await agentsOf(state, options)),
+    ...(await agentsOf(state)),
     status: () => instance.status(),
   };
   const metrics = new NodeMetrics();
-  const worker = { capacity: 1, ...options, ...state.worker, ...workerSettings(definition, executor, roster) };
+  const worker = { capacity: 1, ...options, ...state.worker, ...workerSettings(agents.own, executor, roster) };
   const instance = new Instance({
     ...options,
     ...instanceSettings(roster),
@@ -284,7 +283,7 @@ async function openState(options: ComposeOptions, onRevoked: (error: SwarmError)
   const { roster, worker } = assignment ? applyAssignment(stored, assignment, name) : { roster: stored, worker: {} };
   const member = memberOf(roster, options);
   checkNoQuarantine(folder, name);
-  const definition = await loadAgent(member, folder);
+  const agents = await loadAgents(roster, member, options);
   const executor = await openExecutor(executorOf(roster, member), options.executor);
 
   // Its member id. An instance that is new or has lost its data gets one from the swarm, and must be admitted.
@@ -305,7 +304,7 @@ async function openState(options: ComposeOptions, onRevoked: (error: SwarmError)
   // The URLs of the other members are in the log, which a new instance does not have yet.
   const addresses = new AddressBook({ folder, name, machine });
   if (admission !== undefined) addresses.learn(await askMembers(self));
-  return { addresses, admission, definition, executor, log, machine, member, memberId, roster, security, worker };
+  return { addresses, admission, agents, executor, log, machine, member, memberId, roster, security, worker };
 }
 
 interface LogPlace extends Pick<ComposeOptions, 'folder' | 'onTrouble'> {
@@ -438,11 +437,14 @@ function memberOf(roster: Roster, { folder, id }: Pick<ComposeOptions, 'folder' 
 }
 
 /** @throws SwarmError NO_AGENT_FILE, with which the other instances can still start. */
-async function loadAgent({ agentFile, id }: RosterNode, folder: SwarmFolder): Promise<AgentDefinition> {
+async function loadAgents(roster: Roster, member: RosterNode, options: ComposeOptions): Promise<NodeAgents> {
+  const { folder, id, isAgentChosen, onTrouble, onWarning = onTrouble } = options;
   try {
-    return await loadAgentFile(agentFile);
+    const agents = await loadNodeAgents(roster, isAgentChosen ? { ...member, isAgentChosen } : member);
+    for (const notice of agents.notices) onWarning(notice);
+    return agents;
   } catch (error) {
-    if (!(error instanceof SwarmError)) throw error;
+    if (!hasCode(error, 'BAD_INPUT')) throw error;
     const remedy = `Fix the file, or change "agentFile" of ${id} in ${folder.roster}`;
     throw new SwarmError('NO_AGENT_FILE', `${error.message}. ${remedy}`, error.details);
   }

@@ -17,12 +17,16 @@ import { withStartLock } from '../swarm/hosting/start-lock.ts';
 import { takeOverProject } from '../swarm/hosting/take-over.ts';
 import { resolveExecutor, storedWorkOptions, type WorkOptions } from './executor.ts';
 import { type StartedInstance, type StartOptions, type SwarmInstance, startNamedInstance } from './instance.ts';
+import { refreshRoleFiles } from './role-files.ts';
 import { SwarmClient } from './swarm-client.ts';
 
 export interface CreateSwarmOptions extends WorkOptions {
   /** Number of instances, 1 to 64. Default: 3, which tolerates one failure. Three or five are voters; the rest are learners. */
   readonly instances?: number;
-  /** Agent files, assigned to the instances round-robin. Default: the bundled raft-manager agent, and coder for worktrees. */
+  /**
+   * Agent files, assigned to the instances round-robin. Default: `raft-manager`, and `coder` for worktrees; each is the trusted
+   * file of that name in the workspace or of the user, otherwise the packaged one.
+   */
   readonly agents?: readonly string[];
   /**
    * State directory. Default: a temporary directory, which `stop` removes. If the directory already contains a swarm, that
@@ -99,6 +103,7 @@ async function startIn(dir: string, options: CreateSwarmOptions): Promise<InProc
     unlock();
   };
   try {
+    await refreshRoleFiles(folder, options.onTrouble);
     instances.push(...(await startAll(folder, { executor, onTrouble: options.onTrouble })));
     client = await SwarmClient.connect({ dir: folder.root });
     await client.query({ kind: 'overview' }, { timeoutMs: ELECTION_TIMEOUT_MS });

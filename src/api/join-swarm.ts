@@ -11,10 +11,11 @@ import { takeOverProject } from '../swarm/hosting/take-over.ts';
 import { joinedFolder } from '../swarm/members/joined-folder.ts';
 import { resolveExecutor, storedWorkOptions, type WorkOptions } from './executor.ts';
 import { type SwarmInstance, startNamedInstance } from './instance.ts';
+import { refreshRoleFiles } from './role-files.ts';
 import { SwarmClient } from './swarm-client.ts';
 
 export interface JoinSwarmOptions extends WorkOptions {
-  /** Agent file that defines the instance's capabilities and hooks. Default: the bundled raft-manager agent. */
+  /** Agent file that defines the instance's capabilities and hooks. Default: as for `agents` of `createSwarm`. */
   readonly agent?: string;
   /** Instance name: 1 to 48 letters, digits, dots, underscores or dashes. Default: the name in the agent file. */
   readonly name?: string;
@@ -77,6 +78,7 @@ export async function joinSwarm(options: JoinSwarmOptions = {}): Promise<JoinedI
     ...present({ token, listen, advertised: advertise }),
   });
   const isAgentChosen = options.agent !== undefined;
+  if (!isAgentChosen) await refreshRoleFiles(folder, onTrouble);
   const runKey = await runToHelp(folder, 'library');
   const instance = await startNamedInstance({
     folder,

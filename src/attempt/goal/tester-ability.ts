@@ -1,8 +1,9 @@
 /** Tells before a run starts whether its tester can run the result. */
-import { loadAgentFile } from '../../agents/load.ts';
+import { join } from 'node:path';
 import { grantsOf, unsupportedRuleError } from '../../executors/agent-cli/grants.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
+import { loadCoders } from '../../executors/trust/role-trust.ts';
 import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { present } from '../../protocol/present.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
@@ -14,7 +15,7 @@ import { type AgentSource, loadRoleAgent } from '../reviewer/agent.ts';
 interface TesterSetting extends AgentSource {
   /** That of the workers. */
   readonly executor: string;
-  /** Those of the workers. */
+  /** Those that the user named for the workers. Ignored if there are `coders`. */
   readonly agentFiles?: readonly string[] | undefined;
   /** The mode of the run's tasks, if they have one. */
   readonly sandbox?: SandboxMode | undefined;
@@ -27,11 +28,12 @@ interface TesterSetting extends AgentSource {
  * @throws SwarmError BAD_INPUT if an agent file is missing or invalid.
  */
 export async function whyTesterCannotExecute(choice: AgentChoice, setting: TesterSetting): Promise<string | undefined> {
-  const { agentFiles = [], environment, repository, sandbox } = setting;
+  const { agentFiles, directory = '', environment, repository, sandbox } = setting;
   const executor = choice.executor ?? setting.executor;
   if (executor === 'command') return 'executor "command" runs no agent';
   if (!confinesUnderAuto(executor)) return undefined;
-  const coders = await Promise.all(agentFiles.map((file) => loadAgentFile(file)));
+  const coders =
+    setting.coders ?? (await loadCoders(agentFiles, { directory: join(repository, directory), environment }));
   const agent = await loadRoleAgent({ ...choice, name: 'tester', executor }, { ...setting, coders });
   const files = `${agent.source.path} or the workers' agent file`;
   if (!hasShell({ agent })) return `${files} gives it no shell`;

@@ -14,7 +14,7 @@ import {
   unmarkTemporary,
 } from '../../swarm/hosting/background-swarm.ts';
 import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '../../swarm/hosting/bootstrap.ts';
-import { type GivenOptions, namesWorkers } from '../../swarm/hosting/change-roster.ts';
+import { type GivenOptions, hasOtherRoleFiles, namesWorkers } from '../../swarm/hosting/change-roster.ts';
 import { detachKeeper } from '../../swarm/hosting/detach.ts';
 import { prepareAndStart } from '../../swarm/hosting/prepare-start.ts';
 import { takeOverProject } from '../../swarm/hosting/take-over.ts';
@@ -85,7 +85,7 @@ async function executeUp(options: UpOptions, given: GivenOptions): Promise<void>
   const isRunning = keeperOf(folder) !== undefined;
   const isPermanent = isRunning && !isTemporary(folder);
   if (isRunning && options.temporary !== undefined) throw alreadyRunning(folder);
-  if (isPermanent && !namesWorkers(given)) throw alreadyRunning(folder);
+  if (isPermanent && !namesWorkers(given)) await checkRolesChanged(project);
   let ended: Promise<void> | undefined;
   const start = async (): Promise<void> => {
     if (options.foreground) {
@@ -101,6 +101,17 @@ async function executeUp(options: UpOptions, given: GivenOptions): Promise<void>
   if (options.temporary === undefined) unmarkTemporary(folder);
   if (isPermanent || options.foreground) throw alreadyRunning(folder);
   announce(await clusterStatusOf(folder), folder, options);
+}
+
+/** "up" alone restarts a running swarm only to give a role to another file, as after "trust". */
+async function checkRolesChanged(project: ProjectFolder): Promise<void> {
+  const folder = standingSwarm(project);
+  const notices: string[] = [];
+  const context = { ...callerOf(project), warn: (text: string) => void notices.push(text) };
+  // A restart reports the notices itself.
+  if (await hasOtherRoleFiles(loadRoster(folder), context)) return;
+  for (const text of notices) warn(text);
+  throw alreadyRunning(folder);
 }
 
 /** They apply to a new swarm; an existing one keeps its workers. */

@@ -1,12 +1,13 @@
 /** Validates a new run. Nothing is changed, and no process is started. */
 
-import { resolve } from 'node:path';
-import { loadAgentFile } from '../../agents/load.ts';
-import { WORKTREE_AGENT } from '../../agents/places.ts';
+import { join, resolve } from 'node:path';
+import { loadCoders } from '../../executors/trust/role-trust.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { DEFAULT_INSTANCES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { workingTreesAround } from '../../shell/state-layout.ts';
 import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
+import { loadNodeAgents } from '../../swarm/data-dir/node-agents.ts';
 import type { Roster } from '../../swarm/data-dir/roster.ts';
 import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
 import { stepsIn } from '../../swarm/hosting/agent-commands.ts';
@@ -104,12 +105,12 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   for (const note of await checkStrict(taskFile.tasks, { environment, repository: worktrees?.repository })) warn(note);
 
   const key = newRunKey();
-  const swarmOptions =
-    worktrees === undefined ? options : { ...options, agentFile: options.agentFile ?? [WORKTREE_AGENT] };
+  const role = worktrees === undefined ? 'raft-manager' : 'coder';
+  const secured = options.host !== undefined && (await hasAuthority(context));
   const { hardBudget, isHardInRoster } = hardBudgetOf(options, parsed);
   const planned = await planFromOptions(
-    { ...swarmOptions, hardBudget: isHardInRoster },
-    { ...context, name: key, secured: options.host !== undefined && (await hasAuthority(context)) },
+    { ...options, hardBudget: isHardInRoster },
+    { ...context, directory: taskDirectory(parsed, cwd), name: key, role, secured },
   );
   const roster: Roster = { ...planned, ...present({ worktrees: worktrees?.root, verifyJobs: options.verifyJobs }) };
   checkCapabilities(taskFile, await capabilitiesOf(roster));
@@ -165,22 +166,40 @@ async function admitPlan(
   context: RunContext,
 ): Promise<{ readonly parsed: TaskFile } & Pick<RunSettings, 'besides'>> {
   const { warn, inform = warn } = context;
-  const otherwise = { ...(await stepsIn(given.agentFile ?? [])), ...present({ review: given.defaultReview }) };
-  const besides = {
-    given: { ...taskDefaults(given), ...pickFields(['maxTurns', 'model'], given) },
-    otherwise,
-    ...pickFields(['tester'], given),
-  };
+  const named = await stepsIn(given.agentFile ?? []);
   const input = await openTasks(source);
   const keys = await projectKeysForRun(context);
-  if (keys === undefined) return { besides, parsed: admitTasks(input, besides) };
-  const clients = (await workerExecutors(given)).filter((name) => name !== 'command');
-  const project = clients.reduce(keysForExecutor, keys);
-  const parsed = admitTasks(input, { ...besides, project });
+  const clients = keys === undefined ? [] : (await workerExecutors(given)).filter((name) => name !== 'command');
+  const project = keys && clients.reduce(keysForExecutor, keys);
+  const admit = (steps: typeof named) => {
+    const besides = {
+      given: { ...taskDefaults(given), ...pickFields(['maxTurns', 'model'], given) },
+      otherwise: { ...steps, ...present({ review: given.defaultReview }) },
+      ...pickFields(['tester'], given),
+    };
+    return { besides, parsed: admitTasks(input, { ...besides, project }) };
+  };
+  // Only the admitted file tells whether the run has a coder, and where the search for it starts.
+  const first = admit(named);
+  const ofCoder = given.agentFile === undefined ? await coderSteps(first.parsed, context) : {};
+  const { besides, parsed } = Object.keys(ofCoder).length === 0 ? first : admit(ofCoder);
+  if (project === undefined) return { besides, parsed };
   inform(sourcesText(parsed, { options: given, project }));
   // The URL of a webhook is a secret, which must stay out of the log.
   const { notify: _notify, ...storedKeys } = project;
   return { besides: { ...besides, project: storedKeys }, parsed };
+}
+
+/** The defaults that the file with the coder's role gives a run in worktrees. */
+async function coderSteps(file: TaskFile, { cwd, environment }: RunContext): ReturnType<typeof stepsIn> {
+  if (file.origin.tasks.every(({ steps }) => steps === undefined)) return {};
+  const coders = await loadCoders(undefined, { directory: taskDirectory(file, cwd), environment });
+  return stepsIn(coders.map(({ source }) => source.path));
+}
+
+/** Where tasks work unless they name another directory, in the user's checkout. */
+function taskDirectory({ defaults: { directory } }: TaskFile, cwd: string): string {
+  return directory === undefined ? cwd : join(workingTreesAround(cwd)[0]?.top ?? cwd, directory);
 }
 
 /** The roster has only the limits of the command line and the file. Other surfaces give theirs when the run starts. */
@@ -219,9 +238,12 @@ export function stagesOf(tasks: readonly TaskSpec[]): readonly (readonly string[
   return stages;
 }
 
-function capabilitiesOf({ nodes }: Roster): Promise<{ id: string; capabilities: readonly string[] }[]> {
+function capabilitiesOf(roster: Roster): Promise<{ id: string; capabilities: readonly string[] }[]> {
   return Promise.all(
-    nodes.map(async ({ id, agentFile }) => ({ id, capabilities: (await loadAgentFile(agentFile)).capabilities })),
+    roster.nodes.map(async (node) => ({
+      id: node.id,
+      capabilities: (await loadNodeAgents(roster, node)).own.capabilities,
+    })),
   );
 }
 

@@ -1,9 +1,8 @@
 /** Tells the planner what the agents of its tasks may do. */
 import type { AgentDefinition } from '../../agents/definition.ts';
-import { loadAgentFile } from '../../agents/load.ts';
-import { WORKTREE_AGENT } from '../../agents/places.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
+import { loadCoders } from '../../executors/trust/role-trust.ts';
 import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { asData } from '../../protocol/text.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
@@ -18,8 +17,9 @@ interface Coders extends Pick<RunContext, 'cwd' | 'environment'> {
 
 /** One paragraph. @throws SwarmError BAD_INPUT if an agent file is invalid. */
 export async function coderAbilities(coders: Coders): Promise<string> {
-  const { agentFile = [WORKTREE_AGENT], defaults } = coders;
-  const shells = await Promise.all(agentFile.map(async (file) => shellText(await loadAgentFile(file), coders)));
+  const { agentFile, cwd, defaults, environment } = coders;
+  const agents = await loadCoders(agentFile, { directory: cwd, environment });
+  const shells = await Promise.all(agents.map((agent) => shellText(agent, coders)));
   const held = [
     ...(defaults.testChanges === 'allow' ? [] : ['removes, skips or contradicts existing tests']),
     ...(defaults.checkChanges === 'allow' ? [] : ['loosens or suppresses other checks']),

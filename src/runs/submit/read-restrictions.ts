@@ -2,18 +2,20 @@
 
 import { dirname, join, relative, resolve } from 'node:path';
 import { loadAgentFile } from '../../agents/load.ts';
+import { findOwnAgents, WORKER_ROLES } from '../../agents/roles.ts';
 import { isSecretPath } from '../../checks/held/user-secrets.ts';
 import { restrictionsSchema } from '../../executors/agent-cli/claude-code/checkout-settings.ts';
 import { readSettingsLayers } from '../../executors/agent-cli/claude-code/settings.ts';
 import { homeOf, projectDirectories, readSettingsText } from '../../executors/agent-cli/settings-files.ts';
 import { matchesDenyPattern } from '../../executors/anthropic-api/tools/permissions.ts';
 import { patternOf, toolOf } from '../../executors/restrictions.ts';
+import { holderOfRole } from '../../executors/trust/role-trust.ts';
 import { credentialPaths } from '../../sandbox/credentials.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import type { RunContext } from '../context.ts';
 
 export interface ReadRuleSources extends Pick<RunContext, 'cwd' | 'environment'> {
-  /** Those of the workers. */
+  /** Those that the user named for the workers. Without any, those that have their roles count. */
   readonly agentFiles: readonly string[];
 }
 
@@ -39,7 +41,9 @@ export async function readRestrictions(
   for (const path of (await projectDirectories(cwd)).map((directory) => join(directory, '.geminiignore'))) {
     sources.set(path, (await readSettingsText(path)).match(/^[^#!\s].*/gm) ?? []);
   }
-  for (const path of agentFiles) sources.set(path, readPatterns((await loadAgentFile(path)).tools.denied));
+  const agents =
+    agentFiles.length > 0 ? agentFiles.map((path) => loadAgentFile(path)) : await roleAgents({ cwd, environment });
+  for (const { source, tools } of await Promise.all(agents)) sources.set(source.path, readPatterns(tools.denied));
   const matches = (pattern: string, path: string): boolean => {
     if (!/^(\/\/|~|\.\.\/)/.test(pattern))
       return matchesDenyPattern(pattern.trim().replace(/\/$/, ''), relative(top, path));
@@ -52,6 +56,11 @@ export async function readRestrictions(
     const source = [...sources].find(([, patterns]) => patterns.some((pattern) => matches(pattern, path)))?.[0];
     return source && `may not be read because of ${source}`;
   };
+}
+
+async function roleAgents({ cwd, environment }: Omit<ReadRuleSources, 'agentFiles'>) {
+  const find = await findOwnAgents({ directory: cwd, environment });
+  return WORKER_ROLES.map(async (role) => (await holderOfRole(role, find(role))).agent);
 }
 
 function readPatterns(rules: readonly string[]): string[] {

@@ -4,6 +4,7 @@ import { loadRoleAgent } from '../../attempt/reviewer/agent.ts';
 import { checkReviewers, chooseAgent } from '../../attempt/reviewer/choice.ts';
 import type { Environment } from '../../hooks/environment.ts';
 import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';
+import { loadRosterAgents } from '../../swarm/data-dir/node-agents.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
@@ -83,9 +84,9 @@ export async function testerWarnings(
 ): Promise<readonly string[]> {
   const tester = goal?.criteria.length ? goal.tester : undefined;
   if (tester === undefined) return [];
-  const agentFiles = settings.roster.nodes.map(({ agentFile }) => agentFile);
+  const coders = (await loadRosterAgents(settings.roster)).map(({ inWorktree }) => inWorktree);
   const reasons = await Promise.all(
-    roleWorkers(settings, environment).map((one) => whyTesterCannotExecute(tester, { ...one, agentFiles })),
+    roleWorkers(settings, environment).map((one) => whyTesterCannotExecute(tester, { ...one, coders })),
   );
   const reason = reasons.find((one) => one !== undefined);
   if (reason === undefined) return [];

@@ -1,7 +1,5 @@
 /** Tells the user, before tasks start, where their sandbox will differ from what was asked for. */
 import type { AgentDefinition } from '../../agents/definition.ts';
-import { loadAgentFile } from '../../agents/load.ts';
-import { DEFAULT_AGENT, WORKTREE_AGENT } from '../../agents/places.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
 import { decideUnasked, sandboxModeOf, taskHosts } from '../../executors/trust/sandbox-trust.ts';
 import type { Environment } from '../../hooks/environment.ts';
@@ -9,6 +7,7 @@ import { ifSwarmError } from '../../protocol/errors.ts';
 import { isSandboxDisabled, sandboxProblem } from '../../sandbox/availability.ts';
 import { pathProblem } from '../../sandbox/confine.ts';
 import { unique } from '../../sandbox/paths.ts';
+import { loadNodeAgents } from '../../swarm/data-dir/node-agents.ts';
 import { executorOf, type Roster } from '../../swarm/data-dir/roster.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { isPrompt } from '../../tasks/task/task.ts';
@@ -46,18 +45,19 @@ async function confinedKinds(tasks: readonly TaskSpec[], roster: Roster): Promis
   const kinds = [...new Map(tasks.map((task) => [kindOf(task), task])).values()];
   const confined = kinds.map(async (task): Promise<readonly Confined[]> => {
     if (!isPrompt(task)) return task.sandbox === 'strict' ? [{ task, agent: undefined }] : [];
-    // An instance whose file cannot be read does not start.
-    const agents = await Promise.all(agentFiles(task, roster).map((file) => loadAgentFile(file).catch(ifSwarmError)));
+    const agents = await agentsFor(task, roster);
     return agents.filter((agent) => sandboxModeOf(task, agent) !== 'off').map((agent) => ({ task, agent }));
   });
   return (await Promise.all(confined)).flat();
 }
 
-function agentFiles({ sandbox, worktree }: TaskSpec, roster: Roster): readonly string[] {
+function agentsFor({ sandbox, worktree }: TaskSpec, roster: Roster): Promise<readonly (AgentDefinition | undefined)[]> {
   const nodes = roster.nodes.filter((node) => sandbox === 'strict' || confinesUnderAuto(executorOf(roster, node)));
-  return unique(
-    nodes.map(({ agentFile, isAgentChosen }) =>
-      worktree !== undefined && agentFile === DEFAULT_AGENT && !isAgentChosen ? WORKTREE_AGENT : agentFile,
-    ),
+  return Promise.all(
+    [...new Map(nodes.map((node) => [node.agentFile, node])).values()].map(async (node) => {
+      // An instance whose file cannot be read does not start.
+      const agents = await loadNodeAgents(roster, node).catch(ifSwarmError);
+      return worktree === undefined ? agents?.own : agents?.inWorktree;
+    }),
   );
 }

@@ -146,9 +146,9 @@ function abilityOf(need: string): string {
 /** What the instances of a roster will register. One whose agent file cannot be read does not start. */
 async function workersOf(roster: Roster): Promise<readonly Worker[]> {
   if (roster.nodes.length === 0) return [];
-  const { loadAgentFile } = await import('../../agents/load.ts');
+  const { loadNodeAgents } = await import('../../swarm/data-dir/node-agents.ts');
   const workers = roster.nodes.map(async (node) => {
-    const definition = await loadAgentFile(node.agentFile).catch(ifSwarmError);
+    const definition = (await loadNodeAgents(roster, node).catch(ifSwarmError))?.own;
     const prompts = executorOf(roster, node) === 'command' ? [] : [PROMPT_WORK];
     return definition === undefined ? [] : [[...definition.capabilities, ...prompts, WORKTREE_WORK]];
   });

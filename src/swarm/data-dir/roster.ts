@@ -23,8 +23,9 @@ const executorName = z.union([z.enum(EXECUTOR_NAMES), z.templateLiteral(['exec:'
 const nodeSchema = z.strictObject({
   id,
   agent: z.string(),
+  /** The packaged `raft-manager` or `coder` stands for its role, which a file of `roleFiles` may have taken. */
   agentFile: z.string(),
-  /** Set if the user named the default agent's file. Tasks in worktrees then use it too, instead of `coder`. */
+  /** Set if the user named the packaged `raft-manager`. It then keeps its place, also for tasks in worktrees. */
   isAgentChosen: z.exactOptional(z.literal(true)),
   voter: z.boolean(),
   /** Election rank, from the agent file when the swarm was created. */
@@ -66,6 +67,10 @@ const rosterSchema = z.strictObject({
   verifyEveryMs: z.exactOptional(z.int().check(z.minimum(0))),
   /** Empty in the folder of a client without an instance. */
   nodes: z.array(nodeSchema),
+  /** The files of the project or the user that had these roles when the swarm or the run was started. */
+  roleFiles: z.exactOptional(
+    z.strictObject({ 'raft-manager': z.exactOptional(z.string()), coder: z.exactOptional(z.string()) }),
+  ),
   /** Only for an instance that joined: addresses of members at that time. */
   seeds: z.exactOptional(z.array(z.string()).check(z.minLength(1))),
   /** Only for an instance that joined a swarm of this machine: the folder of that swarm. */
@@ -161,11 +166,12 @@ export function fromStored(folder: SwarmFolder, stored: Roster): Roster {
 /** Executors that releases with format 1 know. Those releases refuse unknown settings, too. */
 const FIRST_EXECUTORS: readonly string[] = ['command', 'claude', 'claude-code'];
 
-function formatOf({ engine, executor, nodes, verifyJobs, worktrees }: Roster): number {
+function formatOf({ engine, executor, nodes, roleFiles, verifyJobs, worktrees }: Roster): number {
   const isFirst =
     FIRST_EXECUTORS.includes(executor) &&
     nodes.every((node) => node.executor === undefined && node.isAgentChosen === undefined) &&
     engine === undefined &&
+    roleFiles === undefined &&
     verifyJobs === undefined &&
     worktrees === undefined;
   return isFirst ? 1 : ROSTER_FORMAT;
@@ -185,12 +191,15 @@ interface PathChange {
 }
 
 function changePaths(roster: Roster, { agentFile, place }: PathChange): Roster {
-  const { beside, nodes, workspace } = roster;
+  const { beside, nodes, roleFiles, workspace } = roster;
   return {
     ...roster,
     workspace: place(workspace),
     nodes: nodes.map((node) => ({ ...node, agentFile: agentFile(node.agentFile) })),
     ...(beside === undefined ? {} : { beside: place(beside) }),
+    ...(roleFiles && {
+      roleFiles: Object.fromEntries(Object.entries(roleFiles).map(([role, path]) => [role, place(path)])),
+    }),
   };
 }
 

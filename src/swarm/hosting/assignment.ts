@@ -11,7 +11,7 @@ import type { Roster, RosterNode } from '../data-dir/roster.ts';
 /** The parts of a roster that describe its workers. */
 export type Workers = Pick<
   Roster,
-  'executor' | 'maxTurns' | 'model' | 'nodes' | 'requireHooks' | 'verifyJobs' | 'workspace' | 'worktrees'
+  'executor' | 'maxTurns' | 'model' | 'nodes' | 'requireHooks' | 'roleFiles' | 'verifyJobs' | 'workspace' | 'worktrees'
 >;
 
 export interface Assignment {
@@ -43,7 +43,14 @@ export function applyAssignment(
 ): { readonly roster: Roster; readonly worker: { readonly capacity?: 0 } & Omit<Assignment, 'workers'> } {
   const at = roster.nodes.findIndex((node) => node.id === id);
   const assigned = workers?.nodes[at];
-  const { maxTurns: _turns, model: _model, verifyJobs: _jobs, worktrees: _worktrees, ...cluster } = roster;
+  const {
+    maxTurns: _turns,
+    model: _model,
+    roleFiles: _files,
+    verifyJobs: _jobs,
+    worktrees: _worktrees,
+    ...cluster
+  } = roster;
   const withAgent = (agent: Pick<RosterNode, 'agent' | 'agentFile' | 'executor' | 'isAgentChosen'>): RosterNode[] =>
     roster.nodes.map(({ isAgentChosen: _replaced, ...node }, position) =>
       position === at ? { ...node, ...agent } : node,
@@ -53,7 +60,7 @@ export function applyAssignment(
     const idle = { agent: 'raft-manager', agentFile: DEFAULT_AGENT };
     return { roster: { ...cluster, nodes: withAgent({ ...idle, executor: 'command' }) }, worker: { capacity: 0 } };
   }
-  const { executor, maxTurns, model, requireHooks, verifyJobs, workspace, worktrees } = workers;
+  const { executor, maxTurns, model, requireHooks, roleFiles, verifyJobs, workspace, worktrees } = workers;
   const nodes = withAgent({
     agent: assigned.agent,
     agentFile: assigned.agentFile,
@@ -67,7 +74,7 @@ export function applyAssignment(
       nodes,
       requireHooks,
       workspace,
-      ...present({ maxTurns, model, verifyJobs, worktrees }),
+      ...present({ maxTurns, model, roleFiles, verifyJobs, worktrees }),
     },
     worker: present({ runKey, staleFence }),
   };

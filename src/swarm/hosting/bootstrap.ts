@@ -3,7 +3,8 @@
 import { resolve } from 'node:path';
 import type { AgentDefinition } from '../../agents/definition.ts';
 import type { ExecutorName } from '../../agents/executor-name.ts';
-import { DEFAULT_AGENT } from '../../agents/places.ts';
+import { DEFAULT_AGENT, WORKTREE_AGENT } from '../../agents/places.ts';
+import type { WorkerRole } from '../../agents/roles.ts';
 import { engineIn } from '../../etcd/engine.ts';
 import { checkExecutor, createWorkforce, type Workforce } from '../../executors/registry.ts';
 import { decideHooks } from '../../executors/trust/hook-policy.ts';
@@ -50,13 +51,17 @@ interface NewSwarm {
   readonly secured: boolean;
   /** The variables that the instances will inherit. */
   readonly environment: NodeJS.ProcessEnv;
+  /** The one role of a run's workers. Default: a `raft-manager`, with a coder for tasks in worktrees. */
+  readonly role?: WorkerRole;
+  /** Where the search for the agents of roles starts. Default: the project's directory. */
+  readonly directory?: string;
   warn(text: string): void;
 }
 
 /** Reads the agent files and plans the instances of the swarm. Warns about hooks that will not run. */
 export async function planFromOptions(
   options: BootstrapOptions,
-  { environment, name, project, secured, warn }: NewSwarm,
+  { directory, environment, name, project, role, secured, warn }: NewSwarm,
 ): Promise<Roster> {
   const { executor, host, model, maxTurns, worker: workers } = options;
   if (host !== undefined) {
@@ -64,13 +69,14 @@ export async function planFromOptions(
   }
   checkHardBudget(options);
   checkWorkers(options);
-  const definitions = await loadDefinitions(options.agentFile ?? [], warn);
+  const named = options.agentFile?.length ? options.agentFile : undefined;
+  const definitions = await loadDefinitions(named ?? [role === 'coder' ? WORKTREE_AGENT : DEFAULT_AGENT], warn);
   const executors = workers === undefined && executor === undefined ? await executorsIn(definitions) : new Map();
   const engine = options.engine ?? engineIn(environment);
   const roster = planSwarm({
     name,
     definitions,
-    isAgentChosen: (options.agentFile ?? []).length > 0,
+    isAgentChosen: named !== undefined,
     instances: workers?.length ?? options.agents ?? Math.max(DEFAULT_INSTANCES, definitions.length),
     port: options.port,
     workspace: project.project,
@@ -85,8 +91,12 @@ export async function planFromOptions(
     executors,
   });
   await checkExecutor(await createWorkforce(roster.nodes.map((node) => executorOf(roster, node))), environment);
-  await checkHooks(definitions, options, warn);
-  return roster;
+  const { withRoleFiles } = await import('./role-files.ts');
+  const staffed = named ? roster : await withRoleFiles(roster, { directory, environment, roles: role && [role], warn });
+  // A file takes a role only if its hooks may run.
+  const unchecked = definitions.filter((one) => !Object.hasOwn(staffed.roleFiles ?? {}, one.name));
+  await checkHooks(unchecked, options, warn);
+  return staffed;
 }
 
 /**
@@ -119,8 +129,7 @@ function checkWorkers({ agents, executor, worker }: BootstrapOptions): void {
 
 async function loadDefinitions(files: readonly string[], warn: NewSwarm['warn']): Promise<readonly AgentDefinition[]> {
   const { loadWithWarnings } = await import('../../agents/load.ts');
-  const paths = (files.length > 0 ? files : [DEFAULT_AGENT]).map((path) => resolve(path));
-  const agents = await Promise.all(paths.map(loadWithWarnings));
+  const agents = await Promise.all(files.map((path) => loadWithWarnings(resolve(path))));
   for (const warning of agents.flatMap(({ warnings }) => warnings)) warn(warning);
   return agents.map(({ definition }) => definition);
 }

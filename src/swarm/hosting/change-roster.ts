@@ -1,5 +1,6 @@
 /** Plans the roster of an existing swarm from the options that the user has given again. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../protocol/errors.ts';
 import { DEFAULT_VERIFY_MS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
@@ -25,7 +26,8 @@ export function namesWorkers(given: GivenOptions): boolean {
 }
 
 /**
- * The roster with the given options applied. Instances keep their ids and votes, unless their number changes.
+ * The roster with the given options applied, and with the files that have its roles now. Instances keep their ids and votes,
+ * unless their number changes.
  *
  * @throws SwarmError BAD_INPUT for an option that cannot change; and as `planFromOptions`.
  */
@@ -46,7 +48,10 @@ export async function changeRoster(roster: Roster, given: GivenOptions, context:
   // The name of a model means nothing to another executor.
   const former = new Set(roster.nodes.map((node) => executorOf(roster, node)));
   const keepsModel = nodes.some((node) => former.has(executorOf(next, node)));
-  return { ...next, ...present({ model: model ?? (keepsModel ? formerModel : undefined) }) };
+  const { withRoleFiles } = await import('./role-files.ts');
+  const { environment, warn } = context;
+  const changed = { ...next, ...present({ model: model ?? (keepsModel ? formerModel : undefined) }) };
+  return withRoleFiles(changed, { environment, warn });
 }
 
 async function planNodes(roster: Roster, given: GivenOptions, context: ChangeContext): Promise<readonly RosterNode[]> {
@@ -79,6 +84,12 @@ async function planNodes(roster: Roster, given: GivenOptions, context: ChangeCon
     if (planned.nodes.length !== roster.nodes.length) return withWorker(node, agent, executor);
     return withWorker({ ...former, rank: agent.rank, standing: agent.standing }, agent, executor);
   });
+}
+
+/** Whether other files have the roles of the swarm's workers now than at its start. */
+export async function hasOtherRoleFiles(roster: Roster, context: ChangeContext): Promise<boolean> {
+  const { roleFiles } = await changeRoster(roster, {}, context);
+  return !isDeepStrictEqual(roleFiles, roster.roleFiles);
 }
 
 /** `member` with the agent of another node. Without an executor it has that of the swarm. */

@@ -118,7 +118,7 @@ export function idStem(name: string): string {
 }
 
 /** Last-resort candidates become eligible when there is no other candidate to wait for. */
-function withCandidate(nodes: readonly RosterNode[]): RosterNode[] {
+export function withCandidate(nodes: readonly RosterNode[]): RosterNode[] {
   const stands = (standing: Standing): boolean => nodes.some((node) => node.voter && node.standing === standing);
   if (stands('eligible')) return [...nodes];
   if (!stands('last-resort')) {

@@ -1,7 +1,5 @@
 import { hostname } from 'node:os';
 import type { AgentDefinition } from '../../agents/definition.ts';
-import { loadAgentFile } from '../../agents/load.ts';
-import { DEFAULT_AGENT, WORKTREE_AGENT } from '../../agents/places.ts';
 import type { AttemptOptions } from '../../attempt/worker/attempt-options.ts';
 import type { Executor } from '../../executors/port.ts';
 import { decideHooks } from '../../executors/trust/hook-policy.ts';
@@ -9,28 +7,23 @@ import { machineName } from '../../shell/machine-name.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '../../tasks/task/task.ts';
 import { isJoined } from '../data-dir/discovery.ts';
-import type { Roster, RosterNode } from '../data-dir/roster.ts';
+import type { NodeAgents } from '../data-dir/node-agents.ts';
+import type { Roster } from '../data-dir/roster.ts';
 
 interface InstanceSettings {
-  readonly definition: AgentDefinition;
-  readonly member: RosterNode;
+  readonly agents: NodeAgents;
   readonly roster: Pick<Roster, 'requireHooks'>;
 }
 
-/**
- * The agents with which an instance runs tasks. The default agent has no tool to edit files, so `coder` replaces it in
- * worktrees. An agent file that the user named is never replaced.
- */
-export async function agentsOf(
-  { definition, member, roster }: InstanceSettings,
-  { isAgentChosen }: { readonly isAgentChosen?: boolean },
-): Promise<Pick<AttemptOptions, 'definition' | 'hooks' | 'worktreeAgent'>> {
+/** The agents with which an instance runs tasks, and whether their hooks may run. */
+export async function agentsOf({
+  agents,
+  roster,
+}: InstanceSettings): Promise<Pick<AttemptOptions, 'definition' | 'hooks' | 'worktreeAgent'>> {
   const withHooks = async (agent: AgentDefinition) => {
     return { definition: agent, hooks: await decideHooks(agent, roster.requireHooks) };
   };
-  const own = await withHooks(definition);
-  if (member.agentFile !== DEFAULT_AGENT || member.isAgentChosen || isAgentChosen) return own;
-  return { ...own, worktreeAgent: await withHooks(await loadAgentFile(WORKTREE_AGENT)) };
+  return { ...(await withHooks(agents.own)), worktreeAgent: await withHooks(agents.inWorktree) };
 }
 
 /** What the worker of an instance registers with. */

@@ -1,0 +1,54 @@
+/** Gives the roles of a roster's workers to the trusted files that the search order finds. */
+import { type AgentDefinition, electionTraits } from '../../agents/definition.ts';
+import { loadWithWarnings } from '../../agents/load.ts';
+import { type AgentSearch, findOwnAgents, packagedFile, WORKER_ROLES, type WorkerRole } from '../../agents/roles.ts';
+import { holderOfRole } from '../../executors/trust/role-trust.ts';
+import { roleOf } from '../data-dir/node-agents.ts';
+import type { Roster } from '../data-dir/roster.ts';
+import { withCandidate } from './plan-swarm.ts';
+
+export interface RoleSearch extends Pick<AgentSearch, 'environment'> {
+  /** Default: the workspace of the roster. */
+  readonly directory?: string | undefined;
+  /** Default: all. */
+  readonly roles?: readonly WorkerRole[] | undefined;
+  warn(text: string): void;
+}
+
+/**
+ * The roster with the `roleFiles` that apply now. Warns of each file that has the name of a role but cannot take it.
+ *
+ * @throws SwarmError BAD_INPUT if no voter would stand for election; DATA_DAMAGED if the trust store cannot be read.
+ */
+export async function withRoleFiles({ roleFiles: former, ...roster }: Roster, search: RoleSearch): Promise<Roster> {
+  const { directory = roster.workspace, environment, roles = WORKER_ROLES, warn } = search;
+  if (!roster.nodes.some((node) => roleOf(node) === roles[0])) return roster;
+  const find = await findOwnAgents({ directory, environment });
+  const roleFiles: Partial<Record<WorkerRole, string>> = {};
+  for (const role of roles) {
+    const { agent, notice } = await holderOfRole(role, find(role));
+    if (notice !== undefined) warn(notice);
+    if (agent.source.path === packagedFile(role)) continue;
+    roleFiles[role] = agent.source.path;
+    for (const warning of await warningsAbout(agent)) warn(warning);
+  }
+  const staffed = { ...roster, ...(Object.keys(roleFiles).length > 0 && { roleFiles }) };
+  return (roleFiles['raft-manager'] ?? former?.['raft-manager']) === undefined ? staffed : withManagerTraits(staffed);
+}
+
+async function warningsAbout({ extra, source: { path } }: AgentDefinition): Promise<readonly string[]> {
+  const { warnings } = await loadWithWarnings(path);
+  if (extra.executor === undefined || extra.executor === null) return warnings;
+  // An instance has one executor for both of its roles.
+  return [...warnings, `ignoring \`executor\` in ${path}, which applies only with --agent-file`];
+}
+
+/** The instances take part in elections as the file with the role `raft-manager` says. */
+async function withManagerTraits(roster: Roster): Promise<Roster> {
+  const { agent } = await holderOfRole('raft-manager', roster.roleFiles?.['raft-manager']);
+  const nodes = roster.nodes.map((node) =>
+    roleOf(node) === 'raft-manager' ? { ...node, ...electionTraits(agent) } : node,
+  );
+  // The voters of a swarm that this machine has joined are elsewhere.
+  return { ...roster, nodes: roster.seeds === undefined ? withCandidate(nodes) : nodes };
+}
