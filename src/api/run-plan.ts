@@ -26,9 +26,10 @@ export async function runPlan(plan: string | TaskPlan | GoalPlan, options: RunPl
     ? { name: options.name ?? 'plan', text: plan.text }
     : sourceOf(plan, cwd, options.name);
   const hosting = await openHosting(options);
-  const [{ planRun }, { readPlan }] = await Promise.all([
+  const [{ planRun }, { readPlan }, { reportFoundFiles }] = await Promise.all([
     import('../runs/host/plan.ts'),
     import('../runs/planning/read-plan.ts'),
+    import('../runs/config/agent-files.ts'),
   ]);
   // The plan has already reported its client, so detecting that again needs no warning.
   const isDefault = isGoalPlan(plan) && (options.executor ?? options.workers ?? options.agentFiles) === undefined;
@@ -38,6 +39,7 @@ export async function runPlan(plan: string | TaskPlan | GoalPlan, options: RunPl
     { ...planOptionsOf(options, cwd), ...(executor && { executor }) },
     hosting.context,
   );
+  await reportFoundFiles(planned, hosting.context);
   const id = await hosting.start(planned, { budget: limitsFrom(options.budget), notify: options.notify });
   return new RunHandle({ id, key: planned.key }, hosting);
 }

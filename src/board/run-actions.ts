@@ -10,6 +10,7 @@ import { MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { cancelRun as cancel } from '../runs/act/cancel.ts';
 import { stopRun as stop } from '../runs/act/stop.ts';
+import { reportFoundFiles } from '../runs/config/agent-files.ts';
 import type { RunContext } from '../runs/context.ts';
 import { detachFollower } from '../runs/follow/detach.ts';
 import { detachRun, UNATTENDED } from '../runs/host/detach.ts';
@@ -153,5 +154,7 @@ async function detach(
   const warnings: string[] = [];
   const context: RunContext = { ...actor.context, warn: (warning) => void warnings.push(warning) };
   const options: RunOptions = { ...UNATTENDED, budget: budgetOf(limits), ...present({ notify }) };
-  return { ...publicRun(await detachRun(await plan(context), options, context)), warnings };
+  const planned = await plan(context);
+  await reportFoundFiles(planned, context);
+  return { ...publicRun(await detachRun(planned, options, context)), warnings };
 }

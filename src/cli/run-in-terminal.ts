@@ -2,6 +2,7 @@
 
 import { basename, resolve } from 'node:path';
 import { present } from '../protocol/present.ts';
+import { agentFilesOfRun, reportFoundFiles } from '../runs/config/agent-files.ts';
 import type { RunContext } from '../runs/context.ts';
 import { detachRun } from '../runs/host/detach.ts';
 import type { RunEvent } from '../runs/host/events.ts';
@@ -11,6 +12,7 @@ import type { PlannedRun } from '../runs/host/plan.ts';
 import { failureOutputFile, hasSucceeded, type RunReport, reportJson } from '../runs/host/report.ts';
 import type { Review } from '../runs/host/start.ts';
 import { Project } from '../runs/project.ts';
+import { plain } from '../shell/plain-text.ts';
 import type { SwarmFolder } from '../shell/state-layout.ts';
 import { runFolders } from '../swarm/data-dir/discovery.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
@@ -56,6 +58,7 @@ function runOptionsOf(flags: RunFlags, review?: Review): RunOptions {
 export async function startRun(run: PlannedRun, invocation: Invocation, review?: Review): Promise<void> {
   const { context, flags } = invocation;
   const options = runOptionsOf(flags, review);
+  await sayAgentFiles(run, invocation);
   if (!flags.detach) {
     const report = await hostInTerminal(run, invocation, (host) => executeRun(run, options, host, context));
     return report.toFollow && followAfter(report, invocation);
@@ -63,6 +66,13 @@ export async function startRun(run: PlannedRun, invocation: Invocation, review?:
   const started = await detachRun(run, options, context);
   const verb = run.resumedIn === undefined ? 'started' : 'resumed';
   printResult(flags, publicRun(started), () => detachedLines(started, { command: ownCommand(), verb }));
+}
+
+async function sayAgentFiles(run: PlannedRun, { context, flags }: Invocation): Promise<void> {
+  if (flags.json) return reportFoundFiles(run, context);
+  const { isRelevant, notices, text } = await agentFilesOfRun(run, context);
+  for (const notice of notices) warn(notice);
+  if (isRelevant) printLine(`roles: ${plain(text)}`);
 }
 
 /** With `--json`, the one report comes when following has ended. */

@@ -1,10 +1,11 @@
-import { homedir } from 'node:os';
-import { relative, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { Diagnostic } from '../../agents/diagnostic.ts';
 import { ignoredTestsOnPath } from '../../agents/ignored-tests.ts';
-import { type AgentPlace, standardPlaces } from '../../agents/places.ts';
+import type { AgentPlace } from '../../agents/places.ts';
 import { type RegisteredAgent, scanAgents } from '../../agents/registry.ts';
+import { searchPlaces } from '../../agents/roles.ts';
+import { defaultAgentFiles, shortPath } from '../../runs/config/agent-files.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { EXIT } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
@@ -15,7 +16,7 @@ import type { Column } from '../view/table.ts';
 export function defineAgents(agents: Command): void {
   agents
     .command('list')
-    .description('list agents with their type, capabilities, priority, hooks and source')
+    .description('list agents with their role, type, capabilities, priority, hooks and source')
     .argument(
       '[paths...]',
       'files or directories (default: .claude/agents in this project and your home directory, and the built-in agents)',
@@ -33,19 +34,39 @@ export function defineAgents(agents: Command): void {
   withExamples(agents, 'raft-manager agents list');
 }
 
-const COLUMNS: readonly Column<RegisteredAgent>[] = [
+interface ListedAgent extends RegisteredAgent {
+  /** The role that it has when the user names no agent. */
+  readonly role: string | null;
+}
+
+const SIBLING_LINE =
+  'sibling: the engine is built in; the instructions and hooks of your file apply only where the agent is named';
+
+const COLUMNS: readonly Column<ListedAgent>[] = [
   { title: 'NAME', value: ({ definition }) => definition.name, least: 12 },
+  { title: 'ROLE', value: ({ role }) => role ?? '-' },
   { title: 'TYPE', value: ({ definition }) => definition.type ?? '-', least: 8 },
   { title: 'CAPABILITIES', value: ({ definition }) => definition.capabilities.join(' ') || '-', least: 16 },
   { title: 'PRIORITY', value: ({ definition }) => definition.priority },
   { title: 'HOOKS', value: hooksOf },
-  { title: 'SOURCE', value: ({ definition }) => shortPath(definition.source.path), least: 16 },
+  { title: 'SOURCE', value: ({ definition }) => shortPath(definition.source.path, process.cwd()), least: 16 },
 ];
 
 async function listAgents(paths: readonly string[], options: PlaceOptions): Promise<void> {
-  const { agents, diagnostics } = await scanAgents(placesOf(paths));
-  const listed = agents.map(({ definition, owner }) => ({ ...definition, body: undefined, owner }));
-  printResult(options, listed, () => tableLines(agents, COLUMNS));
+  const { agents: found, diagnostics } = await scanAgents(placesOf(paths));
+  const { files, notices, siblings, untrusted } = await defaultAgentFiles({
+    cwd: process.cwd(),
+    environment: process.env,
+  });
+  const roleOf = (path: string): string | null => {
+    if (untrusted.includes(path)) return 'untrusted';
+    return siblings.includes(path) ? 'sibling' : (files.find((file) => file.path === path)?.role ?? null);
+  };
+  const agents = found.map((agent) => ({ ...agent, role: roleOf(agent.definition.source.path) }));
+  const listed = agents.map(({ definition, owner, role }) => ({ ...definition, body: undefined, owner, role }));
+  const has = (role: string): boolean => agents.some((agent) => agent.role === role);
+  const legend = [...(has('untrusted') ? notices.map(plain) : []), ...(has('sibling') ? [SIBLING_LINE] : [])];
+  printResult(options, listed, () => [...tableLines(agents, COLUMNS), ...(legend.length > 0 ? ['', ...legend] : [])]);
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length;
   if (errors > 0 && !options.json) {
     process.stderr.write(
@@ -58,11 +79,6 @@ function hooksOf({ definition }: RegisteredAgent): string {
   const { pre, post } = definition.hooks;
   const kinds = [pre.length > 0 ? 'pre' : '', post.length > 0 ? 'post' : ''].filter((kind) => kind !== '');
   return kinds.join(' ') || '-';
-}
-
-function shortPath(path: string): string {
-  const here = relative(process.cwd(), path);
-  return here.startsWith('..') ? path : here;
 }
 
 async function lintAgents(paths: readonly string[], options: PlaceOptions): Promise<void> {
@@ -82,7 +98,6 @@ function diagnosticLines({ file, line, column, severity, code, message, hint }: 
 }
 
 function placesOf(paths: readonly string[]): readonly AgentPlace[] {
-  if (paths.length === 0)
-    return standardPlaces({ project: process.cwd(), home: homedir(), config: process.env.CLAUDE_CONFIG_DIR });
+  if (paths.length === 0) return searchPlaces({ directory: process.cwd(), environment: process.env });
   return paths.map((path) => ({ owner: 'argument', path: resolve(path) }));
 }

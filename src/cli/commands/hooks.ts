@@ -2,6 +2,7 @@ import { basename, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { AgentDefinition } from '../../agents/definition.ts';
 import { loadAgentFile } from '../../agents/load.ts';
+import { omitsPermissions, WORKER_ROLES } from '../../agents/roles.ts';
 import { openTrustStore, runHooks } from '../../executors/trust/hook-policy.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { allowProjectFile, readProjectFile } from '../../runs/config/project-file.ts';
@@ -88,7 +89,7 @@ async function loadSubject(file: string): Promise<Subject> {
   const definition = await loadAgentFile(file);
   const { hooks, name, sandbox = 'off', source } = definition;
   const unasked = sandbox === 'off' ? [] : [`${name} sandbox:`, `  ${sandbox}: any command may run inside the sandbox`];
-  return { source, lines: [...scriptLines(definition), ...unasked], details: { hooks } };
+  return { source, lines: [...roleLines(definition), ...scriptLines(definition), ...unasked], details: { hooks } };
 }
 
 /** Shows what will be allowed, and allows it. */
@@ -126,6 +127,13 @@ async function listHooks(options: PlaceOptions): Promise<void> {
       { title: 'FILE', value: ({ path }) => path },
     ]),
   );
+}
+
+/** A trusted file with the name of a worker's role is used without a flag, so its tools are part of the decision. */
+function roleLines(agent: AgentDefinition): readonly string[] {
+  if (!WORKER_ROLES.some((role) => role === agent.name)) return [];
+  const tools = omitsPermissions(agent) ? 'those of the packaged agent' : (agent.tools.allowed?.join(', ') ?? 'all');
+  return [`${agent.name} tools in its role:`, ...plainLines(tools || 'none').map((line) => `  ${line}`)];
 }
 
 function scriptLines({ extra, hooks, name }: AgentDefinition): readonly string[] {

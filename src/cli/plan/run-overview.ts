@@ -1,9 +1,11 @@
 /** What will apply to a run, taken from the validated run and not from the flags. */
-import { loadAgentFile } from '../../agents/load.ts';
+
 import { confinesUnderAuto } from '../../executors/port.ts';
 import { sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
+import { agentFilesOfRun } from '../../runs/config/agent-files.ts';
 import type { PlannedRun } from '../../runs/host/plan.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
+import { loadRosterAgents } from '../../swarm/data-dir/node-agents.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import { usdText } from '../../tasks/task/usage.ts';
 import { type Setting, targetSetting } from '../view/plan.ts';
@@ -19,6 +21,7 @@ export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEn
   ];
   return [
     ['agents', [...executors].map(([name, count]) => `${count} x ${name}`).join(', ')],
+    ['roles', (await agentFilesOfRun(run, { cwd: process.cwd(), environment })).text],
     ['review', reviewText(run)],
     ...testerSettings(run),
     ['sandbox', await sandboxText(run, environment)],
@@ -51,8 +54,7 @@ function reviewText({ tasks }: PlannedRun): string {
 }
 
 async function sandboxText({ settings, tasks }: PlannedRun, environment: NodeJS.ProcessEnv): Promise<string> {
-  const files = new Set(settings.roster.nodes.map(({ agentFile }) => agentFile));
-  const agents = await Promise.all([...files].map((file) => loadAgentFile(file)));
+  const agents = (await loadRosterAgents(settings.roster)).map(({ own }) => own);
   const modes = new Set(tasks.flatMap((task) => agents.map((agent) => sandboxModeOf(task, agent))));
   const hosts = new Set(tasks.flatMap(({ sandboxHosts = [] }) => sandboxHosts));
   const executors = settings.roster.nodes.map((node) => executorOf(settings.roster, node));

@@ -8,6 +8,7 @@ import { hasEnded, RUN_LEVEL, type RunJson } from '../../tasks/run/run.ts';
 import type { Decision } from '../../tasks/task/decision.ts';
 import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
 import type { UsageLimits } from '../../tasks/task/usage.ts';
+import { reportFoundFiles } from '../config/agent-files.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import { checkGoalWithin, checkLandingWithin, checkRunWithin, checkTasksWithin } from '../config/restrictions.ts';
 import type { RunContext } from '../context.ts';
@@ -172,6 +173,7 @@ export class DelegatedRuns {
     const options = await withDefaultReview(optionsOf(plan, project, this.#delegate.workers), source, supported, keys);
     const planned = await planRun(source, await withPromptExecutor(options, source, keys), this.#context);
     checkAgentVariables(planned.tasks, keys);
+    await reportFoundFiles(planned, this.#context);
     if (planned.tasks.some((task) => isPrompt(task) && task.worktree === undefined)) {
       warn('prompts without `workspace: worktree` share the checkout, and their changes are not verified or merged');
     }

@@ -1,7 +1,7 @@
 /** Checks whether a run could start in a repository. Changes nothing, and runs nothing from the repository. */
 
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { loginAdvice } from '../../executors/agent-cli/login-status.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { lackingVariable } from '../../hooks/environment.ts';
@@ -21,6 +21,7 @@ import type { Choice } from '../planning/detect/choice.ts';
 import { detectClient } from '../planning/detect/client.ts';
 import { detectCommands } from '../planning/detect/commands.ts';
 import { executorOf } from '../planning/executor-choice.ts';
+import { defaultAgentFiles } from './agent-files.ts';
 import { missingPrograms } from './missing-programs.ts';
 import { findProjectFile, whyNotAllowed } from './project-file.ts';
 
@@ -75,6 +76,7 @@ async function checkReadiness(caller: Caller): Promise<Readiness> {
   // The other checks would examine settings that an invalid file replaces.
   if (keys === undefined) return readiness;
   await checkClient(inspection, keys).catch(asFinding('client'));
+  await checkAgentFiles(inspection).catch(asFinding('agents'));
   if (keys.sandbox === 'strict') await requireConfinement(caller.environment, repository).catch(asFinding('sandbox'));
   if (repository !== undefined) await checkCommands(inspection, keys, repository).catch(asFinding('commands'));
   return readiness;
@@ -113,6 +115,17 @@ async function checkClient({ environment, findings, uses }: Inspection, keys: Pr
   // Codex may be configured for a provider that needs no login.
   const finding = executor === 'codex' ? note : wrong;
   if (advice !== undefined) findings.push(finding({ ...topic, what: `${executor} is not logged in`, advice }));
+}
+
+async function checkAgentFiles({ findings, uses, ...caller }: Inspection): Promise<void> {
+  const { notices, siblings, text } = await defaultAgentFiles(caller);
+  uses.roles = text;
+  if (siblings.length > 0) {
+    const names = siblings.map((path) => basename(path)).join(', ');
+    uses.siblings = `built in; the instructions and hooks of ${names} apply only where the agent is named`;
+  }
+  for (const advice of notices)
+    findings.push(note({ about: 'agents', path: null, what: 'a file is not in use', advice }));
 }
 
 /** Those of the project file, and otherwise those that `plan` would detect. */

@@ -36,6 +36,7 @@ type Topic =
   | 'node-version'
   | 'git'
   | 'client'
+  | 'agents'
   | 'project-file'
   | 'commands'
   | 'variables'

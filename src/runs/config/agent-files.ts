@@ -1,0 +1,120 @@
+/** Tells the user which agent files are in use. */
+import { join, relative } from 'node:path';
+import { PACKAGE_AGENTS, packagedName } from '../../agents/places.ts';
+import { ADVISER_ROLES, type AgentSearch, findOwnAgents, packagedFile, WORKER_ROLES } from '../../agents/roles.ts';
+import { holderOfRole } from '../../executors/trust/role-trust.ts';
+import { loadRosterAgents } from '../../swarm/data-dir/node-agents.ts';
+import { isPrompt } from '../../tasks/task/task.ts';
+import type { RunContext } from '../context.ts';
+import type { PlannedRun } from '../host/plan.ts';
+
+type Caller = Pick<RunContext, 'cwd' | 'environment'>;
+
+interface RoleFile {
+  readonly role: string;
+  readonly path: string;
+}
+
+/** Their engines are part of every instance, and read no agent file. */
+const SIBLINGS: readonly string[] = [
+  'crdt-synchronizer',
+  'performance-benchmarker',
+  'quorum-manager',
+  'security-manager',
+];
+
+/**
+ * The files that a swarm or a run would use if it started in this directory, by role, and the user's files for siblings.
+ *
+ * @throws SwarmError DATA_DAMAGED if the trust store cannot be read.
+ */
+export async function defaultAgentFiles({ cwd, environment }: Caller) {
+  const find = await findOwnAgents({ directory: cwd, environment });
+  const workers = await Promise.all(
+    WORKER_ROLES.map(async (role) => {
+      const { agent, notice } = await holderOfRole(role, find(role));
+      return { role, path: agent.source.path, notice };
+    }),
+  );
+  const advisers = ADVISER_ROLES.map((role) => ({ role, path: find(role) ?? packagedFile(role) }));
+  const files: readonly RoleFile[] = [...workers, ...advisers];
+  return {
+    files,
+    text: textOfFiles(files, cwd),
+    notices: workers.flatMap(({ notice }) => notice ?? []),
+    /** The files that a packaged agent stands in for. */
+    untrusted: workers.flatMap(({ notice, role }) => (notice === undefined ? [] : (find(role) ?? []))),
+    siblings: SIBLINGS.flatMap((name) => find(name) ?? []),
+  };
+}
+
+interface RunAgentFiles {
+  /** One line: `coder (.claude/agents/coder.md), reviewer (packaged)`. */
+  readonly text: string;
+  /** Why a file that has the name of a role is not used, each with its remedy. */
+  readonly notices: readonly string[];
+  /** The search order chose a file of the project or the user. */
+  readonly hasFoundFile: boolean;
+  /** False for a run of scripts, on which a packaged or named agent has no effect that the user could overlook. */
+  readonly isRelevant: boolean;
+}
+
+/** The files of the roles that a run has. @throws SwarmError BAD_INPUT if a file of `--agent-file` is missing or invalid. */
+export async function agentFilesOfRun(run: PlannedRun, { cwd, environment }: Caller): Promise<RunAgentFiles> {
+  const { roster, worktrees } = run.settings;
+  const agents = await loadRosterAgents(roster);
+  const role = worktrees === undefined ? 'worker' : 'coder';
+  const advisers = await adviserFiles(run, environment);
+  const hasFoundFile = roster.roleFiles !== undefined || advisers.some(({ path }) => packagedName(path) === undefined);
+  return {
+    text: textOfFiles([...agents.map(({ own }) => ({ role, path: own.source.path })), ...advisers], cwd),
+    notices: agents.flatMap(({ notices }) => notices),
+    hasFoundFile,
+    isRelevant: hasFoundFile || advisers.length > 0 || run.tasks.some(isPrompt),
+  };
+}
+
+/** For surfaces without a view of the start: reports the files only if the search order chose one of the user's. */
+export async function reportFoundFiles(run: PlannedRun, context: RunContext): Promise<void> {
+  const { warn, inform = warn } = context;
+  const { hasFoundFile, notices, text } = await agentFilesOfRun(run, context);
+  for (const notice of notices) warn(notice);
+  if (hasFoundFile) inform(`roles: ${text}`);
+}
+
+async function adviserFiles(
+  { goal, settings, tasks }: PlannedRun,
+  environment: AgentSearch['environment'],
+): Promise<readonly RoleFile[]> {
+  const { defaults, roster, worktrees } = settings;
+  const ofGoal = goal?.criteria.length ? (['tester', 'planner'] as const) : [];
+  const wanted = [
+    ...tasks.map(({ worktree }) => ({ role: 'reviewer', choice: worktree?.review, directory: worktree?.directory })),
+    ...ofGoal.map((role) => ({ role, choice: goal?.[role], directory: defaults?.directory ?? worktrees?.directory })),
+  ].filter(({ choice }) => choice !== undefined);
+  const files: RoleFile[] = [];
+  for (const directory of new Set(wanted.map((one) => one.directory))) {
+    const top = worktrees?.repository ?? roster.workspace;
+    const find = await findOwnAgents({ directory: join(top, directory ?? ''), environment });
+    for (const { choice, role } of wanted.filter((one) => one.directory === directory)) {
+      const name = choice?.agent ?? role;
+      files.push({ role, path: find(name) ?? join(PACKAGE_AGENTS, `${name}.md`) });
+    }
+  }
+  return files;
+}
+
+function textOfFiles(files: readonly RoleFile[], cwd: string): string {
+  const parts = files.map(({ path, role }) => {
+    const name = packagedName(path);
+    if (name === undefined) return `${role} (${shortPath(path, cwd)})`;
+    return name === `${role}.md` ? `${role} (packaged)` : `${role} (packaged ${name})`;
+  });
+  return [...new Set(parts)].join(', ');
+}
+
+/** Relative to `cwd` if it is below that. */
+export function shortPath(path: string, cwd: string): string {
+  const here = relative(cwd, path);
+  return here.startsWith('..') ? path : here;
+}
