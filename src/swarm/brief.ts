@@ -4,6 +4,7 @@ import { decodeEnvelope } from '../tasks/commands/codec.ts';
 import type { ApplyResult, TaskMachine } from '../tasks/machine/machine.ts';
 import type { Reservation } from '../tasks/machine/state.ts';
 import type { QueueJson } from '../tasks/queue/queue-view.ts';
+import { isForWorkers } from '../tasks/task/named-agent.ts';
 import { leaseOf, needsOf, PROMPT_WORK, type StateCounts, type TaskRecord } from '../tasks/task/task.ts';
 
 /** Asks for everything that a hook or a session start needs, in one answer. */
@@ -107,7 +108,8 @@ function bestReady(machine: TaskMachine, query: BriefQuery, now: number): Brief[
   const capabilities = [...query.capabilities, PROMPT_WORK];
   for (const id of machine.readyTasks(now, query.runId)) {
     const record = machine.tasks.get(id);
-    if (record === undefined || !needsOf(record.spec).every((need) => capabilities.includes(need))) continue;
+    if (record === undefined || isForWorkers(record.spec)) continue;
+    if (!needsOf(record.spec).every((need) => capabilities.includes(need))) continue;
     return { id, title: record.spec.title };
   }
   return null;

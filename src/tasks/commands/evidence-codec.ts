@@ -27,7 +27,10 @@ const check = record<goal.GoalCheck>({
 });
 
 const proposed = list(
-  record<goal.ProposedTask>({ id: text, title: text, prompt: text, dependsOn: texts }, { files: texts }),
+  record<goal.ProposedTask>(
+    { id: text, title: text, prompt: text, dependsOn: texts },
+    { files: texts, agentName: text },
+  ),
 );
 
 export const reviewSpec = record<evidence.ReviewSpec>({}, { ...choice, when: oneOf(...REVIEW_CONDITIONS) });

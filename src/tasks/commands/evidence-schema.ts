@@ -81,6 +81,7 @@ const proposedTask = z.strictObject({
   prompt: z.string().min(1).max(MAX_WORK_CHARS),
   dependsOn: z.array(name).max(MAX_DEPENDENCIES),
   files: z.array(pattern).max(MAX_TASK_FILES).exactOptional(),
+  agentName: name.exactOptional(),
 });
 
 export const agentResult = z.strictObject({

@@ -4,6 +4,7 @@ import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
 import { QUEUE_LEVEL } from '../queue/queue-record.ts';
 import { RUN_LEVEL } from '../run/run.ts';
+import type { AgentResult } from '../task/evidence.ts';
 import { RETRY_PAUSED_LEVEL } from '../task/lifecycle.ts';
 import { STEERING_LEVEL } from '../task/messages.ts';
 import { UNATTENDED_LEVEL } from '../task/unattended-level.ts';
@@ -106,6 +107,7 @@ export function levelOf(command: TaskCommand): number {
 }
 
 function usesLevel8Fields(command: TaskCommand): boolean {
+  if ('result' in command && namesAgents(command.result)) return true;
   switch (command.kind) {
     case 'submit':
       return command.tasks.some((spec) => 'agentName' in spec);
@@ -114,6 +116,11 @@ function usesLevel8Fields(command: TaskCommand): boolean {
     default:
       return false;
   }
+}
+
+function namesAgents(result: object | undefined): boolean {
+  const { proposed = [] }: Partial<AgentResult> = result ?? {};
+  return proposed.some((task) => 'agentName' in task);
 }
 
 function usesUnattendedFields(command: TaskCommand): boolean {

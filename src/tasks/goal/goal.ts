@@ -73,6 +73,8 @@ export interface ProposedTask {
   readonly prompt: string;
   readonly dependsOn: readonly string[];
   readonly files?: readonly string[];
+  /** As in `TaskSpec`. A task that already names an agent keeps it. */
+  readonly agentName?: string;
 }
 
 /** The goal of a run, and how far it was shown to work. */

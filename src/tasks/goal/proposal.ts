@@ -1,4 +1,4 @@
-/** Turns what the planner of a running run proposes into tasks. It chooses their work, and never their settings. */
+/** Turns what the planner of a running run proposes into tasks. It chooses their work and agent, never their settings. */
 import { present } from '../../protocol/present.ts';
 import type { TaskSpec } from '../commands/command.ts';
 import { cyclesIn } from '../task/cycles.ts';
@@ -25,9 +25,9 @@ export function isReplaceable({ attempts, id, phase, spec }: TaskRecord, planner
   return bareId(id) === planner.spec.role?.subject || (attempts === 0 && !isFinished(phase.state));
 }
 
-/** The settings of `spec` for other work. A waiver for one task does not extend to it; a check has those of its run. */
+/** The settings of `spec` for other work. The agent and the waivers of one task do not extend to it; a check has those of its run. */
 export function settingsOf(spec: TaskSpec): TaskSpec {
-  const { continues: _continues, files: _files, role, source: _source, ...settings } = spec;
+  const { agentName: _agent, continues: _continues, files: _files, role, source: _source, ...settings } = spec;
   if (role !== undefined || spec.worktree === undefined) return { ...settings, dependsOn: [] };
   const { checkChanges: _checks, testChanges: _tests, ...worktree } = spec.worktree;
   return { ...settings, dependsOn: [], worktree };
@@ -42,12 +42,14 @@ export function proposalErrors(proposed: readonly ProposedTask[], { planner, tas
     if (task === undefined) return ids.includes(id);
     return task.spec.role === undefined && !['blocked', 'cancelled', 'failed'].includes(task.phase.state);
   };
-  const errors = proposed.flatMap(({ dependsOn, id }, at) => {
+  const errors = proposed.flatMap(({ agentName, dependsOn, id }, at) => {
     const task = known.get(id);
     if (!TASK_ID_PATTERN.test(`run/${id}`))
       return `the id "${id}" must have 1 to 64 of the characters A-Z a-z 0-9 . _ -`;
     if (ids.indexOf(id) < at) return `the id ${id} is used twice`;
     if (task !== undefined && !isReplaceable(task, planner)) return `task ${id} cannot be replaced; choose a new id`;
+    const kept = task?.spec.agentName;
+    if (kept !== undefined && (agentName ?? kept) !== kept) return `task ${id} must keep its agent ${kept}`;
     return dependsOn
       .filter((other) => !canFinish(other))
       .map((other) => `${id} cannot depend on ${other}, which is not a coding task that is completed or still to come`);
@@ -61,9 +63,9 @@ export function proposalErrors(proposed: readonly ProposedTask[], { planner, tas
 
 /** For a proposal without errors. A new task has the settings of `subject`. A replaced one keeps its own, and its dependencies. */
 export function specOf(proposed: ProposedTask, subject: TaskRecord, replaced: TaskRecord | undefined): TaskSpec {
-  const { dependsOn, files, id, prompt, title } = proposed;
+  const { agentName, dependsOn, files, id, prompt, title } = proposed;
   const inRun = (bare: string): string => qualifiedId(subject.runId ?? '', bare);
   const settings = replaced?.spec ?? settingsOf(subject.spec);
   const dependencies = new Set([...settings.dependsOn, ...dependsOn.map(inRun)]);
-  return { ...settings, ...present({ files }), id: inRun(id), title, prompt, dependsOn: [...dependencies] };
+  return { ...settings, ...present({ agentName, files }), id: inRun(id), title, prompt, dependsOn: [...dependencies] };
 }

@@ -3,14 +3,15 @@ import type { CommandOf, NextTask, Refusal, ResultValues, TaskFence, TaskResult 
 import { grantCapacity } from '../queue/capacity.ts';
 import { isInQueue } from '../queue/queue-record.ts';
 import { RUN_LEVEL } from '../run/run.ts';
-import { worksFor } from '../run/sharing.ts';
 import { grantLease } from '../task/lease.ts';
-import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord, usesWorkerModel, WORKTREE_WORK } from '../task/task.ts';
+import { AGENT_UNAVAILABLE } from '../task/named-agent.ts';
+import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord, usesWorkerModel } from '../task/task.ts';
 import { accept, type Change, type Held, refuse, unknownTask } from './change.ts';
 import { exhaustionOf, nextRoomAt, roomOf, whyHeldBack } from './controls.ts';
 import { BusyFiles, type Candidate, Candidates, isPreferred } from './file-preference.ts';
 import { compareSlots } from './ordered-set.ts';
 import type { Instance, MachineState } from './state.ts';
+import { demandOf, isCapable, leavesToOthers, mayTake } from './takers.ts';
 
 // Planning only reads the state. The coordinator proposes the plan, and `assign` applies it.
 
@@ -67,32 +68,13 @@ function bestReady(
 ): string | undefined {
   const busy = new BusyFiles(state, runId);
   let best: Candidate | undefined;
-  for (const { hasRole, requires, slots, runId: theirs } of state.index.ready.values()) {
+  for (const { isForWorkers, requires, slots, runId: theirs } of state.index.ready.values()) {
     if (theirs !== runId || !isCapable(capabilities, requires)) continue;
-    if (hasRole && taker === 'claimant') continue;
+    if (isForWorkers && taker === 'claimant') continue;
     const candidate = new Candidates(slots, busy).peek();
     if (candidate !== undefined && isPreferred(candidate, best)) best = candidate;
   }
   return best?.slot.id;
-}
-
-function isCapable(capabilities: readonly string[], requires: readonly string[]): boolean {
-  return requires.every((capability) => capabilities.includes(capability));
-}
-
-interface Demand {
-  readonly runId: string | undefined;
-  readonly requires: readonly string[];
-}
-
-function demandOf({ runId, spec }: TaskRecord): Demand {
-  return { runId, requires: needsOf(spec) };
-}
-
-/** A task without a worktree works in the host's checkout, which no helper has. */
-function mayTake({ runs }: MachineState, instance: Instance, { requires, runId }: Demand): boolean {
-  const run = runId === undefined ? undefined : runs.get(runId);
-  return instance.runKey === run?.key || (worksFor(instance, run) && requires.includes(WORKTREE_WORK));
 }
 
 /**
@@ -102,7 +84,7 @@ function mayTake({ runs }: MachineState, instance: Instance, { requires, runId }
 function homeMachineOf(state: MachineState, record: TaskRecord | undefined, at: number): string | undefined {
   const { machine, outcome } = record?.last ?? {};
   if (record?.spec.worktree?.remote === undefined || machine === undefined) return undefined;
-  if (outcome === 'failed' && record.failures > 0) return undefined;
+  if ((outcome === 'failed' && record.failures > 0) || record.last?.code === AGENT_UNAVAILABLE) return undefined;
   const demand = demandOf(record);
   const workers = [...state.instances.values()].filter((one) => one.machine === machine && mayTake(state, one, demand));
   const { plan: { sharing } = {}, renewedAt } = state.runs.get(record.runId ?? '') ?? {};
@@ -137,9 +119,13 @@ export function plan(state: MachineState, at: number, absent = NO_INSTANCES): Co
     const best = bestQueue(queues);
     if (best === undefined) break;
     const { queue, slot } = best;
-    const home = homeMachineOf(state, state.tasks.get(slot.id), at);
-    const worker = leastLoaded(queue, home);
-    if (worker === undefined && home === undefined) {
+    const record = state.tasks.get(slot.id);
+    const home = homeMachineOf(state, record, at);
+    const worker = leastLoaded(
+      queue,
+      (instance) => (home ?? instance.machine) === instance.machine && !leavesToOthers(state, instance, record),
+    );
+    if (worker === undefined && home === undefined && record?.declinedBy === undefined) {
       queues.delete(queue);
       continue;
     }
@@ -154,7 +140,7 @@ export function plan(state: MachineState, at: number, absent = NO_INSTANCES): Co
 
 interface Worker {
   readonly id: string;
-  readonly machine: string | undefined;
+  readonly instance: Instance;
   readonly capacity: number;
   /** Shared with the other workers of the account, if it cannot take any number of prompts. */
   readonly account: { room: number } | undefined;
@@ -178,16 +164,9 @@ function openQueues(state: MachineState, at: number, absent: ReadonlySet<string>
   );
   const open = [...state.instances.values()]
     .filter((instance) => hasRoom(state, instance) && !absent.has(instance.id))
-    .map((instance) => {
-      const { account = '', id, capacity, machine } = instance;
-      const worker: Worker = {
-        id,
-        capacity,
-        machine,
-        account: accounts.get(account),
-        load: state.index.merges.loadOf(id),
-      };
-      return { worker, instance };
+    .map((instance): Worker => {
+      const { account = '', id, capacity } = instance;
+      return { id, capacity, instance, account: accounts.get(account), load: state.index.merges.loadOf(id) };
     });
   const queues = new Set<Queue>();
   if (open.length === 0) return queues;
@@ -201,7 +180,7 @@ function openQueues(state: MachineState, at: number, absent: ReadonlySet<string>
     const busy = busyByRun.get(runId) ?? new BusyFiles(state, runId);
     busyByRun.set(runId, busy);
     const usesAccount = requires.includes(PROMPT_WORK);
-    queues.add({ usesAccount, candidates: new Candidates(slots, busy), workers: able.map(({ worker }) => worker) });
+    queues.add({ usesAccount, candidates: new Candidates(slots, busy), workers: able });
   }
   return queues;
 }
@@ -216,11 +195,11 @@ function bestQueue(queues: ReadonlySet<Queue>): (Candidate & { readonly queue: Q
 }
 
 /** By the used share of their capacity; equal ones by registration. */
-function leastLoaded({ usesAccount, workers }: Queue, machine: string | undefined): Worker | undefined {
+function leastLoaded({ usesAccount, workers }: Queue, isEligible: (instance: Instance) => boolean): Worker | undefined {
   let best: Worker | undefined;
   for (const worker of workers) {
     if (worker.load >= worker.capacity || (usesAccount && worker.account?.room === 0)) continue;
-    if (machine !== undefined && worker.machine !== machine) continue;
+    if (!isEligible(worker.instance)) continue;
     if (best === undefined || worker.load * best.capacity < best.load * worker.capacity) best = worker;
   }
   return best;
@@ -255,6 +234,7 @@ function assignOne(change: Change, taskId: string, instanceId: string): string |
   if (notReady !== undefined) return notReady;
   if (!mayTake(state, instance, demandOf(record))) return `${instanceId} works for another run`;
   if (!isCapable(instance.capabilities, needsOf(record.spec))) return lacking(instanceId, record);
+  if (leavesToOthers(state, instance, record)) return `${instanceId} has declined it`;
   if (!hasRoom(state, instance)) return `${instanceId} works on ${instance.capacity} already`;
   if (usesWorkerModel(record.spec) && roomOf(state, instance.account, at) === 0) {
     return `${instance.account} is on hold: ${state.holds.get(instance.account ?? '')?.reason}`;
@@ -316,7 +296,7 @@ export function grantNext(
 
 function wouldAssign({ at, state }: Change, record: TaskRecord, instance: Instance): boolean {
   if (!mayTake(state, instance, demandOf(record)) || !hasRoom(state, instance)) return false;
-  if (hasFreerInstance(state, record, instance)) return false;
+  if (hasFreerInstance(state, record, instance) || leavesToOthers(state, instance, record)) return false;
   if ((homeMachineOf(state, record, at) ?? instance.machine) !== instance.machine) return false;
   return !usesWorkerModel(record.spec) || roomOf(state, instance.account, at) !== 0;
 }

@@ -3,6 +3,7 @@ import { MAX_CHAIN_LENGTH } from '../../protocol/limits.ts';
 import type { Priority } from '../commands/command.ts';
 import { MergeIndex } from '../queue/merge-index.ts';
 import { isInQueue } from '../queue/queue-record.ts';
+import { isForWorkers } from '../task/named-agent.ts';
 import { isFinished, leaseOf, needsOf, noTasks, type TaskRecord, type TaskState } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { OrderedSet, type Slot } from './ordered-set.ts';
@@ -20,8 +21,8 @@ interface RunTasks {
 interface ReadyGroup {
   readonly runId: string | undefined;
   readonly requires: readonly string[];
-  /** Only the workers of the run can take these tasks. */
-  readonly hasRole: boolean;
+  /** A claimant never gets these tasks as its next one. */
+  readonly isForWorkers: boolean;
   readonly slots: OrderedSet;
 }
 
@@ -206,7 +207,7 @@ export class TaskIndex {
       group = {
         runId: record.runId,
         requires: needsOf(record.spec),
-        hasRole: 'role' in record.spec,
+        isForWorkers: isForWorkers(record.spec),
         slots: new OrderedSet(),
       };
       this.ready.set(key, group);
@@ -309,7 +310,7 @@ function isForgettable({ phase, runId }: TaskRecord): boolean {
 
 function groupKey({ runId = '', spec }: TaskRecord): string {
   const requires = needsOf(spec);
-  const owner = 'role' in spec ? `${runId}/role` : runId;
+  const owner = isForWorkers(spec) ? `${runId}/workers` : runId;
   return requires.length === 0 ? owner : owner + JSON.stringify([...new Set(requires)].sort());
 }
 

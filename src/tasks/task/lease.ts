@@ -5,10 +5,12 @@ import type { AccountHold, AttemptResult, CommandOf, TaskResult } from '../comma
 import { accept, type Change, dropQueue, findHeld, type Held, putTask, refuse } from '../machine/change.ts';
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { releaseUnder, renewReservation } from '../machine/reservation.ts';
+import { hasOtherTaker, siteOf } from '../machine/takers.ts';
 import { requestersOf } from '../queue/queue-lease.ts';
 import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from '../queue/queue-record.ts';
 import type { Attempt } from './attempt-record.ts';
 import { queueTask, updateDependents } from './dependencies.ts';
+import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { type Lease, type TaskPhase, type TaskRecord, withLast, withoutRequest } from './task.ts';
 import type { Usage } from './usage.ts';
 
@@ -99,6 +101,22 @@ export function returnLease(
   const code = hold === undefined ? {} : { code: hold.code };
   const ended = endLease(change, held, { outcome: 'released', ...code, ...(usage === undefined ? {} : { usage }) });
   if (!outlivesAttempt(change, ended)) requeue(change, ended, { notBefore: hold?.until ?? 0, reason });
+}
+
+/** Returns the task to the queue for the other workers, without counting a failure. Parks it if none is left. */
+export function declineLease(change: Change, held: Held, reason: string): 'queued' | 'parked' {
+  const { declinedBy: earlier = [], ...ended } = endLease(change, held, {
+    outcome: 'released',
+    code: AGENT_UNAVAILABLE,
+  });
+  if (outlivesAttempt(change, ended)) return 'queued';
+  const instance = change.state.instances.get(held.lease.holder);
+  const declined = {
+    ...ended,
+    declinedBy: [...new Set([...earlier, instance ? siteOf(instance) : held.lease.holder])],
+  };
+  if (hasOtherTaker(change.state, declined)) return requeue(change, declined, { notBefore: 0, reason });
+  return park(change, { ...withoutRequest(ended), phase: { state: 'parked', cause: 'asked' }, reason }, ended.merge);
 }
 
 /** Submitted work stays in the merge queue when its attempt ends, at no cost to the task. False if there is none. */

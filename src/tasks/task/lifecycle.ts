@@ -17,8 +17,9 @@ import { hasEnded, RUN_LEVEL } from '../run/run.ts';
 import { refuseMixed } from '../run/strict-results.ts';
 import type { Attempt } from './attempt-record.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
-import { endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
+import { declineLease, endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
 import { addMessage } from './messages.ts';
+import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { hasMessageAfter } from './note.ts';
 import { withReviewsFor } from './review.ts';
 import { leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
@@ -90,7 +91,9 @@ function isDelivered(
 }
 
 export function fail(change: Change, command: CommandOf<'fail'>): TaskResult<'fail'> {
-  if (endedAs(change.state, command, 'failed')) {
+  const isDeclined =
+    command.code === AGENT_UNAVAILABLE && change.state.tasks.get(command.taskId)?.spec.agentName !== undefined;
+  if (endedAs(change.state, command, isDeclined ? 'released' : 'failed')) {
     const state = change.state.tasks.get(command.taskId)?.phase.state;
     return accept({
       ...fenceOf(command),
@@ -99,7 +102,10 @@ export function fail(change: Change, command: CommandOf<'fail'>): TaskResult<'fa
   }
   const held = findHeld(change.state, command);
   if (!held.ok) return held;
-  return accept({ ...fenceOf(command), state: failLease(change, held, { ...command, result: command }) });
+  const state = isDeclined
+    ? declineLease(change, held, command.reason)
+    : failLease(change, held, { ...command, result: command });
+  return accept({ ...fenceOf(command), state });
 }
 
 export function release(change: Change, command: CommandOf<'release'>): TaskResult<'release'> {

@@ -135,6 +135,8 @@ export interface TaskRecord extends GoalMarks {
   readonly merge?: MergeRequest;
   /** Tasks in the longest chain of its dependents, at most `MAX_CHAIN_LENGTH`. Absent: none was submitted at level 6. */
   readonly chain?: number;
+  /** The sites (`siteOf`) that cannot provide the agent that it names. Forgotten when it is parked for that. */
+  readonly declinedBy?: readonly string[];
 }
 
 /** One attempt at a task. `null`: not known (yet). */

@@ -212,7 +212,7 @@ export const TASK_MUTANTS: readonly Mutant[] = [
   {
     id: 'worker-serves-any-run',
     bug: 'a worker takes the tasks of another run, with the wrong executor and environment',
-    file: 'tasks/machine/scheduler.ts',
+    file: 'tasks/machine/takers.ts',
     find: 'return instance.runKey === run?.key ||',
     replace: 'return (instance.runKey === undefined) === (runId === undefined) ||',
     killedBy: 'unit/tasks/run/run-scheduling.test.ts',
