@@ -54,7 +54,7 @@ export { type ErrorCode, type ErrorKind, SwarmError } from './protocol/errors.ts
 export type { AssignedWorktree } from './runs/act/claim.ts';
 export type { Told } from './runs/act/tell.ts';
 export type { GoalPlan } from './runs/planning/goal-plan.ts';
-export type { PlannedTask } from './runs/planning/planned-task.ts';
+export type { AgentAssignment, PlannedTask } from './runs/planning/planned-task.ts';
 export {
   type CrdtClient,
   type CrdtOptions,

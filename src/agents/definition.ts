@@ -47,6 +47,13 @@ export interface AgentDefinition {
   /** The agent's instructions: the text after the frontmatter. */
   readonly body: string;
   readonly source: AgentOrigin;
+  /** Present while it works on a task that names it: the agent of the worker, whose permissions it cannot exceed. */
+  readonly narrows?: AgentDefinition;
+}
+
+/** The files that decide what the agent may do, and that it must therefore not change. */
+export function filesOf({ narrows, source }: AgentDefinition): readonly string[] {
+  return narrows === undefined ? [source.path] : [source.path, narrows.source.path];
 }
 
 /** Limits the width of tables and the size of environments. */

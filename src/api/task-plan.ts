@@ -60,6 +60,8 @@ export interface PlanTask extends WorkspaceKeys {
   readonly source?: string;
   /** Instructions for a model. */
   readonly prompt?: string;
+  /** The name of a trusted agent file. The task gets its instructions, model and hooks, within the worker's permissions. */
+  readonly agent?: string;
   /** Criteria that the work must meet. They are appended to `prompt`. */
   readonly acceptance?: readonly string[];
   /** Up to 64 paths or globs, from the top of the repository, that it expects to change. Only a hint for scheduling. */

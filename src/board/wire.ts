@@ -214,6 +214,8 @@ export interface NewTask {
   readonly title: string;
   readonly prompt?: string;
   readonly run?: string;
+  /** The name of a trusted agent file. */
+  readonly agent?: string;
   readonly priority?: Priority;
   readonly dependsOn?: readonly string[];
   readonly workspace?: Workspace;

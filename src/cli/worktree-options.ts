@@ -1,8 +1,9 @@
 /** The flags of `WorktreeOptions`. */
 import { type Command, Option } from 'commander';
 import { MAX_VERIFY_JOBS } from '../protocol/limits.ts';
+import { EXECUTION } from '../task-file/execution-keys.ts';
 import { MERGE_KEYS, namesOf, SHARED_KEYS } from '../task-file/fields.ts';
-import { EXECUTION, FILE_ONLY } from '../task-file/keys.ts';
+import { FILE_ONLY } from '../task-file/keys.ts';
 import { withKeyFlags } from './key-flags.ts';
 import { parseInteger } from './options.ts';
 

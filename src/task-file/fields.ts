@@ -1,8 +1,9 @@
 /** The sets of keys that follow from their declarations, and the types of their values. */
 import { SwarmError } from '../protocol/errors.ts';
+import { EXECUTION } from './execution-keys.ts';
 import { GOAL } from './goal-keys.ts';
 import type { Key, Surface } from './key.ts';
-import { EXECUTION, FILE_ONLY, SHARED, TASK_ONLY } from './keys.ts';
+import { FILE_ONLY, SHARED, TASK_ONLY } from './keys.ts';
 import type { ValueType } from './value-types.ts';
 
 type Rows = typeof FILE_ONLY & typeof SHARED & typeof TASK_ONLY & Omit<typeof GOAL, 'title'>;

@@ -24,8 +24,11 @@ const TASK_PROPERTIES = Object.fromEntries(
   }),
 );
 
-/** The property `tasks` of the structured output. */
-export const TASKS_SCHEMA = { type: 'array', items: objectSchema(TASK_PROPERTIES) };
+/** The property `tasks` of the structured output. `agents`: the names that the planner may assign. */
+export function tasksSchema(agents: readonly string[]): object {
+  const { agent: _agent, ...withoutAgent } = TASK_PROPERTIES;
+  return { type: 'array', items: objectSchema(agents.length === 0 ? withoutAgent : TASK_PROPERTIES) };
+}
 
 const text = z
   .string({ error: ({ input }) => (input === undefined ? 'is missing' : 'must be a string') })
@@ -48,6 +51,8 @@ function answerSchemaOf(name: KeyOf<'planner'>): z.ZodType {
   const { form } = KEYS[name].type;
   if (name === 'id') return id;
   if (name === 'prompt') return text;
+  // Structured output has every key, so an empty name means none.
+  if (name === 'agent') return z.string('must be a string').trim().nullish();
   if (form.kind === 'list') return list(name === 'dependsOn' ? id : text);
   if (form.kind === 'choice') return z.enum(form.choices, `must be one of ${form.choices.join(', ')}`).nullish();
   invariant(form.kind === 'text' && form.max !== undefined, 'a planner sets only lists, choices and bounded text');

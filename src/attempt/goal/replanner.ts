@@ -13,7 +13,8 @@ import { isCheck, verdictsIn } from '../../tasks/goal/status.ts';
 import { normalisePattern } from '../../tasks/machine/glob.ts';
 import { type TaskRecord, toJson } from '../../tasks/task/task.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
-import { type AnsweredTask, findAnswer, readAnswer, TASKS_SCHEMA } from './planner-answer.ts';
+import { type AgentOffer, assignmentErrors } from './agent-offer.ts';
+import { type AnsweredTask, findAnswer, readAnswer, tasksSchema } from './planner-answer.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 
 /** Of one quoted block. */
@@ -28,18 +29,18 @@ const RULES = [
 ];
 
 const SUMMARY = 'For the user, in a few sentences: the cause, and your remedy or what they must decide.';
-const SCHEMA = objectSchema({ summary: { type: 'string', description: SUMMARY }, tasks: TASKS_SCHEMA }, ['tasks']);
 
 const TEXT_FORMAT =
   'Answer with one JSON object: {"summary": "the cause, and your remedy or what the user must decide", "tasks": [{"id": "...", "title": "...", "prompt": "...", "acceptance": [], "dependsOn": [], "files": []}]}';
 
-export function replanQuestion(setting: RoleSetting): RoleQuestion {
+export function replanQuestion(setting: RoleSetting, offer: AgentOffer): RoleQuestion {
+  const properties = { summary: { type: 'string', description: SUMMARY }, tasks: tasksSchema(offer.names) };
   return {
     rules: RULES,
-    schema: SCHEMA,
+    schema: objectSchema(properties, ['tasks']),
     textFormat: TEXT_FORMAT,
-    message: messageOf(setting),
-    read: (answer) => read(answer, setting),
+    message: [messageOf(setting), ...offer.paragraphs].join('\n\n'),
+    read: (answer) => read(answer, setting, offer),
   };
 }
 
@@ -95,12 +96,17 @@ function block(label: string, paragraphs: readonly string[]): readonly string[] 
 function describe(task: TaskRecord, planner: TaskRecord): string {
   const { id, phase, spec } = task;
   const after = spec.dependsOn.filter((other) => other !== planner.id).map(bareId);
-  const order = after.length === 0 ? '' : `, depends on ${after.join(', ')}`;
-  if (isReplaceable(task, planner)) return `${bareId(id)} (replaceable${order}): ${spec.title}\nPrompt: ${spec.prompt}`;
-  return `${bareId(id)} (${phase.state === 'cancelled' ? 'dropped by the user' : phase.state}${order}): ${spec.title}\nPrompt: ${shortened(spec.prompt ?? '(a command)', MAX_EARLIER_PROMPT_CHARS)}`;
+  const agent = spec.agentName === undefined ? '' : `, agent ${spec.agentName}`;
+  const facts = `${agent}${after.length === 0 ? '' : `, depends on ${after.join(', ')}`}`;
+  if (isReplaceable(task, planner)) return `${bareId(id)} (replaceable${facts}): ${spec.title}\nPrompt: ${spec.prompt}`;
+  return `${bareId(id)} (${phase.state === 'cancelled' ? 'dropped by the user' : phase.state}${facts}): ${spec.title}\nPrompt: ${shortened(spec.prompt ?? '(a command)', MAX_EARLIER_PROMPT_CHARS)}`;
 }
 
-function read(answer: ExecutionResult, { record: planner, tasks }: RoleSetting): ReturnType<RoleQuestion['read']> {
+function read(
+  answer: ExecutionResult,
+  { record: planner, tasks }: RoleSetting,
+  offer: AgentOffer,
+): ReturnType<RoleQuestion['read']> {
   const found = answer.structured === undefined ? findAnswer(answer.output, 'tasks') : { value: answer.structured };
   if ('error' in found) return { errors: [found.error] };
   // A program that also writes whole plans may repeat their other keys, which have no effect.
@@ -109,15 +115,23 @@ function read(answer: ExecutionResult, { record: planner, tasks }: RoleSetting):
   const parsed = isEmpty ? { tasks: [] } : readAnswer({ output: '', structured: { tasks: items } });
   if ('errors' in parsed) return parsed;
   const proposed = parsed.tasks.map(toProposed);
-  const errors = proposalErrors(proposed, { planner, tasks: tasks() });
+  const known = tasks();
+  const currentAgent = (id: string) => known.find((task) => bareId(task.id) === id)?.spec.agentName;
+  const errors = [
+    ...proposalErrors(proposed, { planner, tasks: known }),
+    ...assignmentErrors(parsed.tasks, offer, currentAgent),
+  ];
   if (errors.length > 0) return { errors };
   const summary = typeof said === 'string' ? clip(said.replaceAll(/\p{Cs}/gu, '\uFFFD').trim(), MAX_NOTE_CHARS) : '';
-  const output = [summary, '', ...proposed.map(({ id, title }) => `- ${id}: ${title}`)].join('\n').trim();
+  const lines = proposed.map(
+    ({ agentName, id, title }) => `- ${id}: ${title}${agentName ? ` (agent ${agentName})` : ''}`,
+  );
+  const output = [summary, '', ...lines].join('\n').trim();
   return { kind: 'completed', output, result: { status: 'done', summary, proposed } };
 }
 
 /** `files` is only a hint, so invalid entries are left out. */
-function toProposed({ acceptance, dependsOn, files, id, prompt, title }: AnsweredTask): ProposedTask {
+function toProposed({ acceptance, agent, dependsOn, files, id, prompt, title }: AnsweredTask): ProposedTask {
   const patterns = (files ?? []).flatMap((path) =>
     path.length > MAX_PATTERN_CHARS ? [] : (normalisePattern(path) ?? []),
   );
@@ -127,5 +141,6 @@ function toProposed({ acceptance, dependsOn, files, id, prompt, title }: Answere
     prompt: withAcceptance(prompt ?? '', acceptance ?? []),
     dependsOn: [...new Set(dependsOn)].slice(0, MAX_DEPENDENCIES),
     ...(patterns.length > 0 && { files: patterns.slice(0, MAX_TASK_FILES) }),
+    ...(agent && { agentName: agent }),
   };
 }

@@ -1,7 +1,9 @@
 /** The attempt of a tester or planner: one question in a disposable checkout of the result. */
 
+import type { AgentDefinition } from '../../agents/definition.ts';
 import { withHistoryListener } from '../../executors/history.ts';
 import type { Checkpoint, Execution, Executor, SavedTurn } from '../../executors/port.ts';
+import { findNamedAgents, searchFor } from '../../executors/trust/named-agents.ts';
 import { gitIn } from '../../git/place.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
@@ -9,6 +11,8 @@ import { withEscapes } from '../../protocol/quote.ts';
 import { asData, shortened } from '../../protocol/text.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import { plain } from '../../shell/plain-text.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { NAMED_AGENT_LEVEL } from '../../tasks/commands/level.ts';
 import type { TaskRole } from '../../tasks/goal/goal.ts';
 import { withRunAttachments } from '../../tasks/run/attachments.ts';
 import { isUndelivered } from '../../tasks/task/note.ts';
@@ -29,6 +33,7 @@ import type { AttemptOptions } from '../worker/attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from '../worker/attempt-sandbox.ts';
 import type { LocalLease } from '../worker/local-lease.ts';
 import { whyNotConfined } from '../worker/strict-attempt.ts';
+import { offerOf } from './agent-offer.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { replanQuestion } from './replanner.ts';
 import { RoleCheckout } from './role-checkout.ts';
@@ -90,12 +95,17 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
 }
 
 async function questionOf(
-  { agent, checkout, commit, role, sandbox }: Conversation,
+  { agent, checkout, commit, options, record, role, sandbox }: Conversation,
   setting: RoleSetting,
 ): Promise<RoleQuestion> {
-  if (role.name === 'planner') return replanQuestion(setting);
+  if (role.name === 'planner') return replanQuestion(setting, offerOf(await assignableAgents(record.spec, options)));
   const tree = (await gitIn(checkout.worktree, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
   return testerQuestion({ ...setting, agent, commit, id: newCallId(), restored: checkout.restored, sandbox, tree });
+}
+
+async function assignableAgents(spec: TaskSpec, options: AttemptOptions): Promise<readonly AgentDefinition[]> {
+  if (options.machine.level < NAMED_AGENT_LEVEL) return [];
+  return (await findNamedAgents(searchFor(spec, options))).trusted(spec);
 }
 
 async function ask(conversation: Conversation, question: RoleQuestion): Promise<AttemptOutcome> {

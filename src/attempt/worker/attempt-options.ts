@@ -20,6 +20,8 @@ export interface AttemptOptions
   readonly executor: Executor;
   readonly maxTurns?: number | undefined;
   readonly hooks: HookPolicy;
+  /** The model of the agent that the task names. It replaces `model`, but not for the task's reviewer. */
+  readonly agentModel?: string | undefined;
   /** Replaces the agent for tasks in worktrees. */
   readonly worktreeAgent?: Pick<AttemptOptions, 'definition' | 'hooks'>;
   status(): NodeStatus;

@@ -1,4 +1,5 @@
 /** The sandbox of a worker's executor. */
+import { filesOf } from '../../agents/definition.ts';
 import { confinesUnderAuto, type Executor } from '../../executors/port.ts';
 import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { taskPolicy } from '../../executors/trust/task-confinement.ts';
@@ -36,7 +37,7 @@ export async function openSandbox(
   const mode = sandboxModeOf(spec, definition);
   if (mode === 'off' || (mode === 'auto' && !(await needsSandbox(spec, settings)))) return undefined;
   const { unasked } = decideUnasked(definition, workspace);
-  const protectedFiles = [definition.source.path];
+  const protectedFiles = filesOf(definition);
   const base = taskPolicy({ environment, mode, protectedFiles, root, spec, swarmRoot, unasked, workspace });
   if (mode === 'auto' && policyProblem(base) !== undefined) return undefined;
   const temporary = await makeTemporaryFolder(socketRoot());

@@ -1,5 +1,6 @@
 /** What `sandbox: strict` adds to an attempt, besides the sandbox of its executor. */
 
+import { filesOf } from '../../agents/definition.ts';
 import { sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { confinementOf } from '../../executors/trust/task-confinement.ts';
 import type { Worktree } from '../../git/place.ts';
@@ -14,7 +15,7 @@ import type { AttemptOptions } from './attempt-options.ts';
 /** Undefined unless the task or the agent file is strict. */
 export function confinementOfAttempt(spec: TaskSpec, options: AttemptOptions): Confinement | undefined {
   const { definition, environment, swarmRoot, workspace } = options;
-  const host = { environment, swarmRoot, workspace, protectedFiles: [definition.source.path] };
+  const host = { environment, swarmRoot, workspace, protectedFiles: filesOf(definition) };
   return confinementOf({ ...spec, sandbox: sandboxModeOf(spec, definition) }, host);
 }
 

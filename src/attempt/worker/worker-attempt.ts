@@ -42,6 +42,7 @@ import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
 import { whyUnfit } from './fitness.ts';
 import { type AssignedTask, LocalLease } from './local-lease.ts';
+import { namedAgentOf } from './named-agent.ts';
 import { instanceVariables } from './queue-workspace.ts';
 import { confinementOfAttempt, hookLauncher, whyNotConfined } from './strict-attempt.ts';
 import { TaskCheckpoint } from './task-checkpoint.ts';
@@ -55,9 +56,12 @@ export interface Cleanup {
 }
 
 export function createAttemptRunner(options: AttemptOptions & InstanceServices): AttemptRunner {
-  return (assigned) => {
-    const agent = assigned.record.spec.worktree === undefined ? undefined : options.worktreeAgent;
-    return new WorkerAttempt({ ...options, ...agent }, assigned).run();
+  return async (assigned) => {
+    const { spec } = assigned.record;
+    const worker = spec.worktree === undefined ? options : { ...options, ...options.worktreeAgent };
+    if (spec.agentName === undefined) return new WorkerAttempt(worker, assigned).run();
+    const named = await namedAgentOf(spec.agentName, spec, worker);
+    return 'kind' in named ? named : new WorkerAttempt({ ...worker, ...named }, assigned).run();
   };
 }
 
@@ -300,7 +304,7 @@ class WorkerAttempt {
   }
 
   #execution(subjects: readonly string[]): Execution {
-    const { definition, instanceId, maxTurns, machine, model, status } = this.#options;
+    const { agentModel, definition, instanceId, maxTurns, machine, model, status } = this.#options;
     const [lease, record] = [this.#lease, this.#record];
     const { attempts, spec } = record;
     const root = spec.worktree?.directory === undefined ? undefined : this.#worktree?.path;
@@ -316,7 +320,7 @@ class WorkerAttempt {
       attempt: attempts,
       notes: record.notes,
       coordinator: status().leaderId,
-      model: spec.model ?? model,
+      model: spec.model ?? agentModel ?? model,
       maxTurns: spec.maxTurns ?? maxTurns,
       budget: {
         maxTokens: spec.maxTokens ?? null,

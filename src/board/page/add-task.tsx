@@ -19,6 +19,7 @@ interface Form {
   readonly work: string;
   readonly priority: Priority;
   readonly after: string;
+  readonly agent: string;
   /** Undefined until the user changes it; the server then applies its defaults. */
   readonly place?: Place;
 }
@@ -28,14 +29,21 @@ interface FieldsProps {
   set(changed: Partial<Form>): void;
 }
 
-const EMPTY: Form = { title: '', kind: 'prompt', work: '', priority: 'medium', after: '' };
+const EMPTY: Form = { title: '', kind: 'prompt', work: '', priority: 'medium', after: '', agent: '' };
 /** The form content, which is preserved when the dialog closes. */
 let savedForm = EMPTY;
 
-function taskOf({ after, kind, place, priority, title, work }: Form): NewTask {
+function taskOf({ after, agent, kind, place, priority, title, work }: Form): NewTask {
   // For an agent the title alone can be enough.
   const text = work.trim() === '' ? title.trim() : work;
-  const task = { title: title.trim(), [kind]: text, priority, dependsOn: after.split(/[\s,]+/).filter(Boolean) };
+  const dependsOn = after.split(/[\s,]+/).filter(Boolean);
+  const task = {
+    title: title.trim(),
+    [kind]: text,
+    priority,
+    dependsOn,
+    ...(agent.trim() !== '' && { agent: agent.trim() }),
+  };
   if (place === undefined) return task;
   const { setup, verify, workspace } = place;
   if (workspace === 'shared') return { ...task, workspace };
@@ -75,6 +83,7 @@ export function AddTask(): JSX.Element {
         <WorkFields form={form.value} set={set} />
         <PlaceFields form={form.value} set={set} />
         <OrderFields form={form.value} set={set} />
+        <AgentField form={form.value} set={set} />
         <DialogError text={error.value} />
         <div class="buttons">
           <button type="submit" class="primary" data-key="Ctrl ⏎" aria-disabled={isBusy}>
@@ -179,6 +188,21 @@ function PlaceFields({ form, set }: FieldsProps): JSX.Element {
           ))}
         </div>
       )}
+    </>
+  );
+}
+
+function AgentField({ form: { agent }, set }: FieldsProps): JSX.Element {
+  return (
+    <>
+      <label for="new-agent">Specialist (optional; the name of a trusted agent file)</label>
+      <input
+        id="new-agent"
+        autocomplete="off"
+        spellcheck={false}
+        value={agent}
+        onInput={({ currentTarget }) => set({ agent: currentTarget.value })}
+      />
     </>
   );
 }

@@ -1,7 +1,7 @@
 /** What a plan would achieve and run: its criteria, its client, its commands, and its tasks in order. */
 
 import type { JSX } from 'preact';
-import type { PlannedTask } from '../../runs/planning/planned-task.ts';
+import { type AgentAssignment, hooksOf, modelText, type PlannedTask } from '../../runs/planning/planned-task.ts';
 import type { DraftedPlan } from '../plan-wire.ts';
 import { cost, visible } from './format.ts';
 import { GoalList } from './goal.tsx';
@@ -56,8 +56,13 @@ export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
   );
 }
 
+function assignmentText(assignment: AgentAssignment): string {
+  const phases = [...new Set(hooksOf(assignment).map(([phase]) => phase))];
+  return `${modelText(assignment)}; hooks: ${phases.join(', ') || 'none'}`;
+}
+
 function Task({ task }: { task: PlannedTask }): JSX.Element {
-  const { acceptance, dependsOn, files, id, prompt, title } = task;
+  const { acceptance, agent, assignment, dependsOn, files, id, prompt, title } = task;
   const commands = (['setup', 'run', 'verify'] as const).filter((key) => task[key] !== undefined);
   return (
     <details>
@@ -70,6 +75,9 @@ function Task({ task }: { task: PlannedTask }): JSX.Element {
         {commands.map((key) => (
           <code key={key}>{visible(`${key}: ${task[key]}`)}</code>
         ))}
+        {agent !== undefined && (
+          <code>{visible(`agent: ${agent}${assignment ? ` (${assignmentText(assignment)})` : ''}`)}</code>
+        )}
       </summary>
       <p class="text" dir="auto">
         {visible(prompt)}
@@ -83,6 +91,12 @@ function Task({ task }: { task: PlannedTask }): JSX.Element {
           ))}
         </ul>
       )}
+      {assignment &&
+        hooksOf(assignment).map(([phase, script], index) => (
+          <p class="text" key={index}>
+            <code>{visible(`${phase} hook: ${script.trim()}`)}</code>
+          </p>
+        ))}
       {files.length > 0 && <p class="hint">Files: {visible(files.join(', '))}</p>}
     </details>
   );

@@ -32,6 +32,7 @@ import { readContext, runContext } from '../run-context.ts';
 import { checkReportFile } from '../run-flags.ts';
 import { type RunFlags, startRun } from '../run-in-terminal.ts';
 import {
+  assignmentLines,
   choiceLines,
   detailLines,
   ownCommandLines,
@@ -281,6 +282,7 @@ async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise
     '',
     ...choiceLines(plan.choices.filter(({ what }) => what !== 'client')),
     ...ownCommandLines(plan),
+    ...assignmentLines(plan),
     ...settingLines([...(await runSettings(run, context.environment)), ...usageSettings(plan), ['file', flags.out]]),
     ...[...new Set(warnings)].map((warning) => `warning: ${plain(warning)}`),
     '',

@@ -1,7 +1,7 @@
 /** A plan as the user sees it before deciding to run it. Titles and prompts come from a model. */
 import type { Choice } from '../../runs/planning/detect/choice.ts';
 import type { GoalPlan } from '../../runs/planning/goal-plan.ts';
-import type { PlannedTask } from '../../runs/planning/planned-task.ts';
+import { hooksOf, modelText, type PlannedTask } from '../../runs/planning/planned-task.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { costText, isNothing } from '../../tasks/task/usage.ts';
 import { visibleCommand } from '../../tasks/task/visible-command.ts';
@@ -65,6 +65,22 @@ export function ownCommandLines({ choices, tasks }: GoalPlan): readonly string[]
   );
 }
 
+/** The agents that tasks name, each with its model and the first line of its hooks. `detailLines` has the whole scripts. */
+export function assignmentLines({ tasks }: GoalPlan): readonly string[] {
+  const keyOf = ({ assignment }: PlannedTask): string => JSON.stringify(assignment ?? null);
+  return [...new Set(tasks.map(keyOf))].flatMap((key) => {
+    const group = tasks.filter((task) => keyOf(task) === key);
+    const { agent, assignment } = group[0] ?? {};
+    if (assignment === undefined) return [];
+    const hooks = hooksOf(assignment).map(([phase, script]): Setting => {
+      const [first = '', ...rest] = script.trim().split('\n');
+      return ['', `${phase} hook: ${visibleCommand(first)}${rest.length === 0 ? '' : `  (${rest.length + 1} lines)`}`];
+    });
+    const facts = `${modelText(assignment)}, ${hooks.length === 0 ? 'no hooks, ' : ''}from ${assignment.file}`;
+    return settingLines([['agent', `${agent} for ${group.map(({ id }) => id).join(', ')}  (${facts})`], ...hooks]);
+  });
+}
+
 export function targetSetting({ into, pr }: Pick<GoalPlan, 'into' | 'pr'>): Setting {
   if (pr) return ['into', `a pull request for ${into ?? 'the default branch'}`];
   return ['into', into ?? 'none; the result stays on its branch until "raft-manager land"'];
@@ -77,12 +93,17 @@ export function usageSettings({ usage }: Pick<GoalPlan, 'usage'>): readonly Sett
 /** What each agent will be told. Every line of a text is indented, so that it cannot pass for one of ours. */
 export function detailLines({ goal, tasks }: GoalPlan): readonly string[] {
   const indented = (text: string): readonly string[] => plainLines(text).map((line) => `    ${line}`.trimEnd());
-  const sections = tasks.flatMap(({ acceptance, files, id, prompt, title }) => [
+  const sections = tasks.flatMap(({ acceptance, agent, assignment, files, id, prompt, title }) => [
     '',
     plain(`${id}: ${title}`),
     ...indented(prompt),
     ...acceptance.map((criterion) => `    - ${plain(criterion)}`),
     ...(files.length === 0 ? [] : [`    files: ${plain(files.join(' '))}`]),
+    ...(agent === undefined ? [] : [`    agent: ${plain(agent)}`]),
+    ...(assignment === undefined ? [] : hooksOf(assignment)).flatMap(([phase, script]) => [
+      `    ${phase} hook:`,
+      ...indented(script.trim()).map((line) => `  ${line}`),
+    ]),
   ]);
   return ['', 'goal', ...indented(goal), ...sections, ''];
 }

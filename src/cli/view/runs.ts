@@ -223,6 +223,9 @@ export function previewLines(
     { title: 'TASK', value: ({ id }) => id, least: 12 },
     { title: 'AFTER', value: ({ dependsOn }) => dependsOn.join(' ') || '-', least: 10 },
     { title: 'WORKSPACE', value: ({ worktree }) => (worktree === undefined ? 'shared' : 'worktree') },
+    ...(tasks.some(({ agentName }) => agentName)
+      ? [{ title: 'AGENT', value: ({ agentName = '-' }: TaskSpec) => agentName }]
+      : []),
     { title: 'VERIFY', value: ({ worktree }) => worktree?.verify ?? '-', least: 10 },
     { title: 'WORK', value: ({ prompt, run }) => firstLine(prompt ?? run ?? ''), least: 12 },
   ];

@@ -139,7 +139,7 @@ function mergeFacts({
 
 /** Facts of a task that a model works on. */
 function workFacts(task: TaskDetail): readonly (readonly [string, string])[] {
-  const { code, maxCostUsd, maxTokens, maxTurns, model, turn, usage } = task;
+  const { agentName, code, maxCostUsd, maxTokens, maxTurns, model, turn, usage } = task;
   const limits = [
     ...(maxTurns === null ? [] : [`${maxTurns} turns`]),
     ...(maxTokens === null ? [] : [`${maxTokens} tokens`]),
@@ -147,6 +147,7 @@ function workFacts(task: TaskDetail): readonly (readonly [string, string])[] {
   ];
   return [
     ...(code === null ? [] : [['outcome', code] as const]),
+    ...(agentName === undefined ? [] : [['named agent', agentName] as const]),
     ...(model === null ? [] : [['model', model] as const]),
     ...(limits.length === 0 ? [] : [['limits', limits.join(', ')] as const]),
     ...(turn === null || turn === 0 ? [] : [['saved turn', String(turn)] as const]),

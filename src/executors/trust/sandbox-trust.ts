@@ -17,14 +17,14 @@ import { ALL_EDIT_TOOLS, toolOf } from '../restrictions.ts';
 import { openTrustStore } from './hook-policy.ts';
 
 /** What the agent file asks for. Copies of the packaged coder that are older than the field get its default. */
-function requestedBy({ sandbox, source }: AgentDefinition): SandboxMode | undefined {
+export function requestedSandbox({ sandbox, source }: AgentDefinition): SandboxMode | undefined {
   return sandbox ?? (RELEASED_AGENTS['coder.md']?.includes(source.sha256) ? 'auto' : undefined);
 }
 
 /** The mode of the task, otherwise of the agent file, otherwise `off`. An agent file's `strict` is never lowered. */
 export function sandboxModeOf(spec: SandboxSpec, agent?: AgentDefinition): SandboxMode {
-  const requested = agent && requestedBy(agent);
-  return requested === 'strict' ? requested : (spec.sandbox ?? requested ?? 'off');
+  const requested = [agent, agent?.narrows].map((one) => one && requestedSandbox(one));
+  return requested.includes('strict') ? 'strict' : (spec.sandbox ?? (requested.includes('auto') ? 'auto' : 'off'));
 }
 
 export interface UnaskedVerdict {
@@ -42,8 +42,9 @@ const FILE_TOOLS = ['Read', 'Grep', 'Glob', ...ALL_EDIT_TOOLS];
  * @throws SwarmError DATA_DAMAGED if the trust store cannot be read.
  */
 export function decideUnasked(agent: AgentDefinition, workspace: string): UnaskedVerdict {
-  const { name, source, tools } = agent;
-  if ((requestedBy(agent) ?? 'off') === 'off' || !hasShell({ agent })) return { unasked: false };
+  const { name, narrows, source, tools } = agent;
+  if (narrows !== undefined && !decideUnasked(narrows, workspace).unasked) return { unasked: false };
+  if ((requestedSandbox(agent) ?? 'off') === 'off' || !hasShell({ agent })) return { unasked: false };
   const keeps = `agent ${name} keeps its allow-list of commands`;
   const fileRule = tools.denied.find((rule) => FILE_TOOLS.includes(toolOf(rule)));
   if (fileRule !== undefined) {
@@ -61,7 +62,7 @@ export function decideUnasked(agent: AgentDefinition, workspace: string): Unaske
 }
 
 /** The top of the checkout around `workspace`; `workspace` itself if there is none. */
-function checkoutOf(workspace: string): string {
+export function checkoutOf(workspace: string): string {
   return foldersAround(workspace).find((at) => dirname(at) !== at && existsSync(join(at, '.git'))) ?? workspace;
 }
 

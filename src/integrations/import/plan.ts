@@ -25,7 +25,7 @@ export type KnownWork = Pick<
   TaskDetail,
   | ('id' | 'title' | 'prompt' | 'priority' | 'requires' | 'dependsOn' | 'reason')
   | ('timeoutMs' | 'model' | 'maxTurns' | 'maxTokens' | 'maxCostUsd' | 'worktree')
-  | ('files' | 'goal' | 'sandbox' | 'sandboxHosts' | 'stallMs')
+  | ('agentName' | 'files' | 'goal' | 'sandbox' | 'sandboxHosts' | 'stallMs')
 >;
 
 type ImportedKey = Exclude<
@@ -236,6 +236,7 @@ function preservedFields(work: KnownWork) {
   const { dependsOn, maxCostUsd, maxTokens, maxTurns, model, requires, timeoutMs, worktree } = work;
   return present({
     ...importedFieldsOf(work),
+    agentName: work.agentName,
     goal: work.goal,
     files: work.files,
     dependsOn,

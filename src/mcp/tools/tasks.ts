@@ -146,6 +146,7 @@ function detailOf(task: TaskDetail) {
     ...rowOf(task),
     prompt,
     run,
+    ...present({ agentName: task.agentName }),
     requires,
     dependsOn,
     exitCode,
@@ -158,9 +159,9 @@ function detailOf(task: TaskDetail) {
 }
 
 function detailText(task: TaskDetail): string {
-  const { prompt, reason, run, title } = task;
+  const { agentName, prompt, reason, run, title } = task;
   const notes = task.notes.map(({ agent, text }) => ({ by: agent, text }));
-  const details = { title, reason, prompt, run, ...guidanceOf(task), notes, output: outputOf(task) };
+  const details = { title, reason, prompt, run, agentName, ...guidanceOf(task), notes, output: outputOf(task) };
   return `${headOf(task)}: ${asData({ ...details, ...evidenceOf(task) })}`;
 }
 
@@ -234,7 +235,7 @@ function workOf(task: TaskDetail, fence: number) {
     attempt: attempts,
     notes: shownNotes,
     timeoutMs,
-    ...present({ goal: task.goal, dependencies: task.dependencies }),
+    ...present({ agentName: task.agentName, goal: task.goal, dependencies: task.dependencies }),
   };
 }
 
@@ -243,7 +244,7 @@ function textOf(task: TaskDetail, fence: number): string {
   const { assumptions, attempts, criteria, dependencies, goal, id, notes, prompt, run, title } = task;
   const authored = notes.map(({ agent, text }) => ({ by: agent, text }));
   const shown = authored.length === 0 ? undefined : authored;
-  const plan = { goal, criteria, assumptions, dependencies };
+  const plan = { agentName: task.agentName, goal, criteria, assumptions, dependencies };
   const work = present({ title, prompt: prompt ?? undefined, run: run ?? undefined, ...plan, notes: shown });
   return `claimed ${id} with fence ${fence}, attempt ${attempts}. ${WHEN_FINISHED} Task: ${asData(work)}`;
 }

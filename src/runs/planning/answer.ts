@@ -7,8 +7,8 @@ import {
   issueTexts,
   MAX_ANSWER_CHARS,
   readAnswer,
-  TASKS_SCHEMA,
   TOO_LONG,
+  tasksSchema,
 } from '../../attempt/goal/planner-answer.ts';
 import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
@@ -28,12 +28,18 @@ const STRING = { type: 'string' };
 const STRINGS = { type: 'array', items: STRING };
 
 /** For structured output. */
-export function goalSchema({ mayAsk }: { readonly mayAsk: boolean }): JsonSchema {
+export function goalSchema({
+  agents,
+  mayAsk,
+}: {
+  readonly agents: readonly string[];
+  readonly mayAsk: boolean;
+}): JsonSchema {
   const properties = {
     title: STRING,
     criteria: { type: 'array', items: objectSchema({ id: STRING, text: STRING, coveredBy: STRINGS }) },
     assumptions: STRINGS,
-    tasks: TASKS_SCHEMA,
+    tasks: tasksSchema(agents),
     ...(mayAsk && { questions: STRINGS }),
     noPlanReason: STRING,
   };

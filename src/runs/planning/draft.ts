@@ -3,16 +3,19 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
+import { type AgentOffer, assignmentErrors, MAX_OFFER_CHARS, offerOf } from '../../attempt/goal/agent-offer.ts';
 import type { AnsweredTask } from '../../attempt/goal/planner-answer.ts';
 import { whyTesterCannotExecute } from '../../attempt/goal/tester-ability.ts';
 import { loadRoleAgent } from '../../attempt/reviewer/agent.ts';
 import type { ConsultedAgent } from '../../attempt/reviewer/consultation.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
+import { findNamedAgents, searchFor } from '../../executors/trust/named-agents.ts';
 import { checkBranchName } from '../../git/branches.ts';
 import type { Worktree } from '../../git/place.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { listText } from '../../protocol/text.ts';
 import { whenAborted } from '../../shell/retry.ts';
 import { DEFAULT_PLAN_FILE } from '../../shell/state-layout.ts';
 import { realPathOf } from '../../swarm/data-dir/discovery.ts';
@@ -22,6 +25,7 @@ import { keysForExecutor, PROJECT_FILE_NAME, type ProjectKeys } from '../../task
 import { effectiveAgent, lostCriteria } from '../../task-file/run-goal.ts';
 import { parseTaskFile } from '../../task-file/task-file.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
+import type { SandboxMode } from '../../tasks/task/sandbox.ts';
 import { checkRepository, findRepository } from '../../worktree/open/check.ts';
 import { checkDirectory, enterDirectory } from '../../worktree/open/directory.ts';
 import { withPlanningCheckout } from '../../worktree/open/planning-checkout.ts';
@@ -286,6 +290,7 @@ async function consult(
   const commandIds = earlierTasks.flatMap(({ id, run }) => (run === undefined ? [] : id));
   const { agentFile, ...waivers } = planning.runOptions ?? {};
   const coders = { agentFile, defaults: { ...settings.defaults, ...waivers }, executor: client.value ?? planner };
+  const offer = await offerAgents(planning, { directory, sandbox: settings.defaults.sandbox });
   let mayAsk = planning.ask !== undefined && revise === undefined;
   let clarified: Objective | undefined;
   const message = planningMessage({
@@ -293,6 +298,7 @@ async function consult(
     planner,
     mayAsk,
     abilities: await coderAbilities({ ...planning, ...coders }),
+    agents: offer.paragraphs,
     isShared: start.specification === undefined,
     checkout: checkout.path,
     directory,
@@ -306,6 +312,8 @@ async function consult(
     const answer = readGoalAnswer(result, { commandIds, mayAsk });
     if (!('plan' in answer)) return answer;
     const { tasks, ...summary } = answer.plan;
+    const errors = assignmentErrors(tasks, offer, (id) => earlierTasks.find((task) => task.id === id)?.agent);
+    if (errors.length > 0) return { errors };
     const changed = withTasks(withKeys(start.text, present({ goal: clarified?.goal, ...summary })), tasks, model);
     const checked = validate(planning, changed.text);
     return 'errors' in checked ? checked : { plan: changed };
@@ -316,7 +324,11 @@ async function consult(
     clarified = withReplies(request, replies);
     return repliesMessage(replies, { isShared: clarified.specification === undefined });
   };
-  const format = { rules: PLANNING_RULES, schema: goalSchema({ mayAsk }), textFormat: TEXT_FORMAT };
+  const format = {
+    rules: PLANNING_RULES,
+    schema: goalSchema({ agents: offer.names, mayAsk }),
+    textFormat: TEXT_FORMAT,
+  };
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
   const conversation = { agent, checkout, confinement, cwd, environment, message, timeoutMs, signal, accept, onEvent };
   const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...format, ...conversation, ask });
@@ -324,6 +336,23 @@ async function consult(
     warn(`the revision removed task ${id}, and with it your ${keys.join(', ')}`);
   const usage = totalOf(start.usage, used);
   return { ...start, text: changed.text, planner, ...present({ specification: clarified?.specification, usage }) };
+}
+
+/** The trusted agents that tasks with these settings can name. */
+async function offerAgents(
+  { cwd, environment, warn }: Planning,
+  {
+    directory = '',
+    sandbox = 'off',
+  }: { readonly directory: string | undefined; readonly sandbox: SandboxMode | undefined },
+): Promise<AgentOffer> {
+  const task = { sandbox, worktree: { directory } };
+  const offer = offerOf((await findNamedAgents(searchFor(task, { environment, workspace: cwd }))).trusted(task));
+  if (offer.omitted.length > 0) {
+    const limit = `its list of trusted agents is limited to ${MAX_OFFER_CHARS} characters`;
+    warn(`the planner cannot assign ${listText(offer.omitted, 5)}, because ${limit}; you can add \`agent\` to a task`);
+  }
+  return offer;
 }
 
 /** Stops waiting after `signal`. @throws SwarmError BAD_INPUT if `ask` returns anything but strings. */

@@ -30,6 +30,8 @@ export interface PlanningBrief {
   readonly planner: string;
   /** What the agents of the tasks may do. */
   readonly abilities: string;
+  /** The paragraphs of an `AgentOffer`. */
+  readonly agents: readonly string[];
   readonly mayAsk: boolean;
   readonly revision?: { readonly summary: GoalSummary; readonly tasks: readonly PlannedTask[]; readonly text: string };
 }
@@ -87,13 +89,14 @@ export function planningMessage(brief: PlanningBrief): string {
         ]),
     ...(revision === undefined ? [] : revisionLines(revision)),
     CONTENT,
+    ...brief.agents,
     mayAsk ? MAY_ASK : `No one is available to answer questions. ${ASSUME}`,
   ].join('\n\n');
 }
 
 function revisionLines({ summary, tasks, text }: NonNullable<PlanningBrief['revision']>): readonly string[] {
-  const prompts = tasks.flatMap(({ acceptance, dependsOn, files, id, prompt, run, title }) =>
-    run === undefined ? { id, title, prompt, acceptance, dependsOn, files } : [],
+  const prompts = tasks.flatMap(({ acceptance, agent, dependsOn, files, id, prompt, run, title }) =>
+    run === undefined ? present({ id, title, agent, prompt, acceptance, dependsOn, files }) : [],
   );
   const commands = tasks.flatMap(({ dependsOn, id, run }) =>
     run === undefined ? [] : present({ id, run, dependsOn }),

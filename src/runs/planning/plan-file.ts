@@ -103,7 +103,7 @@ function listNode(items: readonly string[], style: 'block' | 'flow'): YAMLSeq {
 }
 
 /** In the order of the file, where short values come first. */
-const PLANNER_KEYS = keysOf('planner', ['id', 'title', 'priority', 'dependsOn', 'files']);
+const PLANNER_KEYS = keysOf('planner', ['id', 'title', 'agent', 'priority', 'dependsOn', 'files']);
 
 export interface ChangedPlan {
   readonly text: string;
@@ -199,11 +199,11 @@ export function withKeys(text: string, keys: object): string {
 export function plannedTasks(text: string): readonly PlannedTask[] {
   return tasksIn(editableYaml(text)).entries.map((entry) => {
     const [id = '', title = id, prompt = ''] = ['id', 'title', 'prompt'].map((key) => textAt(entry, key));
-    const [run, setup, verify] = ['run', 'setup', 'verify'].map((key) => textAt(entry, key));
+    const [agent, run, setup, verify] = ['agent', 'run', 'setup', 'verify'].map((key) => textAt(entry, key));
     const acceptance = textsAt(entry, 'acceptance');
     const dependsOn = textsAt(entry, 'dependsOn');
     const files = textsAt(entry, 'files');
-    return { id, title, prompt, acceptance, dependsOn, files, ...present({ run, setup, verify }) };
+    return { id, title, prompt, acceptance, dependsOn, files, ...present({ agent, run, setup, verify }) };
   });
 }
 

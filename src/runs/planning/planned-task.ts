@@ -1,5 +1,15 @@
 // This file has no imports, because the page of the board uses it and is compiled without Node.
 
+/** What a task gets from the agent that it names. */
+export interface AgentAssignment {
+  /** The absolute path of the agent's file. */
+  readonly file: string;
+  /** That of the task, otherwise of the file. Null: that of the worker. */
+  readonly model: string | null;
+  /** The scripts that run before and after the task. */
+  readonly hooks: { readonly pre: readonly string[]; readonly post: readonly string[] };
+}
+
 export interface PlannedTask {
   readonly id: string;
   readonly title: string;
@@ -8,8 +18,21 @@ export interface PlannedTask {
   readonly acceptance: readonly string[];
   readonly dependsOn: readonly string[];
   readonly files: readonly string[];
+  /** The name of its agent. Default: that of the worker. */
+  readonly agent?: string;
+  /** Present with `agent`, unless this machine lacks that agent or does not trust it. */
+  readonly assignment?: AgentAssignment;
   /** The task's own commands, which only the user can add. */
   readonly run?: string;
   readonly setup?: string;
   readonly verify?: string;
+}
+
+/** Each script with its phase, in the order in which they run. */
+export function hooksOf({ hooks }: AgentAssignment): readonly (readonly [phase: string, script: string])[] {
+  return (['pre', 'post'] as const).flatMap((phase) => hooks[phase].map((script) => [phase, script] as const));
+}
+
+export function modelText({ model }: AgentAssignment): string {
+  return model === null ? "the worker's model" : `model ${model}`;
 }

@@ -1,16 +1,20 @@
 /** Validates the text of a plan, and describes it. */
 
+import { ownModelOf, searchFor } from '../../executors/trust/named-agents.ts';
 import { present } from '../../protocol/present.ts';
+import type { TaskFile } from '../../task-file/admit.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
 import { parseTaskFile } from '../../task-file/task-file.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
 import { stagesOf } from '../host/plan.ts';
+import { resolveNamedAgents } from '../submit/named-agents.ts';
 import type { Choice } from './detect/choice.ts';
 import { detectClient } from './detect/client.ts';
 import { executorOf } from './executor-choice.ts';
 import type { GoalPlan, GoalSummary, PlanDraft } from './goal-plan.ts';
 import { plannedTasks } from './plan-file.ts';
+import type { AgentAssignment } from './planned-task.ts';
 
 /**
  * The content of a draft. Its `choices` stay where the text still agrees with them. `name` is used in messages.
@@ -23,7 +27,8 @@ export async function readPlan(
   { cwd, environment, warn }: Pick<RunContext, 'cwd' | 'environment' | 'warn'>,
 ): Promise<GoalPlan> {
   const project = (await loadProjectFile({ cwd, environment }))?.keys ?? {};
-  const { defaults, executor, into, pr, runGoal, tasks, warnings } = parseTaskFile(name, text, { project });
+  const file = parseTaskFile(name, text, { project });
+  const { defaults, executor, into, pr, runGoal, tasks, warnings } = file;
   for (const warning of warnings) warn(warning);
   const choiceOf = (what: Choice['what'], value: string | null): Choice =>
     [...earlier, projectChoice(what, project)].find((one) => one?.what === what && one.value === value) ?? {
@@ -32,16 +37,40 @@ export async function readPlan(
       reason: `${value === null ? 'not set' : 'set'} in ${name}`,
     };
   const client = executor === undefined ? await detectClient(environment) : choiceOf('client', executor);
+  const assignments = await assignmentsIn(file, executorOf(client) ?? '', { cwd, environment, warn });
   return {
     goal: defaults.goal ?? '',
     ...summaryOf(runGoal),
     text,
-    tasks: plannedTasks(text),
+    tasks: plannedTasks(text).map((task) => ({ ...task, ...present({ assignment: assignments.get(task.id) }) })),
     stages: stagesOf(tasks),
     executor: executorOf(client) ?? null,
     choices: [client, choiceOf('setup', defaults.setup ?? null), choiceOf('verify', defaults.verify ?? null)],
     ...present({ into, planner, pr, specification, usage }),
   };
+}
+
+/** By task id. An agent that cannot be used is only a warning here, because the user can trust it before the run. */
+async function assignmentsIn(
+  { origin }: TaskFile,
+  executor: string,
+  { cwd, environment, warn }: Pick<RunContext, 'cwd' | 'environment' | 'warn'>,
+): Promise<ReadonlyMap<string, AgentAssignment>> {
+  const tasks = origin.tasks.map(({ spec, steps }) => ({ ...spec, worktree: steps }));
+  const { agents, errors } = await resolveNamedAgents(tasks, (task) =>
+    // Without a directory of its own, a task works where the run starts.
+    searchFor(task.worktree?.directory === undefined ? {} : task, { environment, workspace: cwd }),
+  );
+  for (const { message } of errors) warn(message);
+  return new Map(
+    [...agents].map(([{ id, model }, agent]) => {
+      const { post, pre } = agent.hooks;
+      return [
+        id,
+        { file: agent.source.path, model: model ?? ownModelOf(agent, executor) ?? null, hooks: { pre, post } },
+      ];
+    }),
+  );
 }
 
 /** Without empty lists. */

@@ -108,12 +108,14 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
   if (request.isDelegated) checkTasksWithin(projectKeys, specs);
   const command = commandOf(await withKnownHints(target, specs), request.key);
   const notes = await checkPlacement(target, context, command.tasks);
+  const aboutAgents = await checkAgents(target, context, command.tasks);
   const { repeated, taskIds } = await target.client.execute(command);
   const warnings = [
     ...admitted.warnings,
     ...unusedKeyWarnings(projectKeys, specs),
     ...(branches?.notes ?? []),
     ...notes,
+    ...aboutAgents,
     ...ignoredKeyWarnings(admitted, target),
     ...(repeated ? [secretWarning(specs) ?? []].flat() : await warningsAbout(command.tasks, target, context)),
   ];
@@ -125,6 +127,16 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
   };
   const records = request.withRecords ? await Promise.all(taskIds.map(recordInLog)) : undefined;
   return { taskIds: taskIds.map(inLog), runId, repeated, warnings, ...present({ records }) };
+}
+
+/** Most submissions name no agent, and need not load the readers of agent files. */
+async function checkAgents(
+  target: Target,
+  context: SubmitContext,
+  tasks: readonly TaskSpec[],
+): Promise<readonly string[]> {
+  if (tasks.every(({ agentName }) => agentName === undefined)) return [];
+  return (await import('./named-agents.ts')).checkAddedAgents(target, context, tasks);
 }
 
 function ignoredKeyWarnings(admitted: TaskFile, target: Target): readonly string[] {

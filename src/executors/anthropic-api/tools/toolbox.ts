@@ -1,3 +1,4 @@
+import { filesOf } from '../../../agents/definition.ts';
 import type { ToolRules } from '../../../agents/fields.ts';
 import { stateSecrets } from '../../../sandbox/policy.ts';
 import { Denials, grantedCommands } from '../../denials.ts';
@@ -57,7 +58,7 @@ export async function openToolbox(execution: Execution, seen: SeenFiles): Promis
     root: execution.worktree?.root,
     secrets: swarmRoot === undefined ? [] : stateSecrets(swarmRoot),
     policy: sandbox?.mode === 'strict' ? sandbox : undefined,
-    protectedFiles: [agent.source.path],
+    protectedFiles: filesOf(agent),
   });
   const gitDirectories = await GitDirectories.open(workspace);
   const access: FileAccess = { workspace, gitDirectories, permissions, seen, swarm, instanceId };

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { MAX_OFFER_CHARS, offerOf } from '../../../../src/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '../../../../src/attempt/goal/replanner.ts';
 import { GoalLog } from '../../../support/tasks/goal-log.ts';
 
@@ -8,7 +9,8 @@ function questionAfter(end: (log: GoalLog) => void) {
   end(log);
   const goal = log.run('r').plannedGoal ?? expect.unreachable();
   const tasks = () => [...log.machine.tasks.values()];
-  const { message, read } = replanQuestion({ checkout: '/checkout', goal, record: log.task('r/replan'), tasks });
+  const offer = offerOf([{ name: 'writer', description: 'Writes.' }]);
+  const { message, read } = replanQuestion({ checkout: '/checkout', goal, record: log.task('r/replan'), tasks }, offer);
   const answer = (output: string) =>
     read({ outcome: 'completed', exitCode: 0, reason: undefined, durationMs: 0, output });
   return { answer, message };
@@ -30,6 +32,15 @@ test('the planner gets the prompt, last words and concerns of a blocked task', (
     expect(message).toContain(text);
 });
 
+test('the planner gets as many agents as fit', () => {
+  expect(questionAfter((log) => log.check(1)).message).toContain('agents: [{"name":"writer","description":"Writes."}]');
+  const agents = Array.from({ length: 150 }, (_, at) => ({ name: `agent-${at}`, description: 'long\n'.repeat(500) }));
+  const { names, omitted, paragraphs } = offerOf(agents);
+  expect(paragraphs[0]?.split('\nagents: ')[1]?.length).toBeLessThanOrEqual(MAX_OFFER_CHARS);
+  expect(names.length).toBeGreaterThan(90);
+  expect([...names, ...omitted]).toEqual(agents.map(({ name }) => name));
+});
+
 test.each([
   ['{"tasks": [], "summary": "Ask the user."}', { result: { summary: 'Ask the user.', proposed: [] } }],
   [
@@ -41,6 +52,14 @@ test.each([
     { errors: [expect.stringContaining('a planner may set only')] },
   ],
   ['{"tasks": [{"id": "done", "prompt": "Again."}]}', { errors: [expect.stringContaining('cannot be replaced')] }],
+  [
+    '{"tasks": [{"id": "x", "prompt": "Fix.", "agent": "writer"}]}',
+    { result: { proposed: [{ agentName: 'writer' }] } },
+  ],
+  [
+    '{"tasks": [{"id": "x", "prompt": "Fix.", "agent": "writr"}]}',
+    { errors: [expect.stringContaining('did you mean `writer`')] },
+  ],
   ['Nothing to do.', { errors: [expect.stringContaining('no JSON object')] }],
 ])('the answer %s', (output, expected) => {
   expect(questionAfter((log) => log.check(1)).answer(output)).toMatchObject(expected);
