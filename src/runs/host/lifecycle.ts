@@ -1,5 +1,6 @@
 /** Hosts a planned run: starts its workers, follows the tasks, lands the result and cleans up. */
 
+import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { isExecutorName } from '../../agents/executor-name.ts';
 import type { RunEnd } from '../../integrations/notifications/message.ts';
@@ -39,7 +40,6 @@ import { spendingOf } from '../../tasks/run/spending.ts';
 import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
 import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
 import type { UsageLimits } from '../../tasks/task/usage.ts';
-import { readResultTip } from '../../worktree/result/result-branch.ts';
 import { repairSharedState } from '../../worktree/shared-state/guard.ts';
 import type { RunContext } from '../context.ts';
 import { renewCheck, startDueCheck } from '../goal/checker.ts';
@@ -63,10 +63,12 @@ import { chooseSharing, memberSwarmFor } from './sharing.ts';
 import {
   checkRunBudget,
   checkRunLevel,
+  closeOrStop,
   PATIENT,
   queueTasks,
   type Review,
   recordStart,
+  startResult,
   takenNames,
   tasksInRun,
   whyStartsPaused,
@@ -212,6 +214,7 @@ class HostedRun {
     });
     const onEvent: RunListener = (event) => {
       this.#outages.onEvent(event);
+      if (!this.#hasEnded) this.#stopIfCheckoutIsGone();
       this.#recordWaits?.(event);
       if (event.type === 'outage' && this.#stopReason === undefined) void this.#recordReason(event.reason ?? '');
       execution.onEvent(event);
@@ -247,6 +250,14 @@ class HostedRun {
     // Now, because there is no report if the log cannot be written.
     this.#execution.context.warn(`stopping the run: ${this.#stopReason}`);
     this.#stopping.abort();
+  }
+
+  /** The workers would fail every attempt, whereas a resumed run finds another checkout of the repository. */
+  #stopIfCheckoutIsGone(): boolean {
+    const checkout = this.#run.settings.worktrees?.repository;
+    const isGone = checkout !== undefined && !existsSync(checkout);
+    if (isGone) this.stop(`${checkout} no longer exists; resume from another checkout of the repository`);
+    return isGone;
   }
 
   /** A replaced host must change nothing more. */
@@ -392,6 +403,10 @@ class HostedRun {
     return worktrees && new Lander({ context, hasEnded: false, onEvent, run, signal, store, worktrees });
   }
 
+  async #currentLander(client: ClusterClient, held: RunFence): Promise<Lander | undefined> {
+    return this.#stopIfCheckoutIsGone() ? this.#openLander(client, held) : this.#lander;
+  }
+
   /** A conflict with the target and the check of the goal need an agent, so they come while the run still takes tasks. */
   async #prepareLanding(client: ClusterClient, settled: AbortSignal): Promise<void> {
     const task = await this.#lander?.prepare(AbortSignal.any([this.#execution.signal, settled]));
@@ -412,7 +427,7 @@ class HostedRun {
     const stopped = await store.tasks();
     onEvent({ type: 'stopping' });
     const closed = await store.run();
-    const lander = this.#lander;
+    const lander = await this.#currentLander(client, held);
     // Workers remove their worktrees after they have reported a task.
     if (lander !== undefined) await host.drain();
     const isHalted = signal.aborted || isHaltedElsewhere(closed, follower);
@@ -448,12 +463,13 @@ class HostedRun {
     const { client, held } = this.#parts;
     if (client === undefined || held === undefined || this.#replacement !== undefined)
       return this.#replacement ?? error;
-    if (this.#stopReason !== undefined) await this.#recordReason(this.#stopReason);
+    const isGone = this.#stopIfCheckoutIsGone();
+    await this.#recordReason(this.#stopReason);
     // Other machines continue a shared run that has lost its host.
     const isCutOff = this.#endLease !== undefined && !this.#execution.signal.aborted && isRetriable(error);
     if (!isCutOff) await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
     const isStopped = this.#stopReason !== undefined && (hasKind(error, 'unavailable') || hasCode(error, 'STOPPED'));
-    if (!isStopped && !hasCode(error, 'NO_QUORUM', 'DISK_FULL')) return error;
+    if (!isStopped && !hasCode(error, 'NO_QUORUM', 'DISK_FULL') && !(isGone && hasUsageCode(error))) return error;
     const remedy = `progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume ${held.runId}"`;
     return reworded(error, `${this.#stopReason ?? error.message}; ${remedy}`);
   }
@@ -467,27 +483,8 @@ async function addLandingTask(client: ClusterClient, task: TaskSpec | undefined)
     .catch(ifCode('WRONG_STATE'));
 }
 
-/** The first task would start the result at its own base, which may not be that of the run. */
-async function startResult({ base, settings, tasks }: PlannedRun, run: string): Promise<void> {
-  if (base === undefined || settings.worktrees === undefined) return;
-  if (tasks.every(({ worktree }) => worktree === undefined || worktree.base === base)) return;
-  await readResultTip({ ...settings.worktrees, run }, { base });
-}
-
 /** Landing completes tasks whose merge was decided, and gives restacked tasks new commits. */
 function withMerged(stopped: readonly TaskJson[], latest: readonly TaskJson[]): readonly TaskJson[] {
   const merged = new Map(latest.filter((task) => task.merged).map((task) => [task.id, task]));
   return stopped.map((task) => merged.get(task.id) ?? task);
-}
-
-/** Returns whether the run is landing. Tasks may have finished during the grace period of an interrupt. */
-async function closeOrStop(client: ClusterClient, held: RunFence): Promise<boolean> {
-  try {
-    return (await client.execute({ kind: 'close-run', ...held }, PATIENT)).phase === 'landing';
-  } catch (error) {
-    // A stale fence: the run has already stopped, or was cancelled.
-    if (!hasCode(error, 'WRONG_STATE', 'STALE_FENCE')) throw error;
-    await client.execute({ kind: 'stop-run', ...held }, PATIENT).catch(ifCode('STALE_FENCE'));
-    return false;
-  }
 }

@@ -2,7 +2,7 @@
 
 import { runsWithBranches } from '../../git/branches.ts';
 import { type OutageWaitOptions, waitOutOutage } from '../../node/outage-wait.ts';
-import { SwarmError } from '../../protocol/errors.ts';
+import { hasCode, ifCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
@@ -18,6 +18,7 @@ import { ABANDONED } from '../../tasks/task/submission.ts';
 import { waitsForSubmission } from '../../tasks/task/submission-gate.ts';
 import { hardBudgetError, limitsOf, type UsageLimits } from '../../tasks/task/usage.ts';
 import { pushResult } from '../../worktree/result/remote.ts';
+import { readResultTip } from '../../worktree/result/result-branch.ts';
 import type { RunContext } from '../context.ts';
 import { Catalog } from '../read/catalog.ts';
 import { checkUnattendedKeys, requiredLevel } from '../unattended-keys.ts';
@@ -122,6 +123,13 @@ export function tasksInRun({ tasks }: PlannedRun, runId: string): readonly TaskS
   );
 }
 
+/** The first task would start the result at its own base, which may not be that of the run. */
+export async function startResult({ base, settings, tasks }: PlannedRun, run: string): Promise<void> {
+  if (base === undefined || settings.worktrees === undefined) return;
+  if (tasks.every(({ worktree }) => worktree === undefined || worktree.base === base)) return;
+  await readResultTip({ ...settings.worktrees, run }, { base });
+}
+
 interface QueueOptions {
   readonly review: Review | undefined;
   readonly runId: string;
@@ -187,5 +195,17 @@ async function retryFailed(client: TaskClient, { runId, warn }: QueueOptions): P
         `${task.id} continues without an answer to its question; send one with "raft-manager task tell ${runId}/${task.id} TEXT"`,
       );
     }
+  }
+}
+
+/** Returns whether the run is landing. Tasks may have finished during the grace period of an interrupt. */
+export async function closeOrStop(client: ClusterClient, held: RunFence): Promise<boolean> {
+  try {
+    return (await client.execute({ kind: 'close-run', ...held }, PATIENT)).phase === 'landing';
+  } catch (error) {
+    // A stale fence: the run has already stopped, or was cancelled.
+    if (!hasCode(error, 'WRONG_STATE', 'STALE_FENCE')) throw error;
+    await client.execute({ kind: 'stop-run', ...held }, PATIENT).catch(ifCode('STALE_FENCE'));
+    return false;
   }
 }
