@@ -7,8 +7,9 @@ import { networkErrorIn } from './network-errors.ts';
 const LOCK_FILE = /[^\s'"]*(?:\/(?:index|HEAD|packed-refs|config|shallow|tables\.list)|\/refs\/[^\s'"]+)\.lock\b/;
 /** As git reports the errors of curl, and as ssh reports its own. A hook may print the same causes about other hosts. */
 const CONNECTION_ERROR = /^(?:fatal: unable to access '\w+:|ssh: |error: RPC failed).*/gm;
-/** The connection broke before the remote could accept or refuse anything. */
-const DROPPED = /^(?:kex_exchange_identification: |fatal: unable to (?:connect to|look up) )/m;
+/** The connection broke before the remote had accepted or refused anything, as ssh, git and curl report that. */
+const DROPPED =
+  /^(?:(?:kex_exchange_identification|client_loop|ssh_dispatch_run_fatal): |Connection (?:to \S+ )?(?:closed|reset) by |Read from remote host |fatal: unable to (?:connect to|look up) |fatal: unable to access .*(?:SSL_ERROR_SYSCALL|non-properly terminated)|error: RPC failed; curl (?:18|55|56|92) )/m;
 
 export const REMOTE_COMMANDS = ['fetch', 'ls-remote', 'push'];
 

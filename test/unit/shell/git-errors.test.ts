@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { listRemote } from '../../../src/git/remote-refs.ts';
 import { git, runGit } from '../../../src/shell/git.ts';
+import { gitFailureKind } from '../../../src/shell/git-errors.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 
@@ -58,6 +59,15 @@ test.each([
   git(['config', 'http.proxy', ''], run);
   const place = { repository: run.cwd, root: run.cwd, run: 'r1' };
   await expect(listRemote(place, 'refs/heads/*', { remote: 'origin' })).rejects.toMatchObject({ kind: ofRun });
+});
+
+test.each([
+  { output: 'client_loop: send disconnect: Broken pipe', kind: 'unavailable' },
+  { output: 'Connection to git.example closed by remote host.', kind: 'unavailable' },
+  { output: 'error: RPC failed; curl 92 HTTP/2 stream 5 was not closed cleanly', kind: 'unavailable' },
+  { output: 'error: RPC failed; HTTP 413 curl 22 The requested URL returned error: 413', kind: 'git' },
+])('a push that ends with "$output" has the kind $kind', ({ kind, output }) => {
+  expect(gitFailureKind(`${output}\nfatal: the remote end hung up unexpectedly`, 'push')).toBe(kind);
 });
 
 test('a host that a filter cannot reach is no outage of the remote', async () => {
