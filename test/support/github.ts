@@ -28,6 +28,8 @@ export const BAD_GATEWAY: Reply = { status: 502, body: {} };
 /** The repository `acme/app`. */
 export class GitHub {
   readonly pulls: Pull[] = [];
+  /** By the name of the file. */
+  templates: Record<string, string> = {};
   /** Decides the reply to a request. A request has no effect unless `execute` is called. */
   intercept: (query: string, execute: () => Reply) => Reply = (_, execute) => execute();
   readonly #host: string;
@@ -86,6 +88,10 @@ export class GitHub {
       if (pull === undefined) return rejected('Could not resolve to a node');
       pull.body = input.body;
       return ok({ updatePullRequest: { clientMutationId: null } });
+    }
+    if (query.includes('pullRequestTemplates')) {
+      const pullRequestTemplates = Object.entries(this.templates).map(([filename, body]) => ({ filename, body }));
+      return ok({ repository: { pullRequestTemplates } });
     }
     if (query.includes('pullRequests(')) return ok({ repository: { pullRequests: this.#page(variables) } });
     if (query.includes('pullRequest(')) return ok({ repository: { pullRequest: this.pulls[number - 1] } });

@@ -3,10 +3,10 @@
  * and those of old releases fail because GitHub has removed Projects (classic).
  */
 import * as z from 'zod';
-import { type GhRequest, isGhRefusal, runGh } from '../import/gh.ts';
+import { type GhRequest, isGhRefusal, runGh, tryGh } from '../import/gh.ts';
 import type { Repository } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';
-import { dataIn, graphqlArguments } from './graphql.ts';
+import { dataIn, graphqlArguments, partialDataIn } from './graphql.ts';
 
 /** The repository and branch that pull requests are merged into, and where their branches are. */
 export interface Target {
@@ -36,6 +36,11 @@ const pageSchema = z.object({
   }),
 });
 
+const templateSchema = z.object({ filename: z.string().nullish(), body: z.string().nullish() });
+const templatesSchema = z.object({ repository: z.object({ pullRequestTemplates: z.array(templateSchema) }) });
+/** Half of what GitHub accepts for a description. A longer template is not used. */
+const MAX_TEMPLATE_CHARS = 32_768;
+
 export type OpenPullRequest = z.infer<typeof openSchema>;
 
 const LIST = `query($owner: String!, $name: String!, $base: String, $head: String, $after: String) {
@@ -53,6 +58,9 @@ const QUEUE_ENTRY = `query QueueEntry($owner: String!, $name: String!, $number: 
   repository(owner: $owner, name: $name) { pullRequest(number: $number) { mergeQueueEntry { state } } }
 }`;
 const REPOSITORY_ID = 'query($owner: String!, $name: String!) { repository(owner: $owner, name: $name) { id } }';
+const TEMPLATES = `query Templates($owner: String!, $name: String!) {
+  repository(owner: $owner, name: $name) { pullRequestTemplates { filename body } }
+}`;
 const CREATE = 'mutation($input: CreatePullRequestInput!) { createPullRequest(input: $input) { pullRequest { url } } }';
 const UPDATE = 'mutation($input: UpdatePullRequestInput!) { updatePullRequest(input: $input) { clientMutationId } }';
 
@@ -95,6 +103,19 @@ export class PullRequests {
       z.object({ repository: z.object({ pullRequest }) }),
     );
     return repository.pullRequest.mergeQueueEntry !== null;
+  }
+
+  /** The repository's default template for a description, or its only one. Empty if there is none, or GitHub does not tell. */
+  async template(): Promise<string> {
+    const { host, name, owner } = this.#target.repository;
+    const input = JSON.stringify({ query: TEMPLATES, variables: { name, owner } });
+    const { stdout } = await tryGh(this.#gh, graphqlArguments(host), { input });
+    const all = partialDataIn(stdout, templatesSchema)?.repository.pullRequestTemplates ?? [];
+    const chosen = all.find(
+      ({ filename }) => all.length === 1 || /^pull[_-]request[_-]template(?:\.|$)/i.test(filename ?? ''),
+    );
+    const body = chosen?.body?.replace(/^\uFEFF/, '').trimEnd() ?? '';
+    return body.length <= MAX_TEMPLATE_CHARS ? body : '';
   }
 
   /** Replaces the description with what `change` makes of the current one. */

@@ -33,7 +33,7 @@ const SECTION_CHARS = 10_000;
 
 /**
  * The description, within GitHub's limit. Issues imported from the repository `path` are closed when it is merged.
- * `before`: the current description. Its generated part is replaced, or appended if it has none; the rest is kept.
+ * `before`: the current description, or a template. Its generated part is replaced, or appended if it has none; the rest is kept.
  *
  * @throws SwarmError LIMIT_EXCEEDED if the text that is kept leaves no room.
  */

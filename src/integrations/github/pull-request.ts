@@ -9,6 +9,7 @@ import type { Tool } from '../import/tool.ts';
 import { type OpenPullRequest, PullRequests } from './api.ts';
 import { bodyOf, type Work } from './description.ts';
 import { publish } from './push.ts';
+import { baseRemoteOf, HOSTED, overridingRepository } from './remotes.ts';
 import { titleText } from './text.ts';
 
 /** The remote and base branch of a pull request, determined when the run starts. */
@@ -23,9 +24,14 @@ export async function planPullRequest(gh: Tool, repository: string, into?: strin
   const remote = await pushRemoteOf(repository);
   const { path } = await findGithubRepository(gh);
   if (into === undefined) return { remote, base: await defaultBranch(gh, path) };
-  const args = ['ls-remote', '--exit-code', remote, `refs/heads/${into}`];
+  const { name, source } = await baseRemoteOf({ repository }, remote);
+  const args = ['ls-remote', '--exit-code', source, `refs/heads/${into}`];
   if ((await gitAt({ repository }, args, { exitCodes: [2] })).exitCode === 0) return { remote, base: into };
-  throw new SwarmError('BAD_INPUT', `--pr requires branch ${into} on ${remote}; run "git push ${remote} ${into}"`);
+  const remedy =
+    name === remote
+      ? `run "git push ${remote} ${into}"`
+      : `gh opens pull requests in ${path}, so name one of its branches, or choose another repository with "gh repo set-default"`;
+  throw new SwarmError('BAD_INPUT', `--pr requires branch ${into} on ${name}; ${remedy}`);
 }
 
 /** `origin`, or else the first remote. @throws SwarmError BAD_INPUT if there is none. */
@@ -43,7 +49,7 @@ export async function pushRemoteOf(repository: string): Promise<string> {
 
 async function findGithubRepository(gh: Tool): Promise<Repository> {
   try {
-    return await findRepository(gh);
+    return await findRepository(gh, overridingRepository());
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     const message = isGhRefusal(error, 'noRemote') ? 'no remote of this repository is on GitHub' : error.message;
@@ -93,10 +99,10 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     const tip = open?.headRefOid ?? commit;
     const hasRepairs = work.isFollowed === true && tip !== commit && (await isAncestor(place, commit, tip));
     if (!hasRepairs) await publish(place, { commit, prePush, ref: `refs/heads/${head}`, remote, signal });
-    const describe = (before?: string): string => bodyOf(work, repository.path, before);
+    const describe = (before: string): string => bodyOf(work, repository.path, before);
     if (open === undefined) {
       const title = titleOf(tasks, work.goal);
-      return { url: await pulls.create({ head, title, body: describe() }), change: 'opened' };
+      return { url: await pulls.create({ head, title, body: describe(await pulls.template()) }), change: 'opened' };
     }
     step = `update the description of pull request ${open.url}, whose commits were pushed`;
     await pulls.updateBody(open, describe);
@@ -155,9 +161,6 @@ async function findContinued(
   }
   return undefined;
 }
-
-/** The `OWNER/NAME` that ends a URL or an scp-like address. The host is ignored, because it may be an SSH alias. */
-const HOSTED = /^(?!file:)[^/]+:(?:\/\/[^/]+\/(?:.*\/)?|\/)?([\w-]+)\/([\w.-]+?)(?:\.git)?\/?$/;
 
 /** The owner of the fork that `remote` pushes to. Undefined if it pushes to `repository` itself. */
 async function forkOwner(

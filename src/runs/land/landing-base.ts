@@ -2,6 +2,7 @@
 import { switchCommand, tipOf } from '../../git/branches.ts';
 import { commitOf, isAncestor, type RunPlace, resultBranch } from '../../git/place.ts';
 import { fetchObjects, hasObjects, listRemote } from '../../git/remote-refs.ts';
+import { baseRemoteOf } from '../../integrations/github/remotes.ts';
 import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { shellWord } from '../../shell/processes.ts';
@@ -61,28 +62,31 @@ export async function localBranch(place: Repository, name: string | undefined): 
   return name === undefined || commit === undefined ? undefined : { name, commit };
 }
 
-/** The base branch of a pull request, as of the last fetch. `gh` prefers the remote `upstream` to a fork. */
+/** The base branch of a pull request, as of the last fetch. */
 async function trackedBase(place: Repository, { base, remote }: PullRequestPlan): Promise<NamedCommit | undefined> {
-  for (const name of [`upstream/${base}`, `${remote}/${base}`]) {
-    const commit = await commitOf(place, `refs/remotes/${name}`);
-    if (commit !== undefined) return { name, commit };
-  }
-  return undefined;
+  const name = `${(await baseRemoteOf(place, remote)).name}/${base}`;
+  const commit = await commitOf(place, `refs/remotes/${name}`);
+  return commit === undefined ? undefined : { name, commit };
 }
 
-/** The base branch of a pull request as its remote has it now, or else as of the last fetch. Moves no ref. */
+/** The base branch of a pull request as its repository has it now, or else as of the last fetch. Moves no ref. */
 export async function fetchBase(
   place: RunPlace,
   plan: PullRequestPlan,
   signal: AbortSignal,
 ): Promise<NamedCommit | undefined> {
-  const tracked = await trackedBase(place, plan);
-  const options = { remote: tracked?.name.startsWith('upstream/') ? 'upstream' : plan.remote, signal };
+  const { name, source } = await baseRemoteOf(place, plan.remote);
+  const options = { remote: source, signal };
   const ref = `refs/heads/${plan.base}`;
   const commit = (await listRemote(place, ref, options).catch(ifSwarmError))?.get(ref);
-  if (commit === undefined) return tracked;
-  if (!(await hasObjects(place, [commit], options))) await fetchObjects(place, [ref], options);
-  return { name: `${options.remote}/${plan.base}`, commit };
+  if (commit === undefined) return trackedBase(place, plan);
+  if (!(await hasObjects(place, [commit], options))) {
+    // GitHub serves the commits of a parent that has no remote through its fork.
+    await (source === name
+      ? fetchObjects(place, [ref], options)
+      : fetchObjects(place, [commit], { remote: plan.remote, signal }));
+  }
+  return { name: `${name}/${plan.base}`, commit };
 }
 
 /** Whether the base has a commit that the user has amended, dropped or force-pushed away, so that only runs still have it. */

@@ -1,7 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { openPullRequest, planPullRequest, titleOf } from '../../../../src/integrations/github/pull-request.ts';
+import { baseRemoteOf } from '../../../../src/integrations/github/remotes.ts';
 import type { Tool } from '../../../../src/integrations/import/tool.ts';
+import { fetchBase } from '../../../../src/runs/land/landing-base.ts';
 import { BAD_GATEWAY, GitHub, rejected } from '../../../support/github.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 import { finish, read, startedRun, type TestRepository } from '../../../support/worktree/repository.ts';
@@ -126,6 +128,59 @@ test('a failure names the step and its cause, and a list that cannot be read is 
     await expect(openPullRequest(gh, work)).rejects.toThrow(`failed to open a pull request: ${error}`);
   }
   expect(open).toEqual([]);
+});
+
+test("a description starts with the repository's template as it is, also after an update", async () => {
+  const { gh, github, open, work } = await withRemote();
+  const form = '## Checklist\n- [ ] Tests pass';
+  for (const { start, templates } of [
+    { templates: { 'bug.md': 'Bug', 'PULL_REQUEST_TEMPLATE.md': `${form}\n` }, start: `${form}\n\n` },
+    { templates: { 'bug.md': 'Bug' }, start: 'Bug\n\n' },
+    { templates: { 'bug.md': 'Bug', 'feature.md': 'Feature' }, start: '' },
+  ]) {
+    open.length = 0;
+    Object.assign(github, { templates });
+    await openPullRequest(gh, work);
+    await openPullRequest(gh, work);
+    expect(open[0]?.body.split('<!-- raft-manager -->')).toEqual([start, expect.stringContaining('### Tasks'), '']);
+  }
+});
+
+test('the base repository is the one that gh uses', async () => {
+  const { repository } = await withRemote();
+  const { git } = repository;
+  const base = async () => (await baseRemoteOf(repository.place, 'origin')).source;
+  git('remote', 'set-url', 'origin', 'git@github.com-work:ann/app.git');
+  git('remote', 'add', 'upstream', 'https://gitlab.example/acme/app.git');
+  git('remote', 'add', 'team', 'https://github.com/team/app');
+  expect(await base()).toBe('origin');
+  git('remote', 'set-url', 'upstream', 'https://github.com/acme/app.git');
+  expect(await base()).toBe('upstream');
+  git('config', 'remote.origin.gh-resolved', 'base');
+  expect(await base()).toBe('origin');
+  git('config', 'remote.origin.gh-resolved', 'parent/app');
+  expect(await base()).toBe('git@github.com-work:parent/app.git');
+  vi.stubEnv('GH_REPO', 'github.com/Team/app');
+  expect(await base()).toBe('team');
+});
+
+test('from a fork, the base is a branch of the parent, which need not have been fetched', async () => {
+  const { gh, repository } = await withRemote();
+  const { folder, git, place, top } = repository;
+  for (const owner of ['acme', 'ann']) git('init', '--quiet', '--bare', `${folder}/${owner}/app.git`);
+  git('config', `url.${folder}/.insteadOf`, 'git@hub:');
+  git('remote', 'set-url', 'origin', 'git@hub:ann/app.git');
+  git('remote', 'add', 'upstream', 'git@hub:acme/app.git');
+  git('push', '--quiet', 'origin', 'main:mine');
+  git('push', '--quiet', `${folder}/acme/app.git`, 'main:release');
+  await expect(planPullRequest(gh, top, 'mine')).rejects.toThrow(
+    'mine on upstream; gh opens pull requests in acme/app',
+  );
+  const base = async () => fetchBase(place, await planPullRequest(gh, top, 'release'), new AbortController().signal);
+  expect(await base()).toEqual({ name: 'upstream/release', commit: git('rev-parse', 'main') });
+  git('remote', 'remove', 'upstream');
+  git('config', 'remote.origin.gh-resolved', 'acme/app');
+  expect(await base()).toEqual({ name: 'acme/app/release', commit: git('rev-parse', 'main') });
 });
 
 const failing =

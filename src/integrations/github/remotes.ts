@@ -1,0 +1,56 @@
+/** Finds the git remote of the repository that `gh` opens pull requests in. It needs neither `gh` nor the network. */
+import { type RunPlace, settingsAt } from '../../git/place.ts';
+import { lastValue } from '../../shell/git-settings.ts';
+
+/** The `OWNER/NAME` that ends a URL or an scp-like address. The host is ignored, because it may be an SSH alias. */
+export const HOSTED = /^(?!file:)[^/]+:(?:\/\/[^/]+\/(?:.*\/)?|\/)?([\w-]+)\/([\w.-]+?)(?:\.git)?\/?$/;
+
+export interface BaseRemote {
+  /** Of the remote, or `OWNER/NAME` if the repository has none. */
+  readonly name: string;
+  /** For git: the name of the remote, or else a URL. */
+  readonly source: string;
+}
+
+/** Without a default repository, `gh` takes the first of these that is on GitHub. */
+const PREFERRED = ['upstream', 'github', 'origin'];
+
+/** The repository that `gh pr` uses instead of a remote's. `gh repo view` ignores the variable. */
+export function overridingRepository(): string | undefined {
+  return process.env.GH_REPO || undefined;
+}
+
+/**
+ * Follows `BaseRepo` in `context/context.go` of gh. `gh repo set-default` sets `gh-resolved` of a remote to `base`, or to the name
+ * of a repository that has no remote. `pushRemote` is on GitHub.
+ */
+export async function baseRemoteOf(place: Pick<RunPlace, 'repository'>, pushRemote: string): Promise<BaseRemote> {
+  const settings = await settingsAt(place);
+  const remotes = settings.flatMap(({ name: key, value: url = '' }) => {
+    const name = /^remote\.(.+)\.url$/.exec(key)?.[1];
+    return name === undefined ? [] : { name, url, resolved: lastValue(settings, `remote.${name}.gh-resolved`) };
+  });
+  const ordered = [...PREFERRED.flatMap((one) => remotes.filter(({ name }) => name === one)), ...remotes];
+  const pushUrl = remotes.find(({ name }) => name === pushRemote)?.url ?? '';
+  const onGitHub = ordered.filter(({ url }) => mayShareHost(url, pushUrl));
+  const chosen = onGitHub.find(({ resolved }) => resolved) ?? onGitHub[0];
+  const path = /([\w-]+\/[\w.-]+?)(?:\.git)?$/.exec(overridingRepository() ?? chosen?.resolved ?? '')?.[1];
+  const found =
+    path === undefined ? chosen : onGitHub.find(({ url }) => pathOf(url)?.toLowerCase() === path.toLowerCase());
+  const pushPath = pathOf(pushUrl);
+  if (found === undefined && path !== undefined && pushPath !== undefined) {
+    return { name: path, source: `${pushUrl.slice(0, pushUrl.lastIndexOf(pushPath))}${path}.git` };
+  }
+  return { name: found?.name ?? pushRemote, source: found?.name ?? pushRemote };
+}
+
+function pathOf(url: string): string | undefined {
+  return HOSTED.exec(url)?.slice(1).join('/');
+}
+
+/** A name without a dot is an SSH alias of any host, and one such as `ssh.github.com` or `github.com-work` contains its host. */
+function mayShareHost(...urls: readonly [string, string]): boolean {
+  const [a, b] = urls.map((url) => /^(?:\w+:\/\/)?(?:[^/@]*@)?([^/:]+)[:/]/.exec(HOSTED.test(url) ? url : '')?.[1]);
+  if (a === undefined || b === undefined) return a === b;
+  return !a.includes('.') || !b.includes('.') || a.includes(b) || b.includes(a);
+}
