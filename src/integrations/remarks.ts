@@ -28,8 +28,7 @@ function isApproval(line: string): boolean {
 }
 
 /** Bots whose mention differs from the login that they comment with, or that comment only when they are called. */
-const BOT_NAMES =
-  /^(?:claude|codex|copilot|cursor|coderabbitai|greptile(?:ai)?|mergify(?:io)?|bors|dependabot|.+-bot)$/;
+const BOT_NAMES = /^(?:claude|codex|copilot|cursor|coderabbitai|greptile(?:ai)?|mergify(?:io)?|bors|dependabot)$/;
 /** What these words ask of anyone, no agent can do. */
 const BOT_VERBS = /^(?:(?:full )?review|retest|recheck|deploy|merge)$/;
 /** `/deploy staging`, `!merge`, `.deploy`, `bors r+`. Other words that start with a dot are names of files. */

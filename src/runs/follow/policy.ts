@@ -1,5 +1,6 @@
 /** Decides what a pull request needs, from one reading of it and the journal. Pure. */
 import type { Author, Check, Comment, PullRequestState } from '../../integrations/forge.ts';
+import { asksNothing, botName } from '../../integrations/remarks.ts';
 import type { CheckState, CommentState } from '../../tasks/run/follow.ts';
 import { CONFLICT_KEY, checkKey, type Journal } from './journal.ts';
 import { countersOf, isStuck } from './tries.ts';
@@ -53,7 +54,8 @@ export function assess(facts: Facts): Assessment {
     return repairOf(checkKey(name)) ?? (rerunId !== undefined && facts.rerunning.has(rerunId) ? 'rerunning' : state);
   };
   const checks = pull.checks.map((check) => ({ check, state: checkState(check) }));
-  const comments = pull.comments.map((comment) => ({ comment, state: commentState(comment, facts, sent) }));
+  const bots = [...journal.bots, ...pull.comments.flatMap(({ author }) => (author.kind === 'bot' ? author.login : []))];
+  const comments = pull.comments.map((comment) => ({ comment, state: commentState(comment, facts, sent, bots) }));
   const conflict = pull.mergeability === 'conflicting' ? (repairOf(CONFLICT_KEY) ?? 'failed') : undefined;
   const work = {
     checks: checks.flatMap(({ check, state }) => (state === 'failed' ? check : [])),
@@ -75,7 +77,12 @@ export function buildRevision(pull: PullRequestState): string {
   return isBaseFailing(pull) ? `${pull.head} on a failing base` : pull.head;
 }
 
-function commentState(comment: Comment, facts: Facts, sent: ReadonlySet<string>): CommentState {
+function commentState(
+  comment: Comment,
+  facts: Facts,
+  sent: ReadonlySet<string>,
+  bots: readonly string[],
+): CommentState {
   const { author, id, isResolved, reply, revision } = comment;
   const recorded = facts.journal.answers[id];
   // The reply counts too, in case the record was lost with its run.
@@ -85,6 +92,7 @@ function commentState(comment: Comment, facts: Facts, sent: ReadonlySet<string>)
   if (outcome === 'needs-decision' && reply?.hasResponse && !sent.has(id)) return 'resolved';
   if (outcome !== undefined) return outcome;
   if (sent.has(id)) return recorded?.outcome ?? 'repairing';
+  if (asksNothing(comment.body, bots)) return 'resolved';
   if (!isTrusted(author, facts)) return 'untrusted';
   return isStuck(facts.journal.tries, countersOf(comment)) ? 'needs-decision' : 'waiting';
 }
@@ -105,11 +113,6 @@ export function earlierComments(comment: Comment, sent: readonly Comment[], fact
 function isTrusted({ kind, login }: Author, { journal, writers }: Pick<Facts, 'journal' | 'writers'>): boolean {
   if (kind === 'bot') return journal.bots.some((listed) => botName(listed) === botName(login));
   return kind === 'viewer' || kind === 'writer' || (kind === 'user' && writers.has(login));
-}
-
-/** GitHub's pages and its REST API add a suffix that GraphQL lacks. */
-function botName(login: string): string {
-  return login.toLowerCase().replace(/\[bot\]$/, '');
 }
 
 export function hasWork({ checks, comments, hasConflict }: Work): boolean {

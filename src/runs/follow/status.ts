@@ -15,15 +15,19 @@ import type { Assessment } from './policy.ts';
 const MAX_NAME_CHARS = 200;
 
 export function observationOf(
-  { base, branch, head, mergeability, reason, url }: PullRequestState,
+  { base, branch, head, mergeability, reason, url, whyChecksMissing }: PullRequestState,
   { checks, comments, isConflictLeft }: Assessment,
 ): Omit<FollowStatus, 'remote' | 'repairRuns' | 'state'> {
   // Listed with the checks, so that every surface shows that it waits for the user.
   const conflict = { name: `conflict with ${base.name}`, state: 'needs-decision', url } as const;
+  // Without it, the list could look as if all checks had passed.
+  const missing = { name: 'checks that cannot be read', state: 'needs-decision', url } as const;
+  const reasons = [plain(reason), whyChecksMissing].filter((one) => one).join('; ');
   return {
-    ...{ reason: shortened(plain(reason), MAX_LINE_CHARS), url, branch, base: base.name, head, mergeability },
+    ...{ reason: shortened(reasons, MAX_LINE_CHARS), url, branch, base: base.name, head, mergeability },
     checks: listed(CHECK_STATES, [
       ...(isConflictLeft ? [conflict] : []),
+      ...(whyChecksMissing === undefined ? [] : [missing]),
       ...checks.map(({ check, state }) => ({ name: check.name, state, url: check.url })),
     ]),
     comments: listed(
@@ -33,10 +37,12 @@ export function observationOf(
   };
 }
 
-/** `ann on src/parse.ts:12` */
+/** `ann on src/parse.ts:12`, or `ann on src/parse.ts:9-12` */
 export function nameOf({ author, thread }: Comment): string {
   if (thread === undefined) return author.login;
-  return `${author.login} on ${thread.path}${thread.line === undefined ? '' : `:${thread.line}`}`;
+  const { line, lineCount, path } = thread;
+  if (line === undefined) return `${author.login} on ${path}`;
+  return `${author.login} on ${path}:${lineCount === undefined ? '' : `${line - lineCount + 1}-`}${line}`;
 }
 
 function listed<State extends string>(order: readonly State[], all: readonly FollowItem<State>[]): FollowItems<State> {

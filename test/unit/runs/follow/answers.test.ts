@@ -36,6 +36,20 @@ describe('the prompt', () => {
     expect(repairPrompt(repairWith('\u200B'.repeat(3_000))).length).toBeLessThan(MAX_WORK_CHARS);
   });
 
+  test.each([
+    { place: { line: 6, lineCount: 4 }, name: 'a.txt:3-6', lines: '4 lines' },
+    { place: { line: 6 }, name: 'a.txt:6', lines: 'line' },
+    { place: { lineCount: 4 }, name: 'a.txt', lines: '4 lines' },
+  ])('says that a suggestion on $name replaces the last $lines', ({ lines, name, place }) => {
+    const suggestion = comment({
+      body: '```suggestion\nowl\n```',
+      thread: { id: 'T', path: 'a.txt', diff: '+ant', ...place },
+    });
+    const prompt = repairPrompt({ ...repairWith(''), comments: [{ comment: suggestion, earlier: [] }] });
+    expect(prompt).toContain(`ann on ${name}:\n`);
+    expect(prompt).toContain(`replaces the last ${lines} of its code`);
+  });
+
   test('contains no answer, in case the agent prints it', () => {
     expect(answersIn([repairPrompt(repairWith('text'))])).toEqual(new Map());
   });

@@ -73,6 +73,8 @@ test.each([
   { why: 'a user has the name of that bot', fields: by('helper', 'user'), state: 'untrusted' },
   { why: 'a bot has the name of a writer', fields: by('bob', 'bot'), state: 'untrusted' },
   { why: 'an imported account has that name', fields: by('bob', 'other'), state: 'untrusted' },
+  { why: 'it is only an approval', fields: { body: 'LGTM!' }, state: 'resolved' },
+  { why: 'it is a command to a listed bot', fields: { body: '@helper explain this' }, state: 'resolved' },
   { why: 'its thread is resolved', fields: { isResolved: true }, state: 'resolved' },
   { why: 'the user has settled it', fields: { isResolved: true }, journal: answered('C', 'r1'), state: 'resolved' },
   { why: 'the user has responded', fields: { reply }, journal: answered('C', 'r1'), state: 'resolved' },
@@ -90,6 +92,16 @@ test.each([
 ])('a comment is $state if $why', ({ fields, journal, state }) => {
   const { comments, work } = assess(factsOf({ comments: [comment(fields)] }, journal));
   expect([comments[0]?.state, work.comments.length]).toEqual([state, Number(state === 'waiting')]);
+});
+
+test('checks that cannot be read are left to the user, with the cause, and go to no agent', () => {
+  const facts = factsOf({ checks: [check('external', 'passed')], whyChecksMissing: 'no permission' });
+  const { checks, reason } = observationOf(facts.pull, assess(facts));
+  expect([checks.counts, reason, assess(facts).work.checks]).toEqual([
+    { 'needs-decision': 1, passed: 1 },
+    'no permission',
+    [],
+  ]);
 });
 
 test('the context of a comment has only the earlier, open and trusted comments of its thread', () => {
@@ -151,7 +163,7 @@ describe('rounds are counted for each item', () => {
   const COMMENTS: Readonly<Record<string, (at: number) => Partial<Comment>>> = {
     person: () => ({}),
     joins: () => inThread('T'),
-    thanks: () => bot,
+    answers: () => bot,
     argues: () => ({ ...bot, ...inThread('T') }),
     finds: (at) => ({ ...bot, ...inThread(`T${at}`) }),
     edits: (at) => ({ ...bot, id: 'summary', revision: `${at}`, ...(at > 0 && { reply }) }),
@@ -206,13 +218,13 @@ describe('rounds are counted for each item', () => {
     { why: 'people bound themselves', readings: 'joins joins joins joins', left: '- - - -' },
     {
       why: 'a summary that is edited',
-      readings: 'edits edits,push edits,person edits,finds,thanks',
+      readings: 'edits edits,push edits,person edits,finds,answers',
       left: '- - - edits',
     },
-    { why: 'a bot that thanks for each reply', readings: 'thanks thanks thanks thanks,finds', left: '- - - thanks' },
+    { why: 'a bot that answers each reply', readings: 'answers answers answers answers,finds', left: '- - - answers' },
     {
       why: 'a bot that comments on the pushes of others',
-      readings: 'thanks thanks thanks thanks,push',
+      readings: 'answers answers answers answers,push',
       left: '- - - -',
     },
     { why: 'a bot that has the last word', readings: 'argues argues argues argues,finds', left: '- - - argues' },
