@@ -1,7 +1,8 @@
 /** Reads the marker lines with which an agent ends its final message. */
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_NOTE_CHARS, MAX_STATEMENT_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import { clip } from '../protocol/text.ts';
+import { keptItems, shortened } from '../protocol/text.ts';
+import { discardedIn } from '../shell/output.ts';
 import type { AgentResult } from '../tasks/task/evidence.ts';
 
 export interface FinalMessage {
@@ -16,12 +17,15 @@ export interface FinalMessage {
   readonly doubt?: 'question' | 'possible';
 }
 
+/** Of the message after `COMMIT:`. */
+export const MAX_COMMIT_CHARS = 16 * 1024;
+
 type Marker = 'DONE' | 'NO CHANGES' | 'BLOCKED' | 'QUESTION' | 'COMMIT' | 'TESTS' | 'CONCERN' | 'KEEP';
 
 interface Line {
   readonly text: string;
-  /** It belongs to a fenced code block. */
-  readonly isCode: boolean;
+  /** If it belongs to a code block, the indexes of the lines that open and close that. */
+  readonly fences?: readonly [open: number, close: number];
 }
 
 /** A marker line and the lines up to the next one. */
@@ -60,7 +64,7 @@ export function readFinalMessage(message: string): FinalMessage {
   const sections = sectionsOf(lines);
   const [first] = sections;
   const opens = sections.length === 1 && first?.at === 0 && first.marker !== 'TESTS';
-  const closing = opens ? sections : sections.slice(sections.findLastIndex((one) => !isClosing(one)) + 1);
+  const closing = opens ? sections : sections.slice(sections.findLastIndex((one) => proseIn(one).length > 0) + 1);
   const proposal = sections.findLast(({ marker }) => marker === 'COMMIT');
   const upToConcern = sectionsOf(all).findLast(({ marker }) => marker === 'COMMIT');
   const commit = upToConcern === undefined ? commitInLastBlock(lines) : textOf(upToConcern);
@@ -84,11 +88,14 @@ export function concernsIn(message: string): readonly string[] {
   return concernSections(parseLines(message)).map(textOf);
 }
 
+/** Has no count, because the concerns of several rounds overlap. */
+const MORE_CONCERNS = `More concerns were omitted: at most ${MAX_EVIDENCE_ITEMS} are recorded.`;
+
 /** Each concern once, within the limits of the log; undefined if there is none. */
 export function joinedConcerns(...lists: readonly (readonly string[] | undefined)[]): readonly string[] | undefined {
   const texts = lists.flatMap((list) => list ?? []).filter((text) => !/^(?:none|n\/a|-)?\.?$/i.test(text));
-  const distinct = new Set(texts.map((text) => clip(text, MAX_STATEMENT_CHARS)));
-  return distinct.size === 0 ? undefined : [...distinct].slice(0, MAX_EVIDENCE_ITEMS);
+  const distinct = new Set(texts.map((text) => shortened(text, MAX_STATEMENT_CHARS)));
+  return distinct.size === 0 ? undefined : keptItems([...distinct], MAX_EVIDENCE_ITEMS, () => MORE_CONCERNS);
 }
 
 /** A concern may start on the next line, and includes the list or indented lines directly below it. */
@@ -120,7 +127,7 @@ export function lastParagraph(message: string): string {
   const lines = withoutConcerns(parseLines(message));
   const paragraph = joined(lines.slice(lines.findLastIndex(({ text }) => text === '') + 1));
   // The output of a program may have no blank lines.
-  return paragraph.length > MAX_LINE_CHARS ? clip(lines.at(-1)?.text ?? '', MAX_NOTE_CHARS) : paragraph;
+  return paragraph.length > MAX_LINE_CHARS ? shortened(lines.at(-1)?.text ?? '', MAX_NOTE_CHARS) : paragraph;
 }
 
 function resultOf(closing: readonly Section[], body: string): AgentResult | undefined {
@@ -131,8 +138,8 @@ function resultOf(closing: readonly Section[], body: string): AgentResult | unde
   const summary = status === 'done' ? [body, own].join('\n\n').trim() : own || body;
   if (status === 'no-change' && !/[\p{L}\p{N}]/u.test(summary)) return undefined;
   const tests = closing.findLast(({ marker }) => marker === 'TESTS');
-  const testsNote = (tests && clip(textOf(tests), MAX_NOTE_CHARS)) || undefined;
-  return { status, summary: clip(summary, MAX_NOTE_CHARS), ...present({ testChanges: testsNote }) };
+  const testsNote = (tests && shortened(textOf(tests), MAX_NOTE_CHARS)) || undefined;
+  return { status, summary: shortened(summary, MAX_NOTE_CHARS), ...present({ testChanges: testsNote }) };
 }
 
 function doubtOf(lines: readonly Line[], sections: readonly Section[]): FinalMessage['doubt'] {
@@ -143,24 +150,24 @@ function doubtOf(lines: readonly Line[], sections: readonly Section[]): FinalMes
 }
 
 function isQuestion(line: Line | undefined): boolean {
-  return line !== undefined && !line.isCode && QUESTION_END.test(line.text.slice(-20));
+  return line !== undefined && !line.fences && QUESTION_END.test(line.text.slice(-20));
 }
 
-/** False if ordinary text follows the marker, which is then in the middle of the message. */
-function isClosing({ following, marker, rest }: Section): boolean {
-  if (marker === 'COMMIT') return true;
+/** The ordinary text that follows the marker, which is then in the middle of the message. */
+function proseIn({ following, marker, rest }: Section): readonly Line[] {
+  if (marker === 'COMMIT') return [];
   const filled = following.filter(({ text }) => text !== '');
   // The text of a marker may start on the next line.
   const further = rest === '' && marker !== 'DONE' ? filled.slice(1) : filled;
-  return further.every(
-    (line) => line.isCode || LIST_ITEM.test(line.text) || line.text.endsWith(':') || isQuestion(line),
+  return further.filter(
+    (line) => !(line.fences || LIST_ITEM.test(line.text) || line.text.endsWith(':') || isQuestion(line) || isGap(line)),
   );
 }
 
 function sectionsOf(lines: readonly Line[]): readonly Section[] {
   const sections: Section[] = [];
   for (const [at, line] of lines.entries()) {
-    const section = line.isCode ? undefined : sectionAt(line.text, at);
+    const section = line.fences ? undefined : sectionAt(line.text, at);
     if (section === undefined) sections.at(-1)?.following.push(line);
     else sections.push(section);
   }
@@ -181,13 +188,23 @@ function withoutMark(text: string, mark: string): string {
 
 /** Models also format a commit message as a code block that starts with the marker and ends their message. */
 function commitInLastBlock(lines: readonly Line[]): string | undefined {
-  const [, ...block] = lines.slice(lines.findLastIndex(({ isCode }) => !isCode) + 1, -1);
-  const [first] = sectionsOf(block.map(({ text }) => ({ text, isCode: false })));
+  const [, ...block] = lines.slice(lines.findLastIndex(({ fences }) => !fences) + 1, -1);
+  const [first] = sectionsOf(block.map(({ text }) => ({ text })));
   return first?.at === 0 && first.marker === 'COMMIT' ? textOf(first) : undefined;
 }
 
 function textOf({ following, rest }: Section): string {
-  return joined([{ text: rest, isCode: false }, ...following]);
+  return joined([{ text: rest }, ...untilGap(following)]);
+}
+
+/** What follows discarded lines may belong to another marker. */
+function untilGap(lines: readonly Line[]): readonly Line[] {
+  const gap = lines.findIndex(isGap);
+  return gap === -1 ? lines : lines.slice(0, gap);
+}
+
+function isGap({ text }: Line): boolean {
+  return discardedIn(text) !== undefined;
 }
 
 function joined(lines: readonly Line[]): string {
@@ -197,31 +214,65 @@ function joined(lines: readonly Line[]): string {
     .trim();
 }
 
-/** A fence that is never closed starts no block: truncation may have removed the line that opened it. */
 function parseLines(message: string): readonly Line[] {
-  const texts = message
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: programs color their output.
-    .replaceAll(/\u001b\[[\d;]{0,32}m/g, '')
+  const texts = withoutColors(message)
     .trimEnd()
     .split(/\r\n?|[\n\u2028\u2029]/)
     .map((text) => text.trimEnd());
   if (DENIAL_NOTICE.test(texts.at(-1) ?? '')) texts.pop();
-  const filled = texts.slice(
-    Math.max(
-      0,
-      texts.findIndex((text) => text !== ''),
-    ),
-  );
-  const lines = filled.map((text) => ({ text, isCode: false }));
+  const first = texts.findIndex((text) => text !== '');
+  return withFences(texts.slice(Math.max(0, first))).lines;
+}
+
+function withoutColors(text: string): string {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: programs color their output.
+  return text.replaceAll(/\u001b\[[\d;]{0,32}m/g, '');
+}
+
+/** A fence that is never closed starts no block: truncation may have removed the line that opened it. */
+function withFences(texts: readonly string[]): Pick<Outline, 'lines' | 'openFence'> {
+  const lines: { text: string; fences?: NonNullable<Line['fences']> }[] = texts.map((text) => ({ text }));
   let open: { readonly at: number; readonly fence: string } | undefined;
   for (const [at, { text }] of lines.entries()) {
     const [, fence, info = ''] = FENCE.exec(text) ?? [];
     if (fence === undefined || info.includes('`')) continue;
     if (open === undefined) open = { at, fence };
     else if (fence.startsWith(open.fence) && info === '') {
-      for (const line of lines.slice(open.at, at + 1)) line.isCode = true;
+      const fences = [open.at, at] as const;
+      for (const line of lines.slice(open.at, at + 1)) line.fences = fences;
       open = undefined;
     }
   }
-  return lines;
+  return { lines, openFence: open?.at };
+}
+
+/** What the lines of a message are to its reader. All numbers are indexes of lines. */
+export interface Outline {
+  readonly lines: readonly Line[];
+  /** A fence that no line closes. */
+  readonly openFence: number | undefined;
+  readonly sections: readonly OutlinedSection[];
+  /** Ordinary text after a marker. */
+  readonly prose: readonly number[];
+}
+
+export interface OutlinedSection extends Pick<Section, 'at' | 'marker'> {
+  /** The first line after its text. */
+  readonly end: number;
+  /** The text, if the marker is `CONCERN`. */
+  readonly concern?: string;
+}
+
+export function outlineOf(texts: readonly string[]): Outline {
+  const { lines, openFence } = withFences(texts.map((text) => withoutColors(text).trimEnd()));
+  const all = sectionsOf(lines);
+  if (all.length === 0) return { lines, openFence, sections: [], prose: [] };
+  const concerns = new Map(concernSections(lines).map((one) => [one.at, one]));
+  const sections = all.map(({ at, following, marker }) => {
+    const concern = concerns.get(at);
+    const end = at + 1 + untilGap(concern?.following ?? following).length;
+    return { at, end, marker, ...(concern && { concern: textOf(concern) }) };
+  });
+  const prose = new Set(sectionsOf(withoutConcerns(lines)).flatMap(proseIn));
+  return { lines, openFence, sections, prose: lines.flatMap((line, at) => (prose.has(line) ? at : [])) };
 }

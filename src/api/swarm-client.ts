@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { keptMessage } from '../agents/long-message.ts';
 import { NO_TASK_NOW } from '../node/retry.ts';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { isId, type Millis } from '../protocol/ids.ts';
@@ -170,14 +171,14 @@ export class SwarmClient implements Swarm {
    *   NEEDS_APPROVAL: the changes weaken tests or are held back, and the task was parked for review.
    */
   async complete(claim: TaskFence & { readonly task?: ClaimedTask['task'] }, ending: Ending = {}): Promise<void> {
-    const result = { output: '', ...ending };
+    const result = { ...ending, output: keptMessage(ending.output ?? '') };
     if (claim.task?.worktree !== null) return completeClaim(this.#claimContext, claim, result);
     await this.execute({ kind: 'complete', ...fenceOf(claim), hooks: [], ...result });
   }
 
   /** Fails the attempt with a one-line reason, and returns the task's new state. @throws SwarmError STALE_FENCE */
   async fail(claim: TaskFence, reason: string, failure: Failure = {}): Promise<ResultValues['fail']['state']> {
-    const failed = { output: '', hooks: [], next: 'retry', ...failure } as const;
+    const failed = { hooks: [], next: 'retry', ...failure, output: keptMessage(failure.output ?? '') } as const;
     const { state } = await this.execute({ kind: 'fail', ...fenceOf(claim), reason, ...failed });
     return state;
   }

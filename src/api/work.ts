@@ -1,10 +1,11 @@
+import { keptMessage } from '../agents/long-message.ts';
 import type { AttemptOutcome } from '../attempt/outcome.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import { clip } from '../protocol/text.ts';
+import { shortened } from '../protocol/text.ts';
 import { type AssignedWorktree, workOnClaim } from '../runs/act/claim.ts';
 import type { ClaimContext } from '../runs/act/claim-worktree.ts';
 import { afterAwake } from '../shell/awake-timer.ts';
@@ -120,10 +121,10 @@ async function settle(work: Work, assignment: Assignment): Promise<WorkEnd> {
 function endOf(result: WorkResult): WorkEnd {
   if (typeof result === 'string') return endOf({ output: result });
   const { usage } = result;
-  const output = clip(result.output ?? '', MAX_OUTPUT_CHARS);
+  const output = keptMessage(result.output ?? '');
   if (!('failed' in result)) return { kind: 'completed', output, ...present({ usage }) };
   const { failed, next = 'retry' } = result;
-  return { kind: 'failed', reason: clip(failed, MAX_LINE_CHARS), next, output, ...present({ usage }) };
+  return { kind: 'failed', reason: shortened(failed, MAX_LINE_CHARS), next, output, ...present({ usage }) };
 }
 
 /** The end of a work function in the terms of an executor. */

@@ -5,7 +5,7 @@ import { commitOf, gitIn } from '../git/place.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { MAX_LINE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import { clip } from '../protocol/text.ts';
+import { shortened } from '../protocol/text.ts';
 import { bareId } from '../tasks/task/task-id.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
 import { guardSubmodules } from '../worktree/steps/confinement.ts';
@@ -125,7 +125,7 @@ export class AttemptDriver {
       if (verdict.kind === 'completed') return { ...report, ...verdict };
       if (verdict.kind === 'failed') {
         const work = verdict.work ?? { branch: this.#attempt.worktree.branch, merged: false, verified: false };
-        return { ...report, ...verdict, work, reason: clip(verdict.reason, MAX_LINE_CHARS) };
+        return { ...report, ...verdict, work, reason: shortened(verdict.reason, MAX_LINE_CHARS) };
       }
       if (verdict.kind === 'retry') round = await this.#retry(verdict);
       else round = await this.#runAgent(await this.#delivery.feedback(verdict));
@@ -136,7 +136,7 @@ export class AttemptDriver {
   /** Sends feedback to an agent, or reruns a command task on the merged files. */
   async #retry(verdict: Retry): Promise<ExecutionResult> {
     const { report, task } = this.#attempt;
-    const reason = clip(verdict.reason.replace(/\.$/, ''), MAX_LINE_CHARS);
+    const reason = shortened(verdict.reason.replace(/\.$/, ''), MAX_LINE_CHARS);
     if (task.prompt !== undefined) {
       report(`${reason}; sending feedback to the agent\n`);
       const result = await this.#runAgent(await this.#delivery.feedback(verdict));

@@ -1,5 +1,6 @@
 /** How an attempt ends, and the command that records it. */
 
+import { keptMessage } from '../agents/long-message.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 import type { ErrorCode } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
@@ -59,7 +60,7 @@ export function reportOfRound({
   result,
   usage,
 }: Partial<ExecutionResult> & Pick<ExecutionResult, 'output'>): Omit<AttemptResult, 'hooks'> {
-  return { output, ...present({ exitCode, usage, result, denied }) };
+  return { output: keptMessage(output), ...present({ exitCode, usage, result, denied }) };
 }
 
 /** The outcome of an attempt that ends with this round. */

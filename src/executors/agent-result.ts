@@ -1,10 +1,12 @@
 /** Turns the final answer of an agent, structured or in prose, into the result of its task. */
 import * as z from 'zod';
 import { isMarkerLine, isStop, joinedConcerns, readFinalMessage } from '../agents/final-message.ts';
+import { LongMessage } from '../agents/long-message.ts';
 import { MAX_NOTE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { parseJson } from '../protocol/stored-format.ts';
-import { clip } from '../protocol/text.ts';
+import { shortened } from '../protocol/text.ts';
+import { OutputTail } from '../shell/output.ts';
 import { type AgentResult, RESULT_STATUSES } from '../tasks/task/evidence.ts';
 import { quotedPath } from '../worktree/conflicts/conflict-text.ts';
 import type { Execution, ExecutionResult, JsonSchema } from './port.ts';
@@ -74,6 +76,23 @@ const reportSchema = z.object({
 
 const LABELS = { 'no-change': 'NO CHANGES', blocked: 'BLOCKED', question: 'QUESTION' } as const;
 
+/** A tester's evidence for 50 criteria and its other findings, with room for the escapes of JSON. */
+export const MAX_VERDICT_CHARS = 512 * 1024;
+
+/** Collects the lines of an answer in bounded memory. A task's result may be anywhere in it; any other answer is at its end. */
+export function answerCollector({ answerSchema, consultation }: Asked): Pick<OutputTail, 'add' | 'text'> {
+  return answerSchema === undefined && consultation === undefined
+    ? new LongMessage()
+    : new OutputTail(MAX_VERDICT_CHARS);
+}
+
+/** What `answerCollector` keeps of a whole answer. */
+export function keptAnswer(answer: string, asked: Asked): string {
+  const collector = answerCollector(asked);
+  collector.add(answer);
+  return collector.text;
+}
+
 /** Structured output decides. Without a valid one, the marker lines of the text do. */
 export function endingOf(answer: Answer, { answerSchema, consultation }: Asked): Ending {
   if (answerSchema !== undefined || consultation !== undefined) {
@@ -83,8 +102,8 @@ export function endingOf(answer: Answer, { answerSchema, consultation }: Asked):
   if (report === undefined) return endingInText(answer);
   const { commitMessage, reason, status } = report;
   const message = withProse(report.summary, answer.text);
-  const summary = clip(status === 'done' ? report.summary || message : reason || message, MAX_NOTE_CHARS);
-  const testsNote = clip(report.testChanges, MAX_NOTE_CHARS) || readFinalMessage(message).result?.testChanges;
+  const summary = shortened(status === 'done' ? report.summary || message : reason || message, MAX_NOTE_CHARS);
+  const testsNote = shortened(report.testChanges, MAX_NOTE_CHARS) || readFinalMessage(message).result?.testChanges;
   const concerns = joinedConcerns(report.concerns);
   const result: AgentResult = { status, summary, ...present({ testChanges: testsNote, concerns }) };
   const label = status === 'done' || reason === '' ? '' : `${LABELS[status]}: ${reason}`;

@@ -26,6 +26,15 @@ export function firstItems(items: readonly string[], limit: number): readonly st
   return items.length > limit ? [...items.slice(0, limit), `and ${items.length - limit} more`] : items;
 }
 
+/** At most `limit` items. If there are more, the last one is the `notice` of those that are left out. */
+export function keptItems<Item>(
+  items: readonly Item[],
+  limit: number,
+  notice: (omitted: readonly Item[]) => Item,
+): readonly Item[] {
+  return items.length > limit ? [...items.slice(0, limit - 1), notice(items.slice(limit - 1))] : items;
+}
+
 /** Each item followed by a line feed, as programs read lists. */
 export function asLines(items: readonly string[]): string {
   return items.map((item) => `${item}\n`).join('');

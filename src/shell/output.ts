@@ -32,12 +32,18 @@ class RecentText {
 }
 
 /**
- * Keeps the last `MAX_OUTPUT_CHARS` UTF-16 code units of a process's output, because errors are usually at the end.
+ * Keeps the last `maxChars` UTF-16 code units of a process's output, because errors are usually at the end.
  * A first line reports how many were discarded.
  */
 export class OutputTail {
-  readonly #recent = new RecentText(MAX_OUTPUT_CHARS);
+  readonly #maxChars: number;
+  readonly #recent: RecentText;
   #totalChars = 0;
+
+  constructor(maxChars = MAX_OUTPUT_CHARS) {
+    this.#maxChars = maxChars;
+    this.#recent = new RecentText(maxChars);
+  }
 
   add(text: string): void {
     this.#recent.add(text);
@@ -45,9 +51,9 @@ export class OutputTail {
   }
 
   get text(): string {
-    if (this.#totalChars <= MAX_OUTPUT_CHARS) return this.#recent.text;
-    const kept = lastChars(this.#recent.text, MAX_OUTPUT_CHARS - NOTICE_CHARS);
-    return `[${this.#totalChars - kept.length} earlier characters discarded]\n${kept}`;
+    if (this.#totalChars <= this.#maxChars) return this.#recent.text;
+    const kept = lastChars(this.#recent.text, this.#maxChars - NOTICE_CHARS);
+    return discardedLine(this.#totalChars - kept.length) + kept;
   }
 }
 
@@ -79,11 +85,22 @@ export class PendingOutput {
 }
 
 /** Never starts with the second half of a surrogate pair, which UTF-8 cannot encode. */
-function lastChars(text: string, maxChars: number): string {
+export function lastChars(text: string, maxChars: number): string {
   return text.slice(-maxChars).replace(/^[\udc00-\udfff]/, '');
+}
+
+/** The line that replaces `count` characters of output. */
+export function discardedLine(count: number): string {
+  return `[${count} earlier characters discarded]\n`;
+}
+
+/** The count in the `discardedLine` with which `text` starts; undefined if there is none. */
+export function discardedIn(text: string): number | undefined {
+  const count = /^\[(\d{1,15}) earlier characters discarded\](?:\n|$)/.exec(text)?.[1];
+  return count === undefined ? undefined : Number(count);
 }
 
 /** True for output whose beginning was discarded. */
 export function isTruncated(output: string): boolean {
-  return /^\[\d+ earlier characters discarded\]\n/.test(output);
+  return discardedIn(output) !== undefined;
 }

@@ -2,7 +2,7 @@
 import { isStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits.ts';
-import { clip, shortened } from '../../protocol/text.ts';
+import { shortened } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { grantableCommands } from '../../tasks/task/denial.ts';
 import { visibleCommand } from '../../tasks/task/visible-command.ts';
@@ -48,7 +48,7 @@ function toolDenial(reported: Reported): CheckFailure | undefined {
 
 function deniedWith(reported: Reported, { denial, remedy }: Record<'denial' | 'remedy', string>): CheckFailure {
   const words = shortened(wordsOf(reported), Math.max(1, MAX_LINE_CHARS - `${denial}; ; ${remedy}`.length));
-  return { code: 'PERMISSION_DENIED', reason: clip(`${denial}; ${words}; ${remedy}`, MAX_LINE_CHARS) };
+  return { code: 'PERMISSION_DENIED', reason: shortened(`${denial}; ${words}; ${remedy}`, MAX_LINE_CHARS) };
 }
 
 /**
@@ -57,7 +57,7 @@ function deniedWith(reported: Reported, { denial, remedy }: Record<'denial' | 'r
  */
 export async function noteStop({ result }: Reported, lease: Pick<TaskLease, 'note'>): Promise<void> {
   if (result !== undefined && isStop(result))
-    await lease.note(clip(`${result.status}: ${result.summary}`, MAX_NOTE_CHARS));
+    await lease.note(shortened(`${result.status}: ${result.summary}`, MAX_NOTE_CHARS));
 }
 
 /** The end of a task without a worktree, where only the agent can tell whether it has changed anything. */

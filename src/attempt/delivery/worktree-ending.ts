@@ -4,7 +4,7 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { clip, shortened } from '../../protocol/text.ts';
+import { shortened } from '../../protocol/text.ts';
 import type { Rejection, RequestedWork } from '../../tasks/commands/queue-command.ts';
 import type { AgentResult } from '../../tasks/task/evidence.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
@@ -34,14 +34,14 @@ export function resultWith(round: Reported, concerns: readonly string[] | undefi
 export async function recordConcerns({ record }: TaskWorktree, round: Reported): Promise<AgentResult['concerns']> {
   const before = (await readRecord(record))?.concerns;
   const concerns = joinedConcerns(before, round.result?.concerns, concernsIn(round.output));
-  if (concerns?.length !== before?.length) await changeRecord(record, { concerns });
+  if (concerns?.at(-1) !== before?.at(-1)) await changeRecord(record, { concerns });
   return concerns;
 }
 
 /** For an agent that changed nothing and ended without a result: a program may print its statistics after the marker. */
 export function noChangeIn(output: string): AgentResult | undefined {
   const reason = /^[^\w\n]{0,8}NO CHANGES\W{0,8}:\W{0,8}(\w.*)/m.exec(output)?.[1];
-  return reason === undefined ? undefined : { status: 'no-change', summary: clip(reason, MAX_NOTE_CHARS) };
+  return reason === undefined ? undefined : { status: 'no-change', summary: shortened(reason, MAX_NOTE_CHARS) };
 }
 
 /**

@@ -2,11 +2,12 @@
 import * as z from 'zod';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '../../protocol/limits.ts';
-import { asData, shortened } from '../../protocol/text.ts';
+import { asData, firstItems, keptItems, shortened } from '../../protocol/text.ts';
+import { isTruncated } from '../../shell/output.ts';
 import type { Concern } from '../../tasks/goal/concerns.ts';
 import { CRITERION_STATUSES, type Criterion, type CriterionVerdict, type GoalCheck } from '../../tasks/goal/goal.ts';
 import { type Completed, type Failed, parked } from '../outcome.ts';
-import { markedValues } from '../reviewer/verdict.ts';
+import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';
 import type { RoleQuestion } from './port.ts';
 
 const texts = z.array(z.string().trim());
@@ -33,15 +34,13 @@ export function readCheck(
   { commit, concerns, criteria, id, whyUnproven, tree }: Asked,
 ): ReturnType<RoleQuestion['read']> {
   const [value, ...more] = structured === undefined ? markedValues(output, id) : [structured];
+  if (value === undefined && isTruncated(output)) return { errors: [NO_VERDICT_IN_END] };
   if (value === undefined || more.length > 0)
     return { errors: ['expected exactly one verdict in the required format'] };
   const { data, error } = answerSchema.safeParse(value);
   if (data === undefined) {
-    return {
-      errors: error.issues
-        .slice(0, MAX_EVIDENCE_ITEMS)
-        .map(({ message, path }) => `${path.join('.') || 'verdict'}: ${message}`),
-    };
+    const issues = error.issues.map(({ message, path }) => `${path.join('.') || 'verdict'}: ${message}`);
+    return { errors: firstItems(issues, MAX_EVIDENCE_ITEMS) };
   }
   const errors = new Set<string>();
   const verdictOn = (criterion: Criterion): CriterionVerdict => {
@@ -62,7 +61,11 @@ export function readCheck(
     commit,
     tree,
     criteria: criteria.map(verdictOn).map((one) => ({ ...one, evidence: bounded(one.evidence) })),
-    uncovered: (data.uncovered ?? []).filter(Boolean).slice(0, MAX_EVIDENCE_ITEMS).map(bounded),
+    uncovered: keptItems(
+      (data.uncovered ?? []).filter(Boolean),
+      MAX_EVIDENCE_ITEMS,
+      (omitted) => `${omitted.length} more findings were omitted`,
+    ).map(bounded),
     resolvedConcerns: resolved.map((one) => one.id),
   });
   return errors.size > 0 && outcome.kind === 'failed' ? { errors: [...errors], fallback: outcome } : outcome;

@@ -6,7 +6,7 @@ import { retry, tolerate } from '../../node/retry.ts';
 import { hasCode } from '../../protocol/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { clip } from '../../protocol/text.ts';
+import { shortened } from '../../protocol/text.ts';
 import { isGitRefusal } from '../../shell/git-errors.ts';
 import type { AccountHold, CommandFields, TaskFence } from '../../tasks/commands/command.ts';
 import { review as reviewSchema } from '../../tasks/commands/evidence-schema.ts';
@@ -211,5 +211,5 @@ function escalated(reason: string): ReviewOutcome {
 }
 
 function reasonLine(text: string): string {
-  return clip(text.replaceAll(/[\s\p{Cc}]+/gu, ' '), MAX_LINE_CHARS);
+  return shortened(text.replaceAll(/[\s\p{Cc}]+/gu, ' '), MAX_LINE_CHARS);
 }

@@ -1,9 +1,12 @@
 /** Reads the verdict in a reviewer's answer. Anything but one valid verdict is an error. */
 import * as z from 'zod';
-import { objectSchema } from '../../executors/agent-result.ts';
+import { joinedConcerns } from '../../agents/final-message.ts';
+import { MAX_VERDICT_CHARS, objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
-import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_NOTE_CHARS, MAX_REVIEW_COMMENT_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { keptItems, shortened } from '../../protocol/text.ts';
+import { isTruncated } from '../../shell/output.ts';
 import { REVIEW_VERDICTS, type Review } from '../../tasks/task/evidence.ts';
 
 export type Verdict = Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdict'>;
@@ -42,6 +45,8 @@ const schema = z
     'a request for changes has no comments',
   );
 
+export const NO_VERDICT_IN_END = `its answer has no verdict in its last ${MAX_VERDICT_CHARS} characters; the rest was discarded`;
+
 /** Starts the line with the verdict. `id` is random, so that no file under review can contain the marker. */
 export function markerOf(id: string): string {
   return `VERDICT ${id}:`;
@@ -57,6 +62,7 @@ export function readVerdict(
   const given = [...(structured === undefined ? [] : [structured]), ...marked];
   const [first, second] = given.map(validate);
   if (first === undefined) {
+    if (isTruncated(output)) return { error: NO_VERDICT_IN_END };
     return { error: output.trim() === '' ? 'its answer is empty' : 'its answer is not in the required format' };
   }
   if (second === undefined || 'error' in first) return first;
@@ -89,12 +95,18 @@ function validate(value: unknown): Verdict | { readonly error: string } {
     const { message = '', path = [] } = error.issues[0] ?? {};
     return { error: `its verdict is invalid: ${path.length === 0 ? '' : `${path.join('.')}: `}${message}` };
   }
-  const comments = data.comments.slice(0, MAX_EVIDENCE_ITEMS);
-  const concerns = data.concerns?.filter((text) => text !== '') ?? [];
+  const comments = data.comments.map(({ file, line, text }) => ({
+    file,
+    ...present({ line: line ?? undefined }),
+    text: shortened(text, MAX_REVIEW_COMMENT_CHARS),
+  }));
   return {
     verdict: data.verdict,
-    summary: data.summary,
-    ...(concerns.length > 0 && { concerns }),
-    comments: comments.map(({ file, line, text }) => ({ file, ...present({ line: line ?? undefined }), text })),
+    summary: shortened(data.summary, MAX_NOTE_CHARS),
+    ...present({ concerns: joinedConcerns(data.concerns ?? []) }),
+    comments: keptItems(comments, MAX_EVIDENCE_ITEMS, (omitted) => ({
+      file: omitted[0]?.file ?? '',
+      text: `${omitted.length} more comments were omitted; the first is on this file`,
+    })),
   };
 }

@@ -1,16 +1,13 @@
 import { concernsIn, joinedConcerns, lastParagraph, unclosedStop } from '../../agents/final-message.ts';
+import { keptMessage } from '../../agents/long-message.ts';
 import { afterSpending } from '../../executors/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
-import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { asData, withoutMiddle } from '../../protocol/text.ts';
+import { asData } from '../../protocol/text.ts';
 import { addUsage, NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
 import { resultWith } from '../delivery/worktree-ending.ts';
 import { joinedMessage } from '../delivery/worktree-feedback.ts';
 import type { LocalLease } from './local-lease.ts';
-
-/** Room for the line that reports omitted output. */
-const MAX_NOTICE_CHARS = 64;
 
 interface RoundInputs {
   readonly lease: Pick<LocalLease, 'inbox' | 'takeComments'>;
@@ -121,7 +118,7 @@ function resultRequest(output: string): string {
 function combined(first: ExecutionResult, second: ExecutionResult): ExecutionResult {
   const { result } = second;
   const addsNothing = second.output === first.output || /^\W*DONE\W*$/.test(second.output);
-  const both = withoutMiddle(`${first.output}\n\n${second.output}`, MAX_OUTPUT_CHARS - MAX_NOTICE_CHARS);
+  const both = keptMessage(`${first.output}\n\n${second.output}`);
   const output = addsNothing ? first.output : both;
   if (result !== undefined) {
     return { ...second, output, result: { ...result, summary: result.summary || lastParagraph(first.output) } };

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Command } from 'commander';
+import { keptMessage } from '../../agents/long-message.ts';
 import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { ClaimContext } from '../../runs/act/claim-worktree.ts';
@@ -186,5 +187,5 @@ async function failTask(id: string, options: EndOptions): Promise<void> {
 }
 
 async function resultOf({ exitCode, output }: EndOptions) {
-  return { output: await textOf(output ?? ''), hooks: [], ...present({ exitCode }) };
+  return { output: keptMessage(await textOf(output ?? '')), hooks: [], ...present({ exitCode }) };
 }

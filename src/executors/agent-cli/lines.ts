@@ -1,7 +1,9 @@
+import { shortened } from '../../protocol/text.ts';
+
 /** Maximum length of a line, in UTF-16 code units. Only images in tool results are longer. */
 const MAX_LINE_CHARS = 2 * 1024 * 1024;
 
-/** Splits a stream of text into lines. Lines that are too long are dropped to limit memory. */
+/** Splits a stream of text into lines. A line that is too long loses its end, to limit memory. */
 export class Lines {
   readonly #maxChars: number;
   #partial = '';
@@ -17,7 +19,7 @@ export class Lines {
     let from = 0;
     for (let end = text.indexOf('\n'); end >= 0; end = text.indexOf('\n', from)) {
       this.#extend(text.slice(from, end));
-      if (!this.#isTooLong) lines.push(this.#partial);
+      lines.push(this.#partial);
       this.#partial = '';
       this.#isTooLong = false;
       from = end + 1;
@@ -26,13 +28,14 @@ export class Lines {
     return lines;
   }
 
-  /** The incomplete last line; empty when there is none or it is too long. */
+  /** The incomplete last line; empty when there is none. */
   rest(): string {
     return this.#partial;
   }
 
   #extend(piece: string): void {
-    if (this.#partial.length + piece.length > this.#maxChars) this.#isTooLong = true;
-    this.#partial = this.#isTooLong ? '' : this.#partial + piece;
+    if (this.#isTooLong) return;
+    this.#isTooLong = this.#partial.length + piece.length > this.#maxChars;
+    this.#partial = shortened(this.#partial + piece, this.#maxChars);
   }
 }

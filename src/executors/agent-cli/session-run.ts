@@ -9,7 +9,7 @@ import { OutputTail } from '../../shell/output.ts';
 import { endMarked } from '../../shell/processes.ts';
 import { type ProgramResult, runProgram } from '../../shell/program.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../tasks/task/usage.ts';
-import { type Ending, endingOf, mayContinue } from '../agent-result.ts';
+import { type Ending, endingOf, keptAnswer, mayContinue } from '../agent-result.ts';
 import { withRelativeCalls } from '../call-line.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
 import { type Activity, type ExecutionResult, SUSPENDED, WORK_VARIABLE } from '../port.ts';
@@ -193,7 +193,10 @@ export class SessionRun {
     const isDoubted = doubt === 'question' || (doubt !== undefined && !client.name.startsWith('exec:'));
     const result = ending.result ?? (doubt === 'possible' && !isDoubted ? unclosedStop(output) : undefined);
     const { deniedTools: tools = [] } = end;
-    const text = tailOf(tools.length === 0 ? output : `${output}\n[permission denied for: ${tools.join(', ')}]`);
+    const text = keptAnswer(
+      tools.length === 0 ? output : `${output}\n[permission denied for: ${tools.join(', ')}]`,
+      call.execution,
+    );
     const deniedTools = tools.filter((tool) => tool !== 'Bash');
     return {
       ...ending,
@@ -291,12 +294,6 @@ export class SessionRun {
       wasFound: !isUnknown,
     };
   }
-}
-
-function tailOf(text: string): string {
-  const tail = new OutputTail();
-  tail.add(text);
-  return tail.text;
 }
 
 /**

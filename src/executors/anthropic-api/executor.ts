@@ -4,7 +4,7 @@ import { afterAwake } from '../../shell/awake-timer.ts';
 import { OutputTail } from '../../shell/output.ts';
 import { isBound } from '../../tasks/task/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
-import { endingOf } from '../agent-result.ts';
+import { endingOf, keptAnswer } from '../agent-result.ts';
 import { withRelativeCalls } from '../call-line.ts';
 import type { DenialReport, Denials } from '../denials.ts';
 import { type Execution, type ExecutionResult, type Executor, WORK_VARIABLE } from '../port.ts';
@@ -189,10 +189,9 @@ class Attempt {
 
   #resultOf(end: LoopEnd): AttemptEnd {
     if (end.kind === 'failed') return this.#failed(end.failure);
-    const output = new OutputTail();
-    output.add(end.answer);
-    const ending = endingOf({ text: output.text }, this.#execution);
-    return { ...this.#end(), outcome: 'completed', exitCode: 0, reason: undefined, ...ending };
+    const ending = endingOf({ text: end.answer }, this.#execution);
+    const output = keptAnswer(ending.output, this.#execution);
+    return { ...this.#end(), outcome: 'completed', exitCode: 0, reason: undefined, ...ending, output };
   }
 
   #failed(failure: Failure): AttemptEnd {

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
-import { isMarkerLine, readFinalMessage } from '../../agents/final-message.ts';
-import { clip, oneLine } from '../../protocol/text.ts';
+import { isMarkerLine, MAX_COMMIT_CHARS, readFinalMessage } from '../../agents/final-message.ts';
+import { clip, oneLine, shortened } from '../../protocol/text.ts';
 import { type IssueScope, withoutClosing } from './closing-keywords.ts';
 
 /** What a task contributes to its commit message. `id` is the bare id; a command has no `prompt`. */
@@ -10,10 +10,9 @@ export interface CommitSubject extends IssueScope {
   readonly prompt?: string | undefined;
 }
 
-/** In UTF-16 code units: a subject taken from a prompt, any other subject, and a body taken from an answer. */
+/** In UTF-16 code units: a subject taken from a prompt, and any other subject. */
 const MAX_SUMMARY_CHARS = 72;
 const MAX_SUBJECT_CHARS = 200;
-const MAX_BODY_CHARS = 16 * 1024;
 
 /** Control characters, direction marks and invisible characters. The joiners inside emoji and words are allowed. */
 const HIDDEN = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\u200B\u2060-\u206F\uFEFF\u{E0000}-\u{E007F}]/gu;
@@ -46,8 +45,13 @@ export function proposedMessage(answer: string, structured = ''): string | undef
   const marked = readFinalMessage(withoutControls(answer)).commit;
   const lines = messageLines(marked?.replace(/^```\w*\n/, '') || structured.trim());
   const end = marked ? lines.findIndex((line) => FENCE.test(line)) : -1;
-  const [subject = '', ...body] = lines.slice(0, end < 0 ? undefined : end);
-  return paragraphs(asSubject(unquoted(subject)), clip(body.join('\n'), MAX_BODY_CHARS)) || undefined;
+  const [first = '', ...body] = shortened(lines.slice(0, end < 0 ? undefined : end).join('\n'), MAX_COMMIT_CHARS).split(
+    '\n',
+  );
+  const whole = oneLine(unquoted(first));
+  const subject = asSubject(whole);
+  // A subject that is too long continues in the body.
+  return paragraphs(subject, whole.slice(subject.length).trim(), body.join('\n')) || undefined;
 }
 
 /** The last line of an answer that is neither empty nor a marker, as a subject; undefined if there is none. */

@@ -59,5 +59,5 @@ test('the last paragraph of a log is its last line', () => {
 
 test.each(['```\n', 'DONE\n', '*', 'a?', ' '])('limits the summary after many times %j', (filler) => {
   const { result } = readFinalMessage(`${filler.repeat(50_000)}x\nBLOCKED: ${'y'.repeat(50_000)}`);
-  expect(result).toEqual({ status: 'blocked', summary: 'y'.repeat(4096) });
+  expect(result).toEqual({ status: 'blocked', summary: `${'y'.repeat(4095)}…` });
 });

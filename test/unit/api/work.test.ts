@@ -55,8 +55,11 @@ describe('the end of work', () => {
     { why: 'also what is no error', work: throwing('thorns'), end: { kind: 'failed', reason: 'thorns' } },
     {
       why: 'what would not fit into the log is cut, not refused',
-      work: () => ({ failed: 'x'.repeat(1_000), output: 'y'.repeat(100_000) }),
-      end: { reason: 'x'.repeat(MAX_LINE_CHARS), output: 'y'.repeat(MAX_OUTPUT_CHARS) },
+      work: () => ({ failed: 'x'.repeat(1_000), output: `BLOCKED: no key\n${'y\n'.repeat(MAX_OUTPUT_CHARS)}` }),
+      end: {
+        reason: `${'x'.repeat(MAX_LINE_CHARS - 1)}…`,
+        output: expect.stringMatching(/^BLOCKED: no key\n[^[]*\[\d+ earlier/),
+      },
     },
   ])('$why', async ({ work, end }) => {
     expect(await runWork(work, ABOUT, FREE)).toMatchObject(end);

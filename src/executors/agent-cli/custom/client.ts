@@ -1,7 +1,7 @@
 import type { ExecutorName } from '../../../agents/executor-name.ts';
 import { isStop, readFinalMessage } from '../../../agents/final-message.ts';
 import { SwarmError } from '../../../protocol/errors.ts';
-import { OutputTail } from '../../../shell/output.ts';
+import { answerCollector } from '../../agent-result.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -84,15 +84,16 @@ class PlainTranscript implements Transcript {
   readonly #session: ClientCall['session'] | undefined;
   /** The answer is the result of a task, and not, for example, a reviewer's verdict. */
   readonly #isTaskResult: boolean;
-  readonly #answer = new OutputTail();
+  readonly #answer: ReturnType<typeof answerCollector>;
   readonly usage = undefined;
   readonly end = undefined;
   sessionId: string | undefined;
   turns = 0;
 
-  constructor(session: ClientCall['session'] | undefined, { answerSchema, consultation }: ClientCall['execution']) {
+  constructor(session: ClientCall['session'] | undefined, execution: ClientCall['execution']) {
+    this.#answer = answerCollector(execution);
     this.#session = session;
-    this.#isTaskResult = answerSchema === undefined && consultation === undefined;
+    this.#isTaskResult = execution.answerSchema === undefined && execution.consultation === undefined;
   }
 
   get endAtExit(): ClientEnd {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { CHECK_SCHEMA, readCheck } from '../../../../src/attempt/goal/tester-answer.ts';
+import { keptAnswer } from '../../../../src/executors/agent-result.ts';
 
 const ASKED = {
   id: 'f00',
@@ -23,6 +24,23 @@ test('only known criteria and concerns are reported, with the text of the plan',
     output: 'a: met\n  ran it\nnot covered by a criterion: docs',
     result: { check: { criteria: [{ ...MET, text: 'It works.' }], uncovered: ['docs'], resolvedConcerns: ['x#1'] } },
   });
+});
+
+test('the report says what the limits have cut', () => {
+  const uncovered = Array.from({ length: 25 }, (_, at) => `gap ${at}`);
+  const structured = { criteria: [{ ...MET, evidence: 'x'.repeat(3_000) }], uncovered };
+  const check = {
+    criteria: [{ evidence: `${'x'.repeat(2_047)}…` }],
+    uncovered: [...uncovered.slice(0, 19), '6 more findings were omitted'],
+  };
+  expect(readCheck({ output: '', structured }, ASKED)).toMatchObject({ result: { check } });
+});
+
+test('a verdict may have evidence of full size for the most criteria', () => {
+  const criteria = Array.from({ length: 50 }, (_, at) => ({ id: `c${at}`, text: 'It works.' }));
+  const answer = line(...criteria.map(({ id }) => ({ ...MET, id, evidence: '"'.repeat(2_048) })));
+  const output = keptAnswer(`${'log\n'.repeat(200_000)}${answer}`, { answerSchema: CHECK_SCHEMA });
+  expect(readCheck({ output }, { ...ASKED, criteria })).toMatchObject({ kind: 'completed' });
 });
 
 test.each(['unmet', 'blocked'])('%s parks the task', (status) => {

@@ -25,7 +25,22 @@ test.each([
   expect(readVerdict(answer, 'x1')).toStrictEqual(verdict);
 });
 
+test('says what the limits have cut', () => {
+  const comments = Array.from({ length: 22 }, (_, at) => ({ file: `${at}.js`, text: 'x'.repeat(3_000) }));
+  const concerns = comments.map(({ file }) => file);
+  const structured = { ...REQUEST, summary: 'x'.repeat(5_000), comments, concerns };
+  expect(readVerdict({ output: '', structured }, 'x1')).toMatchObject({
+    summary: `${'x'.repeat(4_095)}…`,
+    comments: [
+      ...Array(19).fill({ text: `${'x'.repeat(2_047)}…` }),
+      { file: '19.js', text: expect.stringMatching(/^3 more comments/) },
+    ],
+    concerns: [...concerns.slice(0, 19), expect.stringContaining('More concerns were omitted')],
+  });
+});
+
 test.each([
+  { why: 'an answer that is too long', output: '[9 earlier characters discarded]\n"}', error: 'was discarded' },
   { why: 'nothing', output: '\n', error: 'is empty' },
   { why: 'prose', output: 'LGTM, I approve.', error: 'required format' },
   { why: 'JSON without the marker', output: JSON.stringify(APPROVAL), error: 'required format' },

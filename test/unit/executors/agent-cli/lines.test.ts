@@ -17,11 +17,11 @@ describe('lines', () => {
     {
       why: 'one too long, and what follows it',
       pieces: ['abcd', 'ef', 'gh\nxy\n'],
-      lines: ['xy'],
+      lines: ['abcd…', 'xy'],
       rest: '',
     },
-    { why: 'too long in one piece', pieces: ['abcdef\nxy'], lines: [], rest: 'xy' },
-    { why: 'too long without an end', pieces: ['abcdef', 'g'], lines: [], rest: '' },
+    { why: 'too long in one piece', pieces: ['abcdef\nxy'], lines: ['abcd…'], rest: 'xy' },
+    { why: 'too long without an end', pieces: ['abcdef', 'g'], lines: [], rest: 'abcd…' },
   ])('$why', ({ pieces, lines, rest }) => {
     expect(cut(pieces, 5)).toEqual({ lines, rest });
   });

@@ -42,6 +42,12 @@ describe('a command line', () => {
 });
 
 describe('any other agent', () => {
+  test('is blocked although a long log follows its marker', async () => {
+    const lines = ['Tried.', 'BLOCKED: no database', '```', ...Array(100).fill('refused '.repeat(100)), '```'];
+    const { result } = await setUpClient(customClient(`exec: ${CLIENT}`), [{ lines }]).execute({});
+    expect(result).toMatchObject({ status: 'blocked', summary: expect.stringMatching(/^no database\n.*…$/s) });
+  });
+
   test('gets its prompt in a file, and prints its result', async () => {
     const client = customClient(`exec: ${CLIENT} --prompt-file={promptFile} --in "{folder}" --model {model}`);
     const setup = setUpClient(client, [{ lines: ['I look.', 'The roses are pruned.'] }]);
