@@ -1,5 +1,6 @@
 import { readFileSync, realpathSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
+import { resolve } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { CostReporter } from './test/support/cost-reporter.ts';
 import { type ProjectName, testFiles } from './test/support/projects.ts';
@@ -19,6 +20,9 @@ const experimental = { fsModuleCache: true };
 // Results must not depend on whether the machine has a sandbox, except in the projects that require one.
 process.env.RAFT_MANAGER_NO_SANDBOX = '1';
 const withSandbox: Options = { env: { RAFT_MANAGER_NO_SANDBOX: '' } };
+
+// No run of a test keeps the machine awake.
+process.env.PATH = `${resolve('test/fixtures/inhibitors')}:${process.env.PATH}`;
 
 // Node parses these certificates at every start, which can double its duration. Only installations need them.
 const { NODE_EXTRA_CA_CERTS } = process.env;

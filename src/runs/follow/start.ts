@@ -19,6 +19,7 @@ import { notifyTargetIn } from '../host/file-options.ts';
 import type { RunHost } from '../host/lifecycle.ts';
 import { takeRunLock } from '../host/lock.ts';
 import { type RunSettings, settingsOf } from '../host/settings.ts';
+import { stayAwake } from '../host/stay-awake.ts';
 import { watchStopRequest } from '../host/stop-request.ts';
 import { mergedSpecs } from '../land/run-store.ts';
 import { Project } from '../project.ts';
@@ -100,6 +101,7 @@ export async function followPullRequest(
   host: FollowHost,
 ): Promise<FollowStatus> {
   const { context, record } = await runToFollow(named);
+  const settings = settingsOf(context.project, record);
   const unlock = await takeRunLock(context, record.key);
   const folder = runFolderOf(context.project, record.key);
   const stop = watchStopRequest(folder, host.signal);
@@ -108,6 +110,7 @@ export async function followPullRequest(
   let poller: Poller | undefined;
   // The directory shows that a follower whose end is not in the log was here, and not on another machine.
   let keepsFolder = false;
+  const allowSleep = stayAwake(settings, context);
   try {
     const onStatus = (status: FollowStatus): void => {
       notifier?.onPullRequest(status);
@@ -137,6 +140,7 @@ export async function followPullRequest(
     if (!isPullRequestOpen(last)) rmSync(hostLogOf(folder), { force: true });
     return last;
   } finally {
+    allowSleep();
     await notifier?.close();
     poller?.close();
     stop.close();

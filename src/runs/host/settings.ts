@@ -67,6 +67,8 @@ const schema = z.object({
   merging: z.exactOptional(z.object({ given: merging, effective: merging })),
   /** `outageLimit` as an option has `given` it, and as the task file has it. */
   outageLimitMs: z.exactOptional(z.object({ given: z.optional(z.number()), inFile: z.optional(z.number()) })),
+  /** Absent unless a file sets it. */
+  keepAwake: z.optional(z.boolean()),
   /** What the task file had when the run started, to report edits that do not apply. */
   startKeys: z.exactOptional(startKeys),
   /** A function executes its tasks, so only a program can resume it. */

@@ -1,0 +1,15 @@
+/** Applies `keepAwake` to the process that hosts a run or follows its pull request. */
+import { keepAwake } from '../../shell/keep-awake.ts';
+import type { RunContext } from '../context.ts';
+import type { RunSettings } from './settings.ts';
+
+/** Returns the function that lets the machine sleep again. Servers and containers have no inhibitor, so the default fails silently. */
+export function stayAwake(
+  settings: Pick<RunSettings, 'keepAwake'>,
+  { environment, warn }: Pick<RunContext, 'environment' | 'warn'>,
+): () => void {
+  if (settings.keepAwake === false) return () => undefined;
+  return keepAwake(environment, (reason) => {
+    if (settings.keepAwake) warn(`\`keepAwake\` has no effect, because ${reason}`);
+  });
+}
