@@ -59,7 +59,7 @@ export interface RunPlanOptions
   readonly executor?: ExecutorChoice;
   /** One executor for each worker, instead of `executor` and `agents`. */
   readonly workers?: readonly ExecutorName[];
-  /** Assigned to the workers round-robin. Default: the bundled raft-manager agent, or coder for worktrees. */
+  /** Assigned to the workers round-robin. Default: your trusted `raft-manager`, or `coder` for worktrees; else the packaged one. */
   readonly agentFiles?: readonly string[];
   readonly budget?: RunBudget;
   /** False skips the user's pre-push hook for a pull request. */

@@ -23,7 +23,7 @@ export function bootstrapOptions(): Option[] {
     ).argParser(parseInteger(1, MAX_LOCAL_INSTANCES)),
     new Option(
       '--agent-file <file>',
-      'agent file; repeatable (default: the built-in raft-manager agent, or coder for worktrees)',
+      'agent file; repeatable (default: your trusted raft-manager, or coder for worktrees; else the built-in one)',
     ).argParser(collect),
     ...executorOptions(),
     new Option(

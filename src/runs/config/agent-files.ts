@@ -63,7 +63,7 @@ interface RunAgentFiles {
 export async function agentFilesOfRun(run: PlannedRun, { cwd, environment }: Caller): Promise<RunAgentFiles> {
   const { roster, worktrees } = run.settings;
   const agents = await loadRosterAgents(roster);
-  const role = worktrees === undefined ? 'worker' : 'coder';
+  const role = worktrees === undefined ? 'raft-manager' : 'coder';
   const advisers = await adviserFiles(run, environment);
   const hasFoundFile = roster.roleFiles !== undefined || advisers.some(({ path }) => packagedName(path) === undefined);
   return {

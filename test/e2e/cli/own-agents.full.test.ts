@@ -1,0 +1,59 @@
+import { readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { PageReader, stepsOf } from '../../support/cli/page-steps.ts';
+import { allGone, openProject, ROOT } from '../../support/process/harness.ts';
+import { ownFolder } from '../../support/shell/playground.ts';
+import { TestRepository, write } from '../../support/worktree/repository.ts';
+
+test('the commands of docs/guides/own-agents.md print what it shows', async () => {
+  const home = ownFolder();
+  symlinkSync(join(ROOT, 'bin/raft-manager'), join(home, 'raft-manager'));
+  const project = openProject({ HOME: home, PATH: `${home}:${process.env.PATH}`, RAFT_MANAGER_DIR: undefined });
+  const reader = new PageReader(project, home);
+  for (const step of stepsOf(readFileSync(join(ROOT, 'docs/guides/own-agents.md'), 'utf8'))) await reader.follow(step);
+  expect(reader.failed).toEqual([]);
+  await allGone(project);
+});
+
+const CODER = '.claude/agents/coder.md';
+
+/** A repository with its own coder, and a plan whose agent saves the prompt that it received. */
+function openRepository(keys: string) {
+  const repository = new TestRepository();
+  repository.commit({ [CODER]: `---\nname: coder\ndescription: Ours.\n${keys}\n---\nWrite like a poet.\n` });
+  const project = openProject();
+  write(project.folder, {
+    'agent.sh': 'cp "$1" "$(dirname "$0")/prompt"; echo "$RANDOM$$" >>work.txt; echo DONE\n',
+    'plan.yaml': 'workspace: worktree\ntasks:\n  - {id: a, prompt: Add a line.}\n',
+  });
+  const run = (...args: readonly string[]) => project.start(args, { cwd: repository.top }).ended;
+  const executor = `exec: bash ${project.folder}/agent.sh {promptFile}`;
+  const runPlan = () => run('run', join(project.folder, 'plan.yaml'), '--agents', '1', '--executor', executor);
+  return { project, run, runPlan };
+}
+
+test("a run uses the project's coder once it is trusted, and says so", async () => {
+  const { project, run, runPlan } = openRepository('verify: echo checked by the coder\nhooks:\n  pre: echo our hook');
+  const before = await runPlan();
+  expect(before).toMatchObject({ exitCode: 0, stderr: expect.stringMatching(/raft-manager trust \S+coder\.md/) });
+  expect(before.stdout).toContain('roles: coder (packaged)\n');
+  expect(before.stdout + project.read('prompt')).not.toMatch(/our hook|poet|checked by the coder/);
+  expect((await run('doctor')).stdout).toMatch(/^roles +.* coder \(packaged\).*raft-manager trust /ms);
+
+  await run('trust', CODER);
+  const after = await runPlan();
+  expect(after).toMatchObject({ exitCode: 0, stdout: expect.stringContaining(`roles: coder (${CODER})\n`) });
+  expect(after.stdout).toContain('our hook');
+  expect(project.read('prompt')).toMatch(/checked by the coder.*# Coder.*Write like a poet/s);
+  expect((await run('agents', 'list')).stdout).toMatch(/^coder +coder /m);
+});
+
+test('"up" restarts a running swarm only if a role goes to another file', async () => {
+  const { run } = openRepository('');
+  expect(await run('up', '--agents', '1')).toMatchObject({ stderr: expect.stringContaining('raft-manager trust') });
+  await run('trust', CODER);
+  expect(await run('up')).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('restarting the swarm') });
+  expect((await run('up')).stderr).toContain('ALREADY_RUNNING');
+  await run('down');
+});
