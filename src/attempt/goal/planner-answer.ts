@@ -11,7 +11,7 @@ import { quoted } from '../../task-file/problems.ts';
 /** More than a user reads before approving them. */
 export const MAX_PLANNED_TASKS = 100;
 
-/** Executors keep no more of a final message. */
+/** A longer plan is rejected, and the planner is told to shorten it. */
 export const MAX_ANSWER_CHARS = MAX_OUTPUT_CHARS;
 
 const MAX_ERRORS = 20;

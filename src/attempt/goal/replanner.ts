@@ -3,7 +3,7 @@ import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '../../protocol/limits.ts';
 import { asBlock, BLOCK_NOTICE } from '../../protocol/quote.ts';
-import { asPath, clip, oneLine, shortened } from '../../protocol/text.ts';
+import { asPath, oneLine, shortened } from '../../protocol/text.ts';
 import { withAcceptance } from '../../task-file/read-task.ts';
 import { isObject } from '../../tasks/commands/shape.ts';
 import { concernsOf } from '../../tasks/goal/concerns.ts';
@@ -122,7 +122,8 @@ function read(
     ...assignmentErrors(parsed.tasks, offer, currentAgent),
   ];
   if (errors.length > 0) return { errors };
-  const summary = typeof said === 'string' ? clip(said.replaceAll(/\p{Cs}/gu, '\uFFFD').trim(), MAX_NOTE_CHARS) : '';
+  const summary =
+    typeof said === 'string' ? shortened(said.replaceAll(/\p{Cs}/gu, '\uFFFD').trim(), MAX_NOTE_CHARS) : '';
   const lines = proposed.map(
     ({ agentName, id, title }) => `- ${id}: ${title}${agentName ? ` (agent ${agentName})` : ''}`,
   );

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
+import { keptMessage } from '../../agents/long-message.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { asData } from '../../protocol/text.ts';
@@ -268,14 +269,14 @@ async function applyUpdate(update: Update, call: Call): Promise<string> {
       await renewClaim(session, held);
       return 'running';
     case 'complete':
-      await completeClaim(await contextOf(call), held, { output: text });
+      await completeClaim(await contextOf(call), held, { output: keptMessage(text) });
       return 'completed';
     case 'release':
       await session.execute({ kind: 'release', ...held, reason: text });
       return 'queued';
     case 'fail': {
       const { next } = update;
-      const failed = { ...held, reason: firstLine(text), next, output: text, hooks: [] };
+      const failed = { ...held, reason: firstLine(text), next, output: keptMessage(text), hooks: [] };
       return (await session.execute({ kind: 'fail', ...failed })).state;
     }
   }
