@@ -77,9 +77,9 @@ const GIT_COMMANDS: Record<GitCommand, string> = {
   commit: COMMIT,
   amend: 'git add --all; git commit --quiet --no-verify --allow-empty --amend --no-edit',
   reset: 'git reset --quiet HEAD~',
-  'squash-onto-main': `git reset --quiet --soft main; ${COMMIT}`,
+  'squash-onto-main': `git reset --quiet --soft $TARGET; ${COMMIT}`,
   'squash-onto-result': `git reset --quiet --soft ${RESULT}; ${COMMIT}`,
-  'rebase-onto-main': rebase('main'),
+  'rebase-onto-main': rebase('$TARGET'),
   'rebase-onto-result': rebase(RESULT),
   switch: `git switch --quiet --force-create "agent/$TASK_ID"; ${COMMIT}`,
   detach: `git switch --quiet --detach; ${COMMIT}`,
@@ -170,7 +170,7 @@ const MISTAKES: Record<Mistake, (context: Context) => Problem | Promise<Problem>
 export async function perform(action: Action, editor: Editor, repository: UserRepository): Promise<void> {
   const { id } = editor.task.script;
   const context = { editor, repository, id, own: (name: string) => repository.pathOf(id, name) };
-  if (isIn(GIT_COMMANDS, action)) await editor.shell.run(GIT_COMMANDS[action]);
+  if (isIn(GIT_COMMANDS, action)) await editor.shell.run(`TARGET=${repository.target}; ${GIT_COMMANDS[action]}`);
   else if (isIn(MISTAKES, action)) editor.task.problems.add(await MISTAKES[action](context));
   else await EDITS[action](context);
 }

@@ -35,9 +35,12 @@ export class TaskLedger {
   isSubmitted = false;
   /** True if a follow-up has named the contested files. */
   hasConflicted = false;
+  /** It follows feedback once the user has fixed the cause of a failure. */
+  feedback: TaskScript['feedback'];
 
   constructor(script: TaskScript) {
     this.script = script;
+    this.feedback = script.feedback;
   }
 }
 

@@ -17,13 +17,14 @@ import { failingPaths } from './checks.ts';
 import { CONTESTED } from './conflicts.ts';
 import { assign, differences, listFiles, readCommit, type Tree } from './files.ts';
 import type { TaskLedger } from './ledger.ts';
-import type { Outcome } from './runner.ts';
+import type { World } from './runner.ts';
 import { needsBase } from './scenario.ts';
 
 /** What `run` or `runs land` has reported. */
 export interface Report {
   readonly exitCode: number | null;
   readonly run: string;
+  readonly isFinished: boolean;
   readonly into: string | null;
   readonly landingError?: string;
   readonly tasks: readonly TaskJson[];
@@ -31,7 +32,10 @@ export interface Report {
 
 /** What the user has asked that command for. */
 export interface Request {
-  readonly wantsLanding: boolean;
+  /** `run` is also every command that resumes it. */
+  readonly command: 'run' | 'land';
+  /** Undefined if the work is to stay on its branch. */
+  readonly into: string | undefined;
   /** `main` has lost commits of the result since `run --with-base`, so the user must choose again. */
   readonly needsChoice: boolean;
   /** The commits that `--with-base` covers, oldest first. */
@@ -43,7 +47,7 @@ const show = JSON.stringify;
 const invariantOf = (path: string): number => (path.startsWith('user/') ? 7 : 1);
 
 export class Oracle {
-  readonly #outcome: Outcome;
+  readonly #world: World;
   readonly #report: Report;
   readonly #request: Request;
   /** Everything that the commands have printed. */
@@ -55,9 +59,9 @@ export class Oracle {
   readonly #completed: readonly TaskLedger[];
 
   /** @throws Error if the report lacks a task. */
-  constructor(outcome: Outcome, request: Request, report: Report) {
-    const { commands, ledger } = outcome;
-    this.#outcome = outcome;
+  constructor(world: World, request: Request, report: Report) {
+    const { commands, ledger } = world;
+    this.#world = world;
     this.#request = request;
     this.#report = report;
     this.#output = commands.map(({ stderr, stdout }) => stdout + stderr).join('\n');
@@ -70,12 +74,12 @@ export class Oracle {
     this.#completed = this.#tasks
       .flatMap(([task, { state }]) => (state === 'completed' ? task : []))
       .sort((one, other) => Number(one.hasConflicted) - Number(other.hasConflicted));
-    if (this.#report.into !== null) outcome.repository.expectFastForward(this.#git('rev-parse', 'main'));
+    if (this.#report.into !== null) world.repository.expectFastForward(this.#git('rev-parse', this.#report.into));
   }
 
   violations(): readonly string[] {
     return [
-      ...new Set(this.#outcome.ledger.violations),
+      ...new Set(this.#world.ledger.violations),
       ...this.#progress(),
       ...this.#ending(),
       ...this.#finalTree(),
@@ -92,31 +96,33 @@ export class Oracle {
 
   /** A product that completes nothing would keep every invariant. */
   *#progress(): Iterable<string> {
-    for (const [{ problems, reported, script }, { attempts, code, reason, state }] of this.#tasks) {
+    for (const [{ feedback, problems, reported, script }, { attempts, code, reason, state }] of this.#tasks) {
       const open = [...problems].map(({ name }) => name);
       const outcome = `${script.id} is ${state} in attempt ${attempts} (${code}: ${reason})`;
       if (state === 'completed' && open.length > 0) yield `1: ${script.id} is completed despite ${open}`;
-      if (state === 'completed') continue;
-      if (script.feedback === 'follows' || open.length === 0) yield `progress: ${outcome}`;
+      if (state === 'completed' || (state === 'cancelled' && feedback === 'ignores')) continue;
+      if (feedback === 'follows' || open.length === 0) yield `progress: ${outcome}`;
       else if (reported.size === 0) yield `progress: ${outcome}, but its agent was not told about ${open}`;
     }
   }
 
   *#ending(): Iterable<string> {
-    const { missed, scenario, user } = this.#outcome;
-    const { baseCommits, needsChoice, wantsLanding } = this.#request;
+    const { repository, user } = this.#world;
+    const { baseCommits, needsChoice } = this.#request;
+    const wantsLanding = this.#request.into !== undefined;
     const { exitCode, into, landingError } = this.#report;
-    const isComplete = this.#completed.length === this.#tasks.length;
-    const lacksBase = needsBase(scenario) && baseCommits.length === 0;
-    const mustLand = isComplete && wantsLanding && !user.isBusy && !lacksBase && !needsChoice;
+    const isComplete = this.#tasks.every(([, { state }]) => state === 'completed' || state === 'cancelled');
+    const lacksBase = needsBase({ tasks: this.#completed.map(({ script }) => script) }) && baseCommits.length === 0;
+    const hasTarget = this.#request.into === repository.target;
+    const mustLand = isComplete && hasTarget && !user.isBusy && !lacksBase && !needsChoice;
     if (user.isBusy && into !== null) yield '5: the run landed while the user was working on main';
     else if (mustLand !== (into !== null)) yield `progress: the run landed in ${into} (${landingError})`;
-    if (exitCode !== (isComplete && wantsLanding === mustLand ? 0 : 1)) yield `progress: exit code ${exitCode}`;
-    for (const crash of missed) yield `progress: no script reached ${show(crash)}`;
+    const isSuccess = this.#request.command === 'land' || this.#completed.length === this.#tasks.length;
+    if (exitCode !== (isSuccess && wantsLanding === mustLand ? 0 : 1)) yield `progress: exit code ${exitCode}`;
   }
 
   *#finalTree(): Iterable<string> {
-    const found = readCommit(this.#outcome.repository.git, this.#result);
+    const found = readCommit(this.#world.repository.git, this.#result);
     const [expected = found] = this.#foundations()
       .map((commit) => this.#expectedTree(commit))
       .sort((one, other) => differences(one, found).length - differences(other, found).length);
@@ -131,19 +137,19 @@ export class Oracle {
 
   /** The commits on which the result may build. Until it lands, it need not follow `main`. */
   #foundations(): readonly string[] {
-    const { base, tip, tips } = this.#outcome.repository;
+    const { base, tip, tips } = this.#world.repository;
     return this.#report.into === null ? [base, ...tips] : [tip];
   }
 
   #expectedTree(foundation: string): Tree {
-    const tree = readCommit(this.#outcome.repository.git, foundation);
+    const tree = readCommit(this.#world.repository.git, foundation);
     const changes = [...this.#baseChanges(), ...this.#completed.flatMap((task) => [...task.changes])];
     for (const [path, entry] of changes) assign(tree, path, entry);
     return tree;
   }
 
   #baseChanges(): readonly (readonly [path: string, entry: string | undefined])[] {
-    const { git } = this.#outcome.repository;
+    const { git } = this.#world.repository;
     return this.#request.baseCommits.flatMap((commit) => {
       const after = readCommit(git, commit);
       return differences(readCommit(git, `${commit}~`), after).map((path) => [path, after.get(path)] as const);
@@ -151,7 +157,7 @@ export class Oracle {
   }
 
   *#history(): Iterable<string> {
-    const { git } = this.#outcome.repository;
+    const { git } = this.#world.repository;
     const versions = (tree: Tree): readonly string[] => [...tree].map(([path, entry]) => `${path} ${entry}`);
     const allowed = new Set([
       ...this.#lines('rev-list', ...this.#foundations()).flatMap((commit) => versions(readCommit(git, commit))),
@@ -176,13 +182,13 @@ export class Oracle {
       }
       // With `history: merge`, a task has a trailer in its merge commit and in the commit of each round.
       const named = messages.filter(([, text]) => text.includes(`\nRaft-Task: ${this.#report.run}/${id}`));
-      const isOnce = this.#outcome.repository.has('merge-history') ? named.length > 0 : named.length === 1;
+      const isOnce = this.#world.repository.has('merge-history') ? named.length > 0 : named.length === 1;
       if (isCompleted ? !isOnce : named.length > 0) yield `1: ${named.length} commits of the result name ${id}`;
     }
   }
 
   *#heads(): Iterable<string> {
-    const { heads, passed } = this.#outcome.ledger;
+    const { heads, passed } = this.#world.ledger;
     const userCommits = this.#userCommits();
     if (this.#completed.length > 0 && !heads.has(this.#git('rev-parse', this.#result))) {
       yield `2: the reflog of ${this.#result} lacks its head`;
@@ -197,13 +203,20 @@ export class Oracle {
 
   *#landing(): Iterable<string> {
     if (this.#report.into === null) return;
-    const { ledger, project, repository } = this.#outcome;
+    const { ledger, project, repository } = this.#world;
     const unwanted = this.#userCommits().filter((commit) => !this.#request.baseCommits.includes(commit));
     for (const commit of this.#addedCommits()) {
       if (unwanted.includes(commit)) yield `7: ${this.#git('log', '-1', '--format=%h "%s"', commit)} has landed`;
     }
     const clone = join(project.folder, 'clone');
-    this.#git('clone', '--no-local', '--single-branch', '--branch=main', repository.gitDirectory, clone);
+    this.#git(
+      'clone',
+      '--no-local',
+      '--single-branch',
+      `--branch=${repository.target}`,
+      repository.gitDirectory,
+      clone,
+    );
     const failing = failingPaths(clone);
     // `lostWork` would find its files.
     rmSync(clone, { recursive: true });
@@ -211,15 +224,15 @@ export class Oracle {
     // The queue runs only the check of the task that it merges. On other files than the base's, all must run again.
     const hasMoved = differences(this.#expectedTree(repository.base), this.#expectedTree(repository.tip)).length > 0;
     if (!hasMoved || !repository.has('verify-per-task')) return;
-    const landed = this.#git('rev-parse', 'main^{tree}');
-    for (const id of ledger.tasks.keys()) {
+    const landed = this.#git('rev-parse', `${repository.target}^{tree}`);
+    for (const { id } of this.#completed.map(({ script }) => script)) {
       const hasPassed = ledger.passed.some(({ check, tree }) => check === id && tree === landed);
       if (!hasPassed) yield `2: the check of ${id} did not run on the tree that landed`;
     }
   }
 
   *#warnings(): Iterable<string> {
-    const { commands, repository } = this.#outcome;
+    const { commands, repository } = this.#world;
     if (!repository.has('other-branch') || !repository.has('into')) return;
     const subject = this.#git('log', '-1', '--format=%s', repository.base);
     if (!commands[0]?.stderr.includes(subject)) yield `7: no warning names "${subject}", which main lacks`;
@@ -227,7 +240,7 @@ export class Oracle {
 
   /** Searches the objects that a ref reaches, the archive, and all files outside git directories. */
   *lostWork(): Iterable<string> {
-    const { project, repository } = this.#outcome;
+    const { project, repository } = this.#world;
     const places = [project.folder, join(repository.gitDirectory, 'raft-manager/archive')].filter(existsSync);
     const files = places.flatMap((place) => listFiles(place).map((path) => join(place, path)));
     const stores = [
@@ -250,7 +263,7 @@ export class Oracle {
   }
 
   *#userState(): Iterable<string> {
-    const { repository } = this.#outcome;
+    const { repository } = this.#world;
     const { expected } = repository;
     const found = repository.state();
     for (const key of differences(expected, found)) {
@@ -258,7 +271,8 @@ export class Oracle {
       if (key.startsWith('ref refs/heads/agent/')) continue;
       yield `5: ${show(key)} is ${found.get(key)}, not ${expected.get(key)}`;
     }
-    if (this.#git('rev-list', `main..${repository.tip}`) !== '') yield '5: main has lost commits of the user';
+    if (this.#git('rev-list', `${repository.target}..${repository.tip}`) !== '')
+      yield '5: main has lost commits of the user';
   }
 
   #addedCommits(): readonly string[] {
@@ -267,12 +281,12 @@ export class Oracle {
 
   /** Includes those that the user has since amended or dropped. */
   #userCommits(): readonly string[] {
-    const { base, tips } = this.#outcome.repository;
+    const { base, tips } = this.#world.repository;
     return this.#lines('rev-list', base, ...tips);
   }
 
   #git(...args: readonly string[]): string {
-    return this.#outcome.repository.git(...args).trim();
+    return this.#world.repository.git(...args).trim();
   }
 
   #lines(...args: readonly string[]): readonly string[] {

@@ -1,13 +1,15 @@
 import { expect, onTestFailed, test } from 'vitest';
+import type { Ended } from '../../support/process/harness.ts';
 import { IS_SAMPLE, parseSeed, SEED } from '../../support/seed.ts';
 import { Ledger } from './ledger.ts';
 import { Oracle, type Report, type Request } from './oracle.ts';
-import { type Outcome, runScenario } from './runner.ts';
-import { describeScenario, FEATURES, featuresOf, generate, needsBase } from './scenario.ts';
+import { LISTING, remediesIn } from './remedies.ts';
+import { createWorld, type Stop, type World } from './runner.ts';
+import { describeScenario, FEATURES, featuresOf, generate } from './scenario.ts';
 
 /** A change of the generator needs new ones. Those of the sample have every action and checkout of the user. */
 const SAMPLE_SEEDS = [7240, 11587, 18845, 87583, 213211];
-const COVERING_SEEDS = [...SAMPLE_SEEDS, 112, 137, 14814, 79107];
+const COVERING_SEEDS = [...SAMPLE_SEEDS, 112, 137, 1133, 14814, 79107];
 
 const fresh = Array.from({ length: IS_SAMPLE ? 5 : 40 }, (_, at) => (SEED + at) % 2 ** 31);
 const fixed = IS_SAMPLE ? SAMPLE_SEEDS : [...COVERING_SEEDS, ...fresh];
@@ -27,76 +29,89 @@ test.each(SEEDS)('a run keeps the invariants with seed %i.', async (seed) => {
       [describeScenario(scenario), '--- events', ...ledger.trace, `--- only this seed: ${command}`].join('\n'),
     );
   });
-  const outcome = await runScenario(scenario, ledger);
-  const { repository, user } = outcome;
-  const ran = await judgeRun(outcome);
-  if (ran.tasks.some(({ state }) => state !== 'completed')) return;
-  if (ran.into === null) {
-    // `runs land` must refuse as `run --into` does.
-    const isBlocked = user.isBusy || needsBase(scenario);
-    if (isBlocked && !repository.has('into')) await landAndJudge(outcome, ran.run, []);
-    user.finish();
-    await landAndJudge(outcome, ran.run, chooseFlags(outcome));
+  const world = await createWorld(scenario, ledger);
+  const { repository, user } = world;
+  const land = (id: string) => {
+    const withBase = repository.has('with-base') && !repository.has('into') ? ' --with-base' : '';
+    return `raft-manager runs land ${id} --into ${repository.target}${withBase}`;
+  };
+  const { into, run } = await followAdvice(world, world.start);
+  if (into === null) {
+    // Otherwise the landing must be refused, as that of `run --into` is.
+    if (!user.isBusy) user.finish();
+    user.tidyUp();
+    await followAdvice(world, land(run));
   }
   if (repository.has('undone-landing')) {
     user.undoLanding();
-    await landAndJudge(outcome, ran.run, chooseFlags(outcome));
+    await followAdvice(world, land(run));
   }
 });
 
-/** `run --with-base` covers only the commit that `main` lacked at the start. */
-function commitsAllowedAtStart({ repository }: Outcome): readonly string[] {
-  return repository.has('with-base') && repository.has('into') ? [repository.base] : [];
+/**
+ * Runs a command, and then those that the product prints, until the run has finished and no landing has failed. The user removes the cause of each stop, so no
+ * stop may come twice.
+ */
+async function followAdvice(world: World, command: string, stops: readonly string[] = []): Promise<Report> {
+  const { ledger, scenario, user } = world;
+  const stop = await world.execute(command);
+  if (stop.cause !== undefined) {
+    user.tidyUp();
+    const advice = stop.cause === 'run' ? await world.execute('raft-manager status') : stop;
+    return followAdvice(world, await chooseRemedy(world, advice), stops);
+  }
+  expect(world.endCrashes(), 'crashes that no script has reached').toEqual([]);
+  const report = await judge(world, command, stop);
+  if (report.isFinished && report.landingError == null) return report;
+  const cause = JSON.stringify([report.landingError, report.tasks.map(({ state }) => state)]);
+  expect(stops, `no progress through ${command}`).not.toContain(cause);
+  // Chores would outdate the advice of a landing, which names its target.
+  if (report.landingError == null) user.tidyUp();
+  else user.finish();
+  if (scenario.decision === 'retry') for (const task of ledger.tasks.values()) task.feedback = 'follows';
+  return followAdvice(world, await chooseRemedy(world, stop), [...stops, cause]);
 }
 
-/** The commits of the base that `main` lacks, oldest first. */
-function lackedCommits({ repository: { base, git, tip } }: Outcome): readonly string[] {
-  return git('rev-list', '--reverse', `${tip}..${base}`).match(/.+/g) ?? [];
+async function chooseRemedy(world: World, { stderr, stdout }: Ended): Promise<string> {
+  const wish = { decision: world.scenario.decision, target: world.repository.target };
+  const [remedy] = remediesIn(`${stdout}\n${stderr}`, wish);
+  if (remedy === undefined) throw new Error(`no remedy was printed:\n${stdout}${stderr}`);
+  return remedy === LISTING ? chooseRemedy(world, await world.execute(remedy)) : remedy;
 }
 
-function isApprovalOutdated(outcome: Outcome): boolean {
-  const allowed = commitsAllowedAtStart(outcome);
-  return allowed.length > 0 && lackedCommits(outcome).some((commit) => !allowed.includes(commit));
+/** What the user has asked for, by the flags of the command and of the run. */
+function requestOf({ repository }: World, line: string): Request {
+  const { base, git, tip } = repository;
+  const command = line.includes(' land ') ? 'land' : 'run';
+  const into = /--into (\S+)/.exec(line)?.[1] ?? (repository.has('into') ? 'main' : undefined);
+  const lacked = git('rev-list', '--reverse', `${tip}..${base}`).match(/.+/g) ?? [];
+  if (command === 'land' && line.endsWith('with-base')) {
+    return { command, into, needsChoice: false, baseCommits: line.endsWith(' --with-base') ? lacked : [] };
+  }
+  // `run --with-base` covers only the commit that `main` lacked at the start.
+  const baseCommits = repository.has('with-base') && repository.has('into') ? [base] : [];
+  const needsChoice = baseCommits.length > 0 && lacked.some((commit) => commit !== base);
+  return { command, into, needsChoice, baseCommits };
 }
 
-/** The flags with which `runs land` must succeed. */
-function chooseFlags(outcome: Outcome): readonly string[] {
-  const { repository, scenario } = outcome;
-  if (isApprovalOutdated(outcome)) return [needsBase(scenario) ? '--with-base' : '--no-with-base'];
-  if (commitsAllowedAtStart(outcome).length > 0) return [];
-  return repository.has('with-base') || needsBase(scenario) ? ['--with-base'] : [];
-}
-
-async function judgeRun(outcome: Outcome): Promise<Report> {
-  const last = outcome.commands.at(-1);
-  if (!last?.stdout.includes('"tasks"')) throw new Error(`the run printed no report: ${JSON.stringify(last)}`);
-  const report: Report = { ...JSON.parse(last.stdout), exitCode: last.exitCode };
-  const request = {
-    wantsLanding: outcome.repository.has('into'),
-    needsChoice: isApprovalOutdated(outcome),
-    baseCommits: commitsAllowedAtStart(outcome),
+async function judge(world: World, command: string, { exitCode }: Stop): Promise<Report> {
+  const { run, tasks } = JSON.parse((await world.execute('raft-manager runs show --json')).stdout);
+  const { error, into = null } = run.result ?? {};
+  const report: Report = {
+    exitCode,
+    run: run.id,
+    isFinished: run.state === 'finished',
+    into,
+    landingError: error,
+    tasks,
   };
-  await judge(outcome, request, report);
-  return report;
-}
-
-async function landAndJudge(outcome: Outcome, run: string, flags: readonly string[]): Promise<void> {
-  const { execute } = outcome;
-  const chosen = flags.includes('--with-base') ? lackedCommits(outcome) : [];
-  const baseCommits = flags.length > 0 ? chosen : commitsAllowedAtStart(outcome);
-  const request = { wantsLanding: true, needsChoice: false, baseCommits };
-  const { exitCode, stderr } = await execute(['runs', 'land', run, '--into=main', ...flags]);
-  const { tasks } = JSON.parse((await execute(['runs', 'show', run, '--json'])).stdout) as Pick<Report, 'tasks'>;
-  await judge(outcome, request, { run, tasks, exitCode, into: exitCode === 0 ? 'main' : null, landingError: stderr });
-}
-
-async function judge(outcome: Outcome, request: Request, report: Report): Promise<void> {
-  const oracle = new Oracle(outcome, request, report);
+  const oracle = new Oracle(world, requestOf(world, command), report);
   const violations = [...oracle.violations()];
-  const cleaned = await outcome.execute(['worktrees', 'clean']);
+  const cleaned = await world.execute('raft-manager worktrees clean');
   const lost = [...oracle.lostWork()].filter((violation) => !violations.includes(violation));
   violations.push(...lost.map((violation) => `${violation} after worktrees clean`));
-  const message = [describeScenario(outcome.scenario), '--- violations', ...violations, ''].join('\n');
+  const message = [describeScenario(world.scenario), '--- violations', ...violations, ''].join('\n');
   expect(violations.length, message).toBe(0);
   expect(cleaned).toMatchObject({ exitCode: 0 });
+  return report;
 }

@@ -1,6 +1,6 @@
 /** Builds the user's repository in the shapes of a scenario, and reads what belongs to the user. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, utimesSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, utimesSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Project } from '../../support/process/harness.ts';
 import { MARKS } from './checks.ts';
@@ -35,14 +35,14 @@ const CONE = ['contested', 'packages', SUBMODULE, 't1', 't2', 't3', 't4', 'user'
 /** The keys of `state()` that the user's git commands change. */
 const HISTORY_KEYS = /^(file|index|head|operation) |^ref refs\/(bisect|heads\/(?!agent\/))/;
 
+/** Below the main checkout: a nested worktree, and the state of the product. */
+const OTHER_FILES = /^(\.claude\/worktrees\/linked|\.raft-manager)\//;
+
 const ODD_NAMES = [' a b', '-rf', 'größe-日本', '[x]*?', ':(top)', 'q"\'\\', '#!', 'two\nlines'];
 
 export class UserRepository {
-  /** The checkout in which the run starts. */
-  readonly top: string;
-  /** The main checkout, and the linked worktree if there is one. */
-  readonly checkouts: readonly string[];
-  readonly gitDirectory: string;
+  /** The branch on which the work is to land. It is `main` until the user renames it. */
+  target = 'main';
   /** Where the run starts, relative to `top`. */
   readonly directory: string;
   /** The commit at which the run starts. */
@@ -56,17 +56,18 @@ export class UserRepository {
   readonly #env: NodeJS.ProcessEnv;
   readonly #scenario: Scenario;
   #commitCount = 0;
+  /** The directory that has the checkouts of the user and of the run. */
+  #parent: string;
+  #hasLinked: boolean;
 
   /** `hook` is the text of the pre-commit hook. */
   constructor(project: Project, scenario: Scenario, hook: string) {
     this.#folder = project.folder;
     this.#env = { ...project.env };
     this.#scenario = scenario;
-    const main = join(project.folder, 'app');
-    const linked = join(main, this.has('nested-worktree') ? '.claude/worktrees' : '..', 'linked');
-    this.top = this.has('linked-worktree') ? linked : main;
-    this.checkouts = [...new Set([main, this.top])];
-    this.gitDirectory = join(main, '.git');
+    this.#parent = join(project.folder, 'projects');
+    this.#hasLinked = this.has('linked-worktree');
+    const main = this.mainCheckout;
     this.directory = this.has('package') ? 'packages/web' : '';
     this.#createFirstCommit(main);
     this.#createHistory(main);
@@ -74,6 +75,49 @@ export class UserRepository {
     this.base = this.git('rev-parse', 'HEAD').trim();
     this.tips.push(this.git('rev-parse', 'main').trim());
     this.expected = this.state();
+  }
+
+  get mainCheckout(): string {
+    return join(this.#parent, 'app');
+  }
+
+  /** The checkout in which the user runs the product. */
+  get top(): string {
+    const main = this.mainCheckout;
+    return this.#hasLinked ? join(main, this.has('nested-worktree') ? '.claude/worktrees' : '..', 'linked') : main;
+  }
+
+  /** The main checkout, and the linked worktree if there is one. */
+  get checkouts(): readonly string[] {
+    return [...new Set([this.mainCheckout, this.top])];
+  }
+
+  get gitDirectory(): string {
+    return join(this.mainCheckout, '.git');
+  }
+
+  /** Moves the repository with all its worktrees. The user repairs only their own. */
+  move(): void {
+    const moved = join(this.#folder, 'moved');
+    renameSync(this.#parent, moved);
+    this.#parent = moved;
+    if (this.#hasLinked) this.gitIn(this.mainCheckout)('worktree', 'repair', this.top);
+  }
+
+  /** Continues in the main checkout, with the ignored files that `setup`, `verify` and the hook need. */
+  removeLinked(): void {
+    const [linked, branch] = [this.top, this.git('branch', '--show-current').trim()];
+    for (const path of ['.env', '.husky'].filter((name) => existsSync(join(linked, name)))) {
+      cpSync(join(linked, path), join(this.mainCheckout, path), { recursive: true });
+    }
+    this.#hasLinked = false;
+    this.git('worktree', 'remove', '--force', linked);
+    if (this.git('branch', '--show-current') === 'old\n') this.git('switch', '--force', branch);
+  }
+
+  renameTarget(): void {
+    this.git('branch', '--move', this.target, 'trunk');
+    this.target = 'trunk';
   }
 
   /** The last of `tips`. */
@@ -104,9 +148,9 @@ export class UserRepository {
     return join(this.directory, task, this.has('odd-names') && !name.startsWith('.') ? `${odd}${name}` : name);
   }
 
-  /** The checkout that has `main` checked out. */
+  /** The checkout that has the target checked out. */
   targetCheckout(): string | undefined {
-    return this.checkouts.find((top) => this.gitIn(top)('branch', '--show-current') === 'main\n');
+    return this.checkouts.find((top) => this.gitIn(top)('branch', '--show-current') === `${this.target}\n`);
   }
 
   /** Commits a changed and a new file that no other commit touches, and nothing else that is staged. Returns its id. */
@@ -123,20 +167,22 @@ export class UserRepository {
   /** Runs git commands of the user, and updates `expected`. Returns the keys that were not as expected before. */
   change(work: () => void): readonly string[] {
     const changedKeys = (state: Tree) => differences(this.expected, state).filter((key) => HISTORY_KEYS.test(key));
-    const unexpected = changedKeys(this.state());
+    const before = this.state();
+    const unexpected = changedKeys(before);
     work();
     const after = this.state();
-    for (const key of changedKeys(after)) assign(this.expected, key, after.get(key));
-    this.tips.push(this.git('rev-parse', 'main').trim());
+    for (const key of [...changedKeys(after), ...differences(before, after)])
+      assign(this.expected, key, after.get(key));
+    this.tips.push(this.git('rev-parse', this.target).trim());
     return unexpected;
   }
 
   /** Updates `expected` for a move of `main`, with its files if it is checked out. */
   expectFastForward(commit: string): void {
-    this.expected.set('ref refs/heads/main', commit);
+    this.expected.set(`ref refs/heads/${this.target}`, commit);
     const top = this.targetCheckout();
     if (top === undefined) return;
-    const isSparse = top === this.top && this.has('sparse-checkout');
+    const isSparse = top === this.top && this.has('sparse-checkout') && this.#hasLinked === this.has('linked-worktree');
     const after = readCommit(this.git, commit);
     for (const path of differences(readCommit(this.git, this.tip), after)) {
       const isLeftOut = isSparse && path.includes('/') && !CONE.some((name) => path.startsWith(`${name}/`));
@@ -169,7 +215,7 @@ export class UserRepository {
     const entries = (pattern: RegExp): Tree =>
       new Map(readdirSync(gitDirectory).flatMap((name) => (pattern.test(name) ? [[name, 'exists']] : [])));
     const parts: Record<string, Tree> = {
-      file: new Map([...readDirectory(top)].filter(([path]) => !path.startsWith('.claude/worktrees/linked/'))),
+      file: new Map([...readDirectory(top)].filter(([path]) => !OTHER_FILES.test(path))),
       index: readIndex(this.gitIn(top)),
       head: new Map([['HEAD', readFileSync(join(gitDirectory, 'HEAD'), 'utf8')]]),
       operation: entries(/^(rebase-merge|MERGE_HEAD|BISECT_START)$/),
@@ -264,7 +310,7 @@ export class UserRepository {
   }
 
   #init(top: string): void {
-    mkdirSync(top);
+    mkdirSync(top, { recursive: true });
     this.gitIn(top)('init', '--quiet');
     this.gitIn(top)('symbolic-ref', 'HEAD', 'refs/heads/main');
   }

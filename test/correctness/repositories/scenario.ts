@@ -1,6 +1,18 @@
 /** Generates a repository, a plan, the behaviour of its agents and its user, and crashes from a seed. */
 import { Chance } from '../../support/simulation/chance.ts';
-import { drawUserSteps, REWRITES, USER_ACTIONS, USER_POINTS, type UserStep, userFeatures } from './user-script.ts';
+import type { Wish } from './remedies.ts';
+import {
+  CHORES,
+  type Chore,
+  drawChores,
+  drawUserSteps,
+  leavesOperation,
+  REWRITES,
+  USER_ACTIONS,
+  USER_POINTS,
+  type UserStep,
+  userFeatures,
+} from './user-script.ts';
 
 /** Each shape with the probability that a scenario has it. */
 const SHAPE_ODDS = {
@@ -141,7 +153,8 @@ export const isAt = (one: Point, other: Point): boolean =>
 const VICTIMS = ['run', 'worker', 'client'] as const;
 
 export interface Crash extends Point {
-  readonly victim: (typeof VICTIMS)[number];
+  /** `terminal`: the user presses Ctrl-C twice. */
+  readonly victim: (typeof VICTIMS)[number] | 'terminal';
 }
 
 export interface TaskScript {
@@ -159,6 +172,9 @@ export interface Scenario {
   readonly conflicts: readonly Conflict[];
   readonly crashes: readonly Crash[];
   readonly user: readonly UserStep[];
+  /** For the first stops of the run. */
+  readonly chores: readonly (readonly Chore[])[];
+  readonly decision: Wish['decision'];
 }
 
 export function generate(seed: number): Scenario {
@@ -174,11 +190,19 @@ export function generate(seed: number): Scenario {
     .slice(0, rest.pick([0, 1, 1, 2, 2, 3]))
     .map((at) => drawCrash(rest, at, tasks));
   const user = drawUserSteps(chance.stream('user'), shapes, rest.pick(tasks));
-  return { seed, shapes, tasks, conflicts, crashes, user };
+  const stops = chance.stream('stops');
+  const chores = drawChores(stops, shapes);
+  const decision = stops.pick(['retry', 'drop'] as const);
+  if (chores.flat().length > 0 && crashes.every(({ victim }) => victim !== 'run')) {
+    const stop = drawCrash(stops, stops.pick(['agent', 'verify'] as const), tasks);
+    const others = crashes.filter((crash) => !isAt(crash, stop));
+    crashes.splice(0, crashes.length, ...others, { ...stop, victim: 'terminal' });
+  }
+  return { seed, shapes, tasks, conflicts, crashes, user, chores, decision };
 }
 
 /** Whether the work of the tasks can land only with `--with-base`. */
-export function needsBase({ tasks }: Scenario): boolean {
+export function needsBase({ tasks }: Pick<Scenario, 'tasks'>): boolean {
   return tasks.some(({ actions }) => BASE_EDITS.some((edit) => actions.includes(edit)));
 }
 
@@ -236,7 +260,9 @@ export const FEATURES: readonly string[] = [
   ...CONFLICTS.map((kind) => `${kind}-conflict`),
   ...['resolved-conflict', 'ignored-conflict', 'ignored-mistake'],
   ...CRASH_POINTS.map((at) => `crash-in-${at}`),
-  ...VICTIMS.map((victim) => `crash-of-${victim}`),
+  ...[...VICTIMS, 'terminal'].map((victim) => `crash-of-${victim}`),
+  ...CHORES,
+  ...['retry-of-task', 'drop-of-task'],
 ];
 
 export function featuresOf(scenario: Scenario): ReadonlySet<string> {
@@ -265,6 +291,7 @@ export function featuresOf(scenario: Scenario): ReadonlySet<string> {
   };
   return new Set([
     ...shapes,
+    ...stopFeatures(scenario),
     ...(lands && !mayAskAgain && !derived['landing-needs-base'] ? userFeatures(user) : []),
     ...Object.entries(derived).flatMap(([feature, applies]) => (applies ? feature : [])),
     ...tasks.flatMap((task) => (task === stubborn ? [] : task.actions)),
@@ -273,7 +300,15 @@ export function featuresOf(scenario: Scenario): ReadonlySet<string> {
   ]);
 }
 
-export function describeScenario({ conflicts, crashes, seed, shapes, tasks, user }: Scenario): string {
+/** Only the chores of the first stop are certain to happen, unless it comes during an operation of the user. */
+function stopFeatures({ chores: [first = []], decision, shapes, tasks, user }: Scenario): readonly string[] {
+  const isCertain = shapes.includes('into') && !user.some(({ action }) => leavesOperation(action));
+  const hasFailure = tasks.some((task) => task.feedback === 'ignores' && hasMistake(task));
+  return [...(isCertain ? first : []), ...(hasFailure ? [`${decision}-of-task`] : [])];
+}
+
+export function describeScenario(scenario: Scenario): string {
+  const { chores, conflicts, crashes, decision, seed, shapes, tasks, user } = scenario;
   const point = ({ at, step, task = 'any task' }: Point): string =>
     `${at} of ${task}${step === undefined ? '' : `, step ${step}`}`;
   return [
@@ -283,5 +318,7 @@ export function describeScenario({ conflicts, crashes, seed, shapes, tasks, user
     ...conflicts.map((kind) => `conflict of t1 and t2: ${kind}`),
     ...crashes.map((crash) => `kill the ${crash.victim} in ${point(crash)}`),
     ...user.map((step) => `the user: ${step.action} in ${step.task === undefined ? step.at : point(step)}`),
+    ...chores.map((some, at) => `the user, at stop ${at + 1}: ${some.join(' ')}`),
+    `the user, for a task that fails: ${decision}`,
   ].join('\n');
 }

@@ -75,7 +75,9 @@ export class Scripts {
     const { shell, task } = editor;
     const { id } = task.script;
     const prompt = readFileSync(shell.argument, 'utf8');
-    const followUp = prompt.match(/^follow-up: .*$/gm)?.join('\n') ?? '';
+    // The notes say why a task that the user has retried was parked.
+    const isRetried = task.feedback !== task.script.feedback;
+    const followUp = prompt.match(isRetried ? /^(follow-up|notes): .*$/gm : /^follow-up: .*$/gm)?.join('\n') ?? '';
     ledger.trace.push(`${id} is called in attempt ${shell.attempt} ${followUp.slice(0, 600)}`);
     if (task.isSubmitted && !namesConflict(followUp)) {
       ledger.violations.push(`4: the agent of ${id} was called although its commit was submitted and not rejected`);
@@ -144,7 +146,7 @@ export class Scripts {
     for (const problem of task.problems) {
       if (!followUp.includes(problem.name)) continue;
       task.reported.add(problem);
-      if (task.script.feedback === 'ignores') continue;
+      if (task.feedback === 'ignores') continue;
       ledger.trace.push(`${task.script.id} corrects ${problem.name}`);
       await problem.correct(editor);
       task.problems.delete(problem);

@@ -25,6 +25,25 @@ export interface UserStep extends Point {
   readonly action: UserAction;
 }
 
+/** What the user does while the run is stopped. */
+export const CHORES = [
+  'move-repository',
+  'remove-own-worktree',
+  'remove-run-worktrees',
+  'delete-run-branches',
+  'rename-target',
+] as const;
+
+export type Chore = (typeof CHORES)[number];
+
+/** The chores of each stop, in order. */
+export function drawChores(chance: Chance, shapes: readonly Shape[]): readonly (readonly Chore[])[] {
+  const isPossible = (chore: Chore): boolean => chore !== 'remove-own-worktree' || shapes.includes('linked-worktree');
+  const chores = chance.some(chance.shuffle(CHORES.filter(isPossible)), 0.4);
+  const atFirstStop = chores.length === 0 ? 0 : chance.integer(1, chores.length);
+  return [chores.slice(0, atFirstStop), chores.slice(atFirstStop)];
+}
+
 /** Whether an operation of git is in progress after the action. */
 export function leavesOperation(action: UserAction): boolean {
   return OPERATIONS.some(([first, second]) => first === action && second !== undefined);

@@ -1,22 +1,26 @@
 /** The user, who keeps working with git while the run does. */
+import { rmSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import type { Ledger } from './ledger.ts';
 import type { UserRepository } from './repository.ts';
-import { isAt, type Point } from './scenario.ts';
-import { leavesOperation, type UserAction, type UserStep } from './user-script.ts';
+import { isAt, type Point, type Scenario } from './scenario.ts';
+import { type Chore, leavesOperation, type UserAction, type UserStep } from './user-script.ts';
 
 export class User {
   readonly #repository: UserRepository;
   readonly #ledger: Ledger;
   readonly #steps: UserStep[];
-  /** The checkout in which the user works on `main`. */
-  readonly #top: string;
+  readonly #chores: (readonly Chore[])[];
+  /** Whether the user works on `main` in the checkout in which the run starts. */
+  readonly #worksInTop: boolean;
   #isInOperation = false;
 
-  constructor(repository: UserRepository, ledger: Ledger, steps: readonly UserStep[]) {
+  constructor(repository: UserRepository, ledger: Ledger, { chores, user }: Scenario) {
     this.#repository = repository;
     this.#ledger = ledger;
-    this.#steps = [...steps];
-    this.#top = repository.targetCheckout() ?? repository.top;
+    this.#steps = [...user];
+    this.#chores = [...chores];
+    this.#worksInTop = (repository.targetCheckout() ?? repository.top) === repository.top;
   }
 
   /** True while `main` must not move. */
@@ -38,11 +42,17 @@ export class User {
     this.#take(this.#steps.length);
   }
 
+  /** Does the chores of the next stop. An operation in progress postpones them. */
+  tidyUp(): void {
+    if (this.#isInOperation) return;
+    for (const chore of this.#chores.shift() ?? []) this.#record(chore, this.#choreActions[chore]);
+  }
+
   /** Moves `main` back to where the user had left it. */
   undoLanding(): void {
     const { tip } = this.#repository;
     this.#record('undo the landing', () => {
-      if (this.#repository.targetCheckout() === undefined) this.#git('branch', '--force', 'main', tip);
+      if (this.#repository.targetCheckout() === undefined) this.#git('branch', '--force', this.#repository.target, tip);
       else this.#git('reset', '--hard', tip);
     });
   }
@@ -50,7 +60,7 @@ export class User {
   #take(count: number): void {
     for (const { action } of this.#steps.splice(0, count)) {
       this.#record(action, () => {
-        if (!this.#isInOperation) this.#git('switch', 'main');
+        if (!this.#isInOperation) this.#git('switch', this.#repository.target);
         this.#actions[action]();
         this.#isInOperation = leavesOperation(action);
       });
@@ -87,11 +97,46 @@ export class User {
     'end-bisect': () => this.#git('bisect', 'reset'),
   };
 
+  readonly #choreActions: Record<Chore, () => void> = {
+    'move-repository': () => this.#repository.move(),
+    'remove-own-worktree': () => this.#repository.removeLinked(),
+    'rename-target': () => this.#repository.renameTarget(),
+    'remove-run-worktrees': () => {
+      const paths = this.#git('worktree', 'list', '--porcelain').match(/(?<=^worktree ).*/gm) ?? [];
+      const { checkouts } = this.#repository;
+      for (const path of paths.filter((one) => !checkouts.includes(one) && this.#isExpendable(basename(one)))) {
+        rmSync(path, { force: true, recursive: true });
+      }
+      this.#git('worktree', 'prune');
+    },
+    // Git refuses to delete a branch that is checked out.
+    'delete-run-branches': () => {
+      const format = '--format=%(if)%(worktreepath)%(then)%(else)%(refname:short)%(end)';
+      const branches = this.#git('for-each-ref', format, 'refs/heads/raft').match(/.+/g) ?? [];
+      for (const branch of branches.filter((one) => this.#isExpendable(basename(one)))) {
+        // As git advises, for the lock of a command that was killed.
+        rmSync(join(this.#repository.gitDirectory, `refs/heads/${branch}.lock`), { force: true });
+        this.#git('branch', '-D', branch);
+      }
+    },
+  };
+
+  /** Whether the worktree or branch with this name belongs to no task, or to one that has handed in all its work. */
+  #isExpendable(name: string): boolean {
+    const task = this.#ledger.tasks.get(name);
+    return task === undefined || (task.isSubmitted && task.problems.size === 0);
+  }
+
+  /** The checkout in which the user works on `main`. */
+  get #top(): string {
+    return this.#worksInTop ? this.#repository.top : this.#repository.mainCheckout;
+  }
+
   /** Returns a new commit that forks from `main` two commits before its tip. */
   #commitAside(): string {
     this.#git('switch', '--detach', 'HEAD~2');
     const commit = this.#repository.commit(this.#top);
-    this.#git('switch', 'main');
+    this.#git('switch', this.#repository.target);
     return commit;
   }
 
