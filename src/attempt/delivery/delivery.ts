@@ -2,13 +2,12 @@ import { isStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { commitOf, isMergedInto } from '../../git/place.ts';
 import type { Merger, MergeVerdict } from '../../merge-queue/merger.ts';
-import { firstLine, outputTail } from '../../merge-queue/output.ts';
+import { firstLine } from '../../merge-queue/output.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
 import { ifCode } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { withEscapes } from '../../protocol/quote.ts';
 import { clip } from '../../protocol/text.ts';
 import { isGitRefusal } from '../../shell/git-errors.ts';
 import { resultAt } from '../../tasks/commands/level.ts';
@@ -62,7 +61,7 @@ import {
   joinedMessage,
   lostTestsText,
   noChanges,
-  outputText,
+  refusedCommit,
   rejectionReason,
   rejectionText,
   setupText,
@@ -291,34 +290,32 @@ export class Delivery {
   /** The commit, or why it was refused. Undefined if nothing has changed. */
   async #commit({ commitMessage, output }: RoundResult): Promise<string | Verdict | undefined> {
     const { confinement, environment, report: onOutput, signal, task, worktree } = this.#attempt;
-    const refuse = (reason: string, advice: string, said = ''): Retry => {
-      const quoted = said === '' ? '' : `\n${outputText({ output: said })}`;
-      const message = `Your changes could not be committed:\n${withEscapes(outputTail(advice))}${quoted}`;
-      return { kind: 'retry', about: 'check', code: 'COMMIT_REFUSED', reason: firstLine(reason), message };
-    };
     let lock: Awaited<ReturnType<typeof regenerateLockFiles>>;
     const beforeStaging = async (): Promise<string | undefined> => {
       const step = { confinement, environment, onOutput, signal, timeoutMs: STEP_TIMEOUT_MS };
       lock = await regenerateLockFiles(worktree, step);
       return lock?.reason;
     };
+    const note = (text: string): Promise<void> => this.#attempt.lease.note(clip(text, MAX_NOTE_CHARS));
     const onCorrected = (text: string): Promise<void> => {
       this.#correction = text;
-      return this.#attempt.lease.note(clip(text, MAX_NOTE_CHARS));
+      return note(text);
     };
     const subject = { ...task, id: bareId(task.id) };
     const order = { task: subject, output, commitMessage, environment, signal, beforeStaging, onCorrected };
     const committed = await guardCommit(worktree, () => commitTask(worktree, { ...order, confinement }));
-    if (lock !== undefined) return refuse(lock.reason, lock.reason, lock.output);
+    if (lock !== undefined) return refusedCommit(lock);
     if ('refused' in committed) {
       requireSpace(worktree, committed.refused);
+      // The feedback is sent only once, so the agent of a retry learns the cause from the note.
+      if (committed.isFinal) await note(committed.refused);
       const reason = committed.isFinal
         ? firstLine(committed.refused)
         : this.#hookFailures.reasonForReview(committed.refused, this.#attempt.spec);
       if (reason !== undefined) return parked({ code: 'COMMIT_REFUSED', reason });
       const { advice, onTold, refused } = committed;
-      const retry = advice === undefined ? refuse(refused, refused) : refuse(refused, advice, refused);
-      return { ...retry, ...present({ onTold }) };
+      const explained = advice === undefined ? {} : { advice, output: refused };
+      return { ...refusedCommit({ reason: refused, ...explained }), ...present({ onTold }) };
     }
     return committed.commit;
   }

@@ -1,11 +1,12 @@
-import { outputTail } from '../../merge-queue/output.ts';
+import { firstLine, outputTail } from '../../merge-queue/output.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
-import { asBlock } from '../../protocol/quote.ts';
+import { asBlock, withEscapes } from '../../protocol/quote.ts';
 import { asData, listText } from '../../protocol/text.ts';
 import type { Rejection } from '../../tasks/commands/queue-command.ts';
 import type { Conflict } from '../../worktree/conflicts/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../worktree/conflicts/conflict-text.ts';
 import { lockFilesLast } from '../../worktree/conflicts/lock-tools.ts';
+import type { Retry } from '../policy.ts';
 
 // Messages for agents and users about work in a worktree that cannot be merged yet.
 
@@ -140,4 +141,16 @@ export function ignoredNote(ignored: readonly string[], folder: string): string 
 /** One message of all parts that are present; undefined if it would be empty. */
 export function joinedMessage(...parts: readonly (string | undefined)[]): string | undefined {
   return parts.filter((part) => part !== undefined).join('\n\n') || undefined;
+}
+
+/** Asks the agent to fix a commit that was refused. `advice` replaces `reason` in the message; `output` is quoted. */
+export function refusedCommit(refusal: {
+  readonly reason: string;
+  readonly advice?: string;
+  readonly output?: string;
+}): Retry {
+  const { reason, advice = reason, output = '' } = refusal;
+  const quoted = output === '' ? '' : `\n${outputText({ output })}`;
+  const message = `Your changes could not be committed:\n${withEscapes(outputTail(advice))}${quoted}`;
+  return { kind: 'retry', about: 'check', code: 'COMMIT_REFUSED', reason: firstLine(reason), message };
 }

@@ -123,3 +123,18 @@ test('an edit of the list that a task was imported from lands only if its prompt
   const { own } = await swarm.work({ own: ticks }, { own: { source: imported.source } });
   expect(own).toMatchObject({ state: 'completed', merged: true });
 });
+
+test('the agent of a retry learns why its nested repository was refused', async () => {
+  const swarm = new WorktreeSwarm();
+  const script: Script = ({ cwd, notes }, round) => {
+    if (round === 1) {
+      write(cwd, { 'lib/code.txt': 'code\n' });
+      swarm.repository.in(join(cwd, 'lib'), 'init', '--quiet');
+    }
+    if (notes.some(({ text }) => text.includes('lib has'))) rmSync(join(cwd, 'lib/.git'), { recursive: true });
+    return 'done';
+  };
+  expect((await swarm.work({ a: script })).a).toMatchObject({ state: 'parked', code: 'COMMIT_REFUSED' });
+  await swarm.execute({ kind: 'retry', taskId: 'a' });
+  expect((await swarm.settled()).a).toMatchObject({ state: 'completed', merged: true });
+});
