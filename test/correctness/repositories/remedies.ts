@@ -20,7 +20,8 @@ const COMMAND = /(?<![\w./-])raft-manager [^"\n;]*/g;
 export function remediesIn(output: string, { decision, target }: Wish): readonly string[] {
   const lines = output.split('\n').filter((line) => !/runs cancel|git merge|git cherry-pick/.test(line));
   const printed = lines.flatMap((line) => line.match(COMMAND) ?? []).map((command) => command.trim());
-  const commands = [...new Set(printed.map((command) => command.replace(/--into BRANCH$/, `--into ${target}`)))];
+  // The product cannot know the new name of a target that was renamed.
+  const commands = [...new Set(printed.map((command) => command.replace('--into main', `--into ${target}`)))];
   const kinds = [
     new RegExp(`^raft-manager (review|task) ${decision} (\\S+/)?t\\d$`),
     new RegExp(`^${LISTING}$`),
