@@ -61,7 +61,10 @@ export function createAttemptRunner(options: AttemptOptions & InstanceServices):
     const worker = spec.worktree === undefined ? options : { ...options, ...options.worktreeAgent };
     if (spec.agentName === undefined) return new WorkerAttempt(worker, assigned).run();
     const named = await namedAgentOf(spec.agentName, spec, worker);
-    return 'kind' in named ? named : new WorkerAttempt({ ...worker, ...named }, assigned).run();
+    if (!('kind' in named)) return new WorkerAttempt({ ...worker, ...named }, assigned).run();
+    // The task forgets the reason once another machine has done it.
+    options.onTrouble(new Error(`declined task ${assigned.record.id} ${named.reason}`));
+    return named;
   };
 }
 
