@@ -16,7 +16,7 @@ export const REVIEWER = {
   agent: {
     type: types.REVIEWER_AGENT,
     isFreeText: true,
-    default: "the project's agent named `reviewer`, otherwise the packaged one",
+    default: "the project's or your own agent named `reviewer`, otherwise the packaged one",
     description: "The name of an agent in the project's or your own `.claude/agents`.",
   },
   executor: {

@@ -5,9 +5,10 @@ import { statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ExecutorName } from '../../agents/executor-name.ts';
-import { hasCode, messageOf, SwarmError } from '../../protocol/errors.ts';
+import { hasCode, ifSwarmError, messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
+import { agentFilesOfRun } from '../../runs/config/agent-files.ts';
 import { loadProjectFile } from '../../runs/config/project-file.ts';
 import type { RunContext } from '../../runs/context.ts';
 import type { PlannedRun, PlanOptions } from '../../runs/host/plan.ts';
@@ -36,6 +37,7 @@ import {
   choiceLines,
   detailLines,
   ownCommandLines,
+  type Setting,
   settingLines,
   summaryLines,
   targetSetting,
@@ -84,15 +86,23 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
   if (plan === undefined) return;
   const { file, text } = save(plan, overwrite, invocation);
   if (flags.run) return runPlan(plan, invocation);
+  const roles = flags.json ? [] : await rolesOfSavedPlan(invocation);
   printResult(flags, { file, ...plan, text }, () => [
     ...summaryLines(plan),
     ...taskLines(plan, tableOptions()),
     '',
     ...choiceLines(plan.choices),
-    ...settingLines([targetSetting(flags.into === false ? {} : plan), ...usageSettings(plan)]),
+    ...settingLines([...roles, targetSetting(flags.into === false ? {} : plan), ...usageSettings(plan)]),
     '',
     savedLine(flags),
   ]);
+}
+
+/** Empty if the plan could not run here, which `run` will explain. */
+async function rolesOfSavedPlan({ context, flags }: Invocation): Promise<readonly Setting[]> {
+  const silent: RunContext = { ...context, inform: () => undefined, warn: () => undefined };
+  const run = await planRun({ path: flags.out }, runOptionsOf(flags), silent).catch(ifSwarmError);
+  return run === undefined ? [] : [['roles', (await agentFilesOfRun(run, context)).text]];
 }
 
 function hasTerminal({ from }: PlanFlags): boolean {
