@@ -2,6 +2,7 @@ import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { PageReader, stepsOf } from '../../support/cli/page-steps.ts';
+import { plannedProject } from '../../support/cli/planned-project.ts';
 import { allGone, openProject, ROOT } from '../../support/process/harness.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 import { TestRepository, write } from '../../support/worktree/repository.ts';
@@ -30,7 +31,7 @@ function openRepository(keys: string) {
   const run = (...args: readonly string[]) => project.start(args, { cwd: repository.top }).ended;
   const executor = `exec: bash ${project.folder}/agent.sh {promptFile}`;
   const runPlan = () => run('run', join(project.folder, 'plan.yaml'), '--agents', '1', '--executor', executor);
-  return { project, run, runPlan };
+  return { project, repository, run, runPlan };
 }
 
 test("a run uses the project's coder once it is trusted, and says so", async () => {
@@ -47,6 +48,26 @@ test("a run uses the project's coder once it is trusted, and says so", async () 
   expect(after.stdout).toContain('our hook');
   expect(project.read('prompt')).toMatch(/checked by the coder.*# Coder.*Write like a poet/s);
   expect((await run('agents', 'list')).stdout).toMatch(/^coder +coder /m);
+});
+
+test('a resumed run keeps its coder, and says so if that is no longer trusted', async () => {
+  const { project, repository, run, runPlan } = openRepository('');
+  await run('trust', CODER);
+  project.write('agent.sh', 'cp "$1" "$(dirname "$0")/prompt"; echo "BLOCKED: not yet"\n');
+  await runPlan();
+  write(repository.top, { '.claude/agents/a.md': '---\nname: coder\ndescription: First now.\n---\nWrite prose.\n' });
+  await run('trust', '.claude/agents/a.md');
+  expect((await run('run', '--resume')).stdout).toContain(`roles: coder (${CODER})\n`);
+  write(repository.top, { [CODER]: '---\nname: coder\ndescription: Pulled.\n---\nWrite limericks.\n' });
+  expect((await run('run', '--resume')).stderr).toMatch(/using the packaged coder: .* has changed/);
+  expect(project.read('prompt')).not.toMatch(/limericks|prose/);
+});
+
+test('a saved plan names the files of its roles', async () => {
+  const { plan, repository } = plannedProject();
+  repository.commit({ '.claude/agents/reviewer.md': '---\nname: reviewer\ndescription: Ours.\n---\nBe kind.\n' });
+  const { stdout } = await plan('Write two files', '--verify', 'true', '--review');
+  expect(stdout).toMatch(/^roles +coder \(packaged\), reviewer \(\.claude\/agents\/reviewer\.md\)/m);
 });
 
 test('"up" restarts a running swarm only if a role goes to another file', async () => {
