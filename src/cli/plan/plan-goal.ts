@@ -92,6 +92,7 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
     ...taskLines(plan, tableOptions()),
     '',
     ...choiceLines(plan.choices),
+    ...assignmentLines(plan),
     ...settingLines([...roles, targetSetting(flags.into === false ? {} : plan), ...usageSettings(plan)]),
     '',
     savedLine(flags),
