@@ -143,6 +143,12 @@ export const FILE_ONLY = {
     page: 'reference/notifications.md',
     aliases: ['notifications', 'webhook'],
   },
+  keepAwake: {
+    type: types.BOOLEAN,
+    default: '`true`',
+    description: 'Whether the machine is kept from idle sleep while it hosts the run or follows its pull request.',
+    page: 'guides/unattended.md#sleep',
+  },
   // The flags of the next four keys are declared with those that swarms have too.
   agents: {
     type: types.integer(1, limits.MAX_LOCAL_INSTANCES),
