@@ -18,7 +18,7 @@ import {
   workforceFrom,
 } from '../../swarm/hosting/bootstrap.ts';
 import { admitTasks, type TaskFile } from '../../task-file/admit.ts';
-import { pickFields, START_KEYS, taskDefaults } from '../../task-file/fields.ts';
+import { FIXED_KEYS, pickFields, taskDefaults } from '../../task-file/fields.ts';
 import { keysForExecutor } from '../../task-file/project-keys.ts';
 import { openTasks, type PlanSource } from '../../task-file/source.ts';
 import { checkCapabilities, checkVariables, checkWork } from '../../task-file/task-file.ts';
@@ -121,7 +121,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     besides,
     defaults: parsed.defaults,
     outageLimitMs,
-    startKeys: pickFields(START_KEYS, parsed),
+    startKeys: pickFields(FIXED_KEYS, parsed),
     ...present({ isEmbedded, merging, worktrees }),
     ...followSettings(taskFile, given, worktrees),
   };

@@ -30,7 +30,6 @@ interface Search {
  * the bare repository. Undefined if the repository cannot be found.
  */
 export function findCheckout({ commit, cwd, home, stored }: Search): string | undefined {
-  const isOfOriginal = (path: string): boolean => isCopy(home) && sharedOf(path) === sharedOf(home.from);
   const hasRun = (path: string): boolean =>
     commit !== undefined &&
     git([`--git-dir=${gitFolder(path)}`, 'rev-parse', '--verify', '--quiet', `${commit}^{commit}`], {
@@ -38,7 +37,7 @@ export function findCheckout({ commit, cwd, home, stored }: Search): string | un
       exitCodes: [1, 128],
     }) !== '';
   const same = [followMove(home, stored) ?? movedPath(home, stored), stored].find(
-    (path) => sharedOf(path) !== undefined && !isOfOriginal(path),
+    (path) => sharedOf(path) !== undefined && !isOfOriginal(home, path),
   );
   // Git is asked only if another repository may have taken the place of a linked worktree, or the state is kept elsewhere.
   if (same !== undefined && (sharedOf(home.to) ?? sharedOf(same)) === sharedOf(same)) return same;
@@ -49,6 +48,11 @@ export function findCheckout({ commit, cwd, home, stored }: Search): string | un
 /** Whether another repository is still at the former location. */
 export function isCopy({ from, to }: Move): boolean {
   return from !== to && ![undefined, sharedOf(to)].includes(sharedOf(from));
+}
+
+/** Whether `checkout` belongs to the repository from which the project was copied. */
+export function isOfOriginal(home: Move, checkout: string): boolean {
+  return isCopy(home) && sharedOf(checkout) === sharedOf(home.from);
 }
 
 /** Where `path` is after `move`; undefined if it is outside the directory that moved. */

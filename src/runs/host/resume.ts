@@ -28,7 +28,7 @@ import { checkDirectories } from '../submit/task-directories.ts';
 import { ignoredEdits } from './file-options.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 import { lostCheckWarnings, withGoal, withTester } from './resumed-goal.ts';
-import { isRunOfFile, type RunSettings, settingsOf, taskFileOf } from './settings.ts';
+import { isRunOfFile, type RunSettings, settingsOf, taskFileOf, worksInOriginal } from './settings.ts';
 import { checkWorkersHere, isShared, memberSwarmFor, rejectSharedWorkspace, workersHere } from './sharing.ts';
 import { findPullRequestTarget } from './worktree-plan.ts';
 
@@ -68,7 +68,7 @@ export async function planResume(
   const { log, run } = await findStopped(new Catalog(context), which, context);
   await checkHostable({ log, run }, context);
   const found = withExecutor(settingsOf(project, run), options, context);
-  checkWorkspace(run, found);
+  checkWorkspace(run, found, context);
   const stored = withOutageLimit(withPrePush(found, options), options);
   const delivered = options.pr ? await withPullRequest(stored, run) : withoutPullRequest(stored, options);
   const settings = withFollow(delivered, options);
@@ -169,11 +169,13 @@ async function checkHostable({ log, run }: RunEntry, { project }: RunContext): P
   for (const { id } of open) if ((await log.spec(id))?.worktree === undefined) rejectSharedWorkspace(id);
 }
 
-/** Another checkout cannot stand in for one that tasks change directly. @throws SwarmError BAD_INPUT if it is gone. */
-function checkWorkspace({ id }: RunJson, { roster: { workspace } }: RunSettings): void {
-  if (existsSync(workspace)) return;
-  const remedy = `restore it and resume again, or cancel the run: raft-manager runs cancel ${id}`;
-  throw new SwarmError('BAD_INPUT', `run ${id} works in ${workspace}, which no longer exists; ${remedy}`);
+/** No other checkout can replace one that tasks change directly. @throws SwarmError BAD_INPUT if it cannot be used. */
+function checkWorkspace(run: RunJson, { roster: { workspace } }: RunSettings, { project }: RunContext): void {
+  const cancel = `or cancel the run: raft-manager runs cancel ${run.id}`;
+  const refusal = (text: string) =>
+    new SwarmError('BAD_INPUT', `run ${run.id} works in ${workspace}, ${text}, ${cancel}`);
+  if (!existsSync(workspace)) throw refusal('which no longer exists; restore it and resume again');
+  if (worksInOriginal(project, run)) throw refusal('which belongs to the original of this copy; resume it there');
 }
 
 /** Gives all workers the executor of the options. @throws SwarmError BAD_INPUT if the run has no workers of its own. */

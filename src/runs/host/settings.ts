@@ -3,14 +3,14 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod/mini';
-import { SwarmError } from '../../protocol/errors.ts';
+import { ifSwarmError, orElse, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { DEFAULT_OUTAGE_LIMIT_MS } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { type ProjectPlace, workingTreesAround } from '../../shell/state-layout.ts';
 import { realPathOf } from '../../swarm/data-dir/discovery.ts';
-import { fromStored, parseRoster, type Roster, toStored } from '../../swarm/data-dir/roster.ts';
+import { changePaths, fromStored, parseRoster, type Roster, toStored } from '../../swarm/data-dir/roster.ts';
 import { type RunWorktrees, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
 import { FIXED_KEYS, KEYS, type MergeOptions, type StartFields, type TaskDefaults } from '../../task-file/fields.ts';
 import type { Keys } from '../../task-file/key.ts';
@@ -21,7 +21,7 @@ import type { AgentChoice } from '../../tasks/goal/goal.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
 import { possibleRoots } from '../../worktree/open/directory-names.ts';
 import { defaultRoot } from '../../worktree/open/worktree-root.ts';
-import { existingPath, findCheckout, followMove, isCopy, type Move, movedPath } from './relocation.ts';
+import { existingPath, findCheckout, followMove, isCopy, isOfOriginal, type Move, movedPath } from './relocation.ts';
 
 /** Without the bounds of the reader, so that the values of every release stay valid. */
 function storedValue(form: Form): z.ZodMiniType {
@@ -138,8 +138,10 @@ export function settingsOf(project: Project, run: RunJson): RunSettings {
   const workers = fromStored(runFolderOf(project, run.key), parseRoster(rest.roster, `the settings of run ${run.id}`));
   const repository = stored && repositoryFor(project, run, { ...stored, storedIn });
   const checkout = stored && repository !== undefined ? { from: stored.repository, to: repository } : home;
-  const nodes = workers.nodes.map((node) => ({ ...node, agentFile: existingPath(node.agentFile, [home, checkout]) }));
-  const roster = { ...workers, nodes, workspace: movedPath(home, workers.workspace) };
+  // An agent file of a checkout that is gone is replaced by the same file in the new one.
+  const find = (path: string): string => existingPath(path, [home, checkout]);
+  const workspace = movedPath(home, workers.workspace);
+  const roster = { ...changePaths(workers, { agentFile: find, place: find }), workspace };
   if (stored === undefined || repository === undefined || repository === stored.repository)
     return { ...rest, roster, ...present({ worktrees: stored }) };
   // A directory that the user has chosen would be that of another machine, or have the worktrees of the original.
@@ -147,8 +149,8 @@ export function settingsOf(project: Project, run: RunJson): RunSettings {
     stored.remote === undefined && !isCopy(home) && !possibleRoots(stored.repository).includes(stored.root);
   const root = isChosen ? movedPath(home, stored.root) : defaultRoot(repository);
   const directory = join(repository, stored.directory ?? '');
-  const workspace = existsSync(directory) ? directory : repository;
-  return { ...rest, roster: { ...roster, workspace, worktrees: root }, worktrees: { ...stored, repository, root } };
+  const place = { workspace: existsSync(directory) ? directory : repository, worktrees: root };
+  return { ...rest, roster: { ...roster, ...place }, worktrees: { ...stored, repository, root } };
 }
 
 /**
@@ -164,10 +166,17 @@ export function taskFileOf(project: Project, run: RunJson): string | undefined {
   return inProject !== undefined && existsSync(inProject) ? inProject : existingPath(run.file, [home]);
 }
 
-/** Whether the run was started from the task file that is now at the absolute `path`. @throws SwarmError as `settingsOf` */
+/** Whether the run was started from the task file that is now at the absolute `path`. */
 export function isRunOfFile(project: Project, run: RunJson, path: string): boolean {
-  const file = taskFileOf(project, run);
-  return file !== undefined && realPathOf(file) === realPathOf(path);
+  // A run whose settings cannot be read must not hide the others.
+  const file = orElse(() => taskFileOf(project, run), ifSwarmError) ?? run.file;
+  return file !== null && realPathOf(file) === realPathOf(path);
+}
+
+/** Whether the project is a copy, and the run's directory is still in the original. @throws SwarmError as `settingsOf` */
+export function worksInOriginal(project: Project, run: RunJson): boolean {
+  const [checkout] = workingTreesAround(settingsOf(project, run).roster.workspace);
+  return checkout !== undefined && isOfOriginal(homeMove(project, readSettings(run).storedIn), checkout.top);
 }
 
 function readSettings({ id, settings }: RunJson): z.output<typeof schema> {

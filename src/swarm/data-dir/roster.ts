@@ -190,7 +190,8 @@ interface PathChange {
   agentFile(path: string): string;
 }
 
-function changePaths(roster: Roster, { agentFile, place }: PathChange): Roster {
+/** The roster with its directories and agent files replaced. */
+export function changePaths(roster: Roster, { agentFile, place }: PathChange): Roster {
   const { beside, nodes, roleFiles, workspace } = roster;
   return {
     ...roster,

@@ -65,7 +65,11 @@ test('a resume gives all workers another executor, if that takes the tasks', asy
   const { embedWorkers: _function, ...context } = project.context;
   const options = { ...BOOTSTRAP_DEFAULTS, worker: ['exec: sh typo.sh'] } as const;
   project.work.set('a', FAILS);
-  const planned = await planRun({ name: 'plan', plan: { retries: 0, tasks: [task('a')] } }, options, context);
+  const planned = await planRun(
+    { name: 'plan', plan: { executor: 'exec: sh unused.sh', retries: 0, tasks: [task('a')] } },
+    options,
+    context,
+  );
   await (await project.host(planned)).report;
   const { roster } = (await planResume({}, { executor: 'exec: sh agent.sh' }, context)).settings;
   expect(roster.nodes.map((node) => executorOf(roster, node))).toEqual(['exec: sh agent.sh']);

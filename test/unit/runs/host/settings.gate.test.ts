@@ -1,10 +1,10 @@
 /** Where a run works after the user has moved, copied or removed directories. */
-import { cpSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadAgentFile } from '../../../../src/agents/load.ts';
 import { DEFAULT_AGENT } from '../../../../src/agents/places.ts';
-import { encodeSettings, settingsOf, taskFileOf } from '../../../../src/runs/host/settings.ts';
+import { encodeSettings, settingsOf, taskFileOf, worksInOriginal } from '../../../../src/runs/host/settings.ts';
 import { planSwarm } from '../../../../src/swarm/hosting/plan-swarm.ts';
 import type { RunJson } from '../../../../src/tasks/run/run.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
@@ -90,7 +90,7 @@ test.each<Row>([
     expected: {},
   },
 ])('a run finds its repository if $why', async ({ change, expected, now, root, start, state }) => {
-  const repository = TestRepository.withFiles({ 'plan.yaml': '' });
+  const repository = TestRepository.withFiles({ 'coder.md': '', 'plan.yaml': '' });
   const at = (...names: string[]): string => join(repository.folder, ...names);
   const base = repository.git('rev-parse', 'HEAD');
   mkdirSync(at('old'));
@@ -99,7 +99,8 @@ test.each<Row>([
   write(at('old/chosen'), { 'a.txt': '' });
   const projectIn = (main: string) => ({ project: at(main), runs: at(state ?? `${main}/.raft-manager`, 'runs') });
   const workers = { name: 'r1', instances: 1, port: 0, requireHooks: false, leaseMs: 300_000 };
-  const roster = planSwarm({ ...workers, definitions: [await loadAgentFile(DEFAULT_AGENT)], workspace: at(start) });
+  const planned = planSwarm({ ...workers, definitions: [await loadAgentFile(DEFAULT_AGENT)], workspace: at(start) });
+  const roster = { ...planned, roleFiles: { coder: at(start, 'coder.md') } };
   const worktrees = { repository: at(start), root: at(root ?? `${start}.worktrees`) };
   const settings = encodeSettings(projectIn(PROJECT), 'r1', {
     roster,
@@ -114,7 +115,11 @@ test.each<Row>([
     if (action === 'move') renameSync(at(from), at(to));
     if (action === 'remove') rmSync(at(from), { recursive: true });
   }
+  const { worktrees: _worktrees, ...inCheckout } = JSON.parse(settings);
+  const withoutWorktrees = { ...run, settings: JSON.stringify(inCheckout) };
+  expect(worksInOriginal(projectIn(now), withoutWorktrees)).toBe(now === 'copy');
   const found = settingsOf(projectIn(now), run);
+  expect(existsSync(found.roster.roleFiles?.coder ?? '')).toBe(true);
   const paths = { ...found.worktrees, workspace: found.roster.workspace, file: taskFileOf(projectIn(now), run) };
   const { repository: top = now } = expected;
   expect(
