@@ -469,7 +469,8 @@ class HostedRun {
     const isCutOff = this.#endLease !== undefined && !this.#execution.signal.aborted && isRetriable(error);
     if (!isCutOff) await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
     const isStopped = this.#stopReason !== undefined && (hasKind(error, 'unavailable') || hasCode(error, 'STOPPED'));
-    if (!isStopped && !hasCode(error, 'NO_QUORUM', 'DISK_FULL') && !(isGone && hasUsageCode(error))) return error;
+    if (!isStopped && !hasCode(error, 'NO_QUORUM', 'DISK_FULL') && !(isGone && hasCode(error, 'BAD_INPUT')))
+      return error;
     const remedy = `progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume ${held.runId}"`;
     return reworded(error, `${this.#stopReason ?? error.message}; ${remedy}`);
   }
