@@ -30,6 +30,7 @@ import { projectKeysForRun, sourcesText } from '../config/run-defaults.ts';
 import type { RunContext } from '../context.ts';
 import { followSettings } from '../follow/options.ts';
 import { executorFor } from '../planning/executor-choice.ts';
+import { checkNamedAgents } from '../submit/named-agents.ts';
 import { checkReviews, checkRoles, noReviewerWarning, testerWarnings } from '../submit/review-preflight.ts';
 import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
@@ -125,6 +126,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     ...present({ isEmbedded, merging, worktrees }),
     ...followSettings(taskFile, given, worktrees),
   };
+  for (const notice of await checkNamedAgents(taskFile.tasks, roster, environment)) warn(notice);
   await checkReviews(taskFile.tasks, settings, environment);
   const goal = parsed.runGoal && (await checkRoles(parsed.runGoal, settings, environment));
   const aboutAgents = isEmbedded

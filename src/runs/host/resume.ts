@@ -22,6 +22,7 @@ import type { RunContext } from '../context.ts';
 import { withFollow } from '../follow/options.ts';
 import { checkTargetCurrent } from '../land/shared-result.ts';
 import { Catalog, type RunEntry } from '../read/catalog.ts';
+import { checkNamedAgents } from '../submit/named-agents.ts';
 import { checkReviews, checkRoles } from '../submit/review-preflight.ts';
 import { checkStrict, checkStrictKept } from '../submit/strict-checks.ts';
 import { checkDirectories } from '../submit/task-directories.ts';
@@ -98,6 +99,9 @@ export async function planResume(
   if (workforce !== undefined && options.executor !== undefined) checkAccepted(resumed.tasks, workforce);
   const here = { ...resumed.settings, roster: workersHere(project, resumed.settings) };
   if (workforce !== undefined) await checkReviews(resumed.tasks, here, environment);
+  // The agent of a completed task may be gone, and a task that still needs its own parks with the remedy.
+  const reassigned = resumed.tasks.filter(({ agentName }, at) => agentName !== planned.tasks[at]?.agentName);
+  for (const notice of await checkNamedAgents(reassigned, here.roster, environment)) context.warn(notice);
   checkStrictKept(planned.tasks, resumed.tasks);
   await checkStrict(resumed.tasks, { environment, repository: settings.worktrees?.repository });
   if (workforce === undefined || resumed.goal === undefined) return resumed;
