@@ -1,10 +1,6 @@
 import type { Command } from 'commander';
 import { megabytes } from '../../protocol/text.ts';
 import { type CleanedRuns, cleanRuns } from '../../runs/act/clean-branches.ts';
-import { plain } from '../../shell/plain-text.ts';
-import { openProject } from '../../swarm/data-dir/state-folder.ts';
-import { archiveText } from '../../views/archived-files.ts';
-import { listWorktrees, sizesOf, type WorktreeEntry } from '../../worktree/cleanup/clean-up.ts';
 import {
   archivesText,
   discardLines,
@@ -12,7 +8,11 @@ import {
   type KeptArchives,
   keptArchives,
   keptRunLine,
-} from '../../worktree/cleanup/remains.ts';
+} from '../../runs/act/remains.ts';
+import { plain } from '../../shell/plain-text.ts';
+import { openProject } from '../../swarm/data-dir/state-folder.ts';
+import { archiveText } from '../../views/archived-files.ts';
+import { listWorktrees, sizesOf, type WorktreeEntry } from '../../worktree/cleanup/clean-up.ts';
 import { findRepository } from '../../worktree/open/check.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';

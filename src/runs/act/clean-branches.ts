@@ -7,12 +7,12 @@ import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import { type RunArchives, removeArchives, runsWithArchives, totalArchives } from '../../worktree/cleanup/archive.ts';
 import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } from '../../worktree/cleanup/clean-up.ts';
-import { type KeptArchives, keptArchives } from '../../worktree/cleanup/remains.ts';
 import { removeRemoteBranches, supersededBranches } from '../../worktree/cleanup/remote-branches.ts';
 import { hasLanded, USER_BRANCHES } from '../../worktree/result/landed.ts';
 import type { ReadContext } from '../context.ts';
 import { settingsOf } from '../host/settings.ts';
 import { Catalog } from '../read/catalog.ts';
+import { type KeptArchives, keptArchives } from './remains.ts';
 
 const MAX_LISTED = 10;
 

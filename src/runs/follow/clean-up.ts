@@ -4,8 +4,8 @@ import { fetchObjects, hasObjects, pushRefs } from '../../git/remote-refs.ts';
 import type { PullRequestState } from '../../integrations/forge.ts';
 import { ifSwarmError } from '../../protocol/errors.ts';
 import type { RunJson } from '../../tasks/run/run.ts';
-import { remainsLines } from '../../worktree/cleanup/remains.ts';
 import { cleanRuns } from '../act/clean-branches.ts';
+import { remainsLines } from '../act/remains.ts';
 import { fetchPullBase, fetchPullBranch, firstWithWork } from '../land/pull-branch.ts';
 import type { NamedRun } from '../run.ts';
 

@@ -2,8 +2,8 @@
 import { asPath, counted, megabytes } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
-import { type RunArchives, totalArchives } from './archive.ts';
-import { type Cleaned, isAtRisk, type KeptRun, runsWithLeftovers } from './clean-up.ts';
+import { type RunArchives, totalArchives } from '../../worktree/cleanup/archive.ts';
+import { type Cleaned, isAtRisk, type KeptRun, runsWithLeftovers } from '../../worktree/cleanup/clean-up.ts';
 
 export interface KeptArchives extends RunArchives {
   /** The run still has branches or worktrees, which `clean --force` discards together with its archives. */
