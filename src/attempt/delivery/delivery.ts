@@ -47,6 +47,7 @@ import { noteStop, stopOf } from './stops.ts';
 import { withArchive } from './worktree-archive.ts';
 import {
   emptyRequest,
+  needsEmptyRequest,
   noChangeIn,
   recordConcerns,
   recordResult,
@@ -451,8 +452,8 @@ export class Delivery {
     if (leftover !== undefined) return { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...UNDECLARED_CHANGES };
     const work = { branch: worktree.branch, merged: false, verified: false };
     if (task.prompt === undefined || round.result?.status === 'no-change') {
-      const isChecked = task.prompt !== undefined && spec.verify !== undefined && !(await isRequested?.('HEAD'));
-      if (isChecked) return this.#merge(await emptyRequest(worktree, spec), { ...round, work });
+      const isQueued = needsEmptyRequest(task, spec) && !(await isRequested?.('HEAD'));
+      if (isQueued) return this.#merge(await emptyRequest(worktree, spec), { ...round, work });
       return { kind: 'completed', work: await withArchive(work, this.#attempt) };
     }
     const ignored = await uncommittedWork(worktree);

@@ -5,7 +5,9 @@ import { isMergedInto } from '../../git/place.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { shortened } from '../../protocol/text.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { Rejection, RequestedWork } from '../../tasks/commands/queue-command.ts';
+import { CI_SOURCE } from '../../tasks/run/follow.ts';
 import type { AgentResult } from '../../tasks/task/evidence.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { changeRecord, readRecord } from '../../worktree/record.ts';
@@ -88,6 +90,14 @@ export async function emptyRequest({ place }: TaskWorktree, { base }: WorktreeSp
   return (await isMergedInto(place, base, head))
     ? { commit: head, start: head }
     : { commit: base, start: base, onto: base };
+}
+
+/** Whether an agent's "no change" goes through the queue: to be verified, or because the base alone may repair a check of CI. */
+export function needsEmptyRequest(
+  { prompt, source }: Pick<TaskSpec, 'prompt' | 'source'>,
+  spec: WorktreeSpec,
+): boolean {
+  return prompt !== undefined && (spec.verify !== undefined || source === CI_SOURCE);
 }
 
 /** For an agent whose "no change" has not passed `verify`. */
