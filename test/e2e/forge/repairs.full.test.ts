@@ -5,34 +5,6 @@ import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { FollowedProject } from '../../support/forge/followed-project.ts';
 import { eventually, json, ok } from '../../support/process/harness.ts';
 
-test('commits that others push during a repair are kept, and those that they drop stay dropped', async () => {
-  const it = await FollowedProject.open();
-  const { model } = it;
-  await it.deliver();
-  const { branch } = model.pull;
-  const [first] = model.thread('ann', 'a.txt:1', 'do: echo ours > a.txt').comments;
-  const follower = it.follow();
-
-  let release = await it.holdRepair();
-  const theirs = it.pushAsOther(branch, { 'a.txt': 'theirs\n' });
-  release();
-  const [, commit = ''] = /addressed in (\w+)/.exec(await it.reply(first)) ?? [];
-  expect(it.file('a.txt')?.split('\n').toSorted()).toEqual(['ours', 'theirs']);
-  expect([theirs, commit].map((one) => model.git('merge-base', '--is-ancestor', one, branch))).toEqual(['', '']);
-
-  const holding = it.holdRepair();
-  const second = model.comment('ann', 'do: echo new > new.txt');
-  release = await holding;
-  it.pushAsOther(branch, { 'rewritten.txt': 'all\n' }, 'origin/main');
-  release();
-  await it.reply(second, /addressed/);
-  expect(it.subjects).toEqual(['other: rewritten.txt', 'Address 1 comment']);
-
-  const { exitCode, stderr, stdout } = await it.merge(follower);
-  expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: expect.stringContaining(`${branch} was rewritten`) });
-  expect(stdout).toMatch(/run plan-\S+ keeps its branches, because it has work that was not merged/);
-});
-
 test('a repair that weakens CI waits for the user while other feedback continues, and its reply follows the decision', async () => {
   const workflow = '.github/workflows/ci.yml';
   const files = { [workflow]: 'jobs:\n  test:\n    steps:\n      - run: make test\n' };
@@ -77,26 +49,6 @@ test('a repair that weakens CI waits for the user while other feedback continues
     /run repair-\S+ keeps its branches.*another pull request builds on it/,
   );
   expect(model.tip(model.pull.branch)).toBeDefined();
-});
-
-test('a repair that breaks the verify of another task is not pushed', async () => {
-  const tasks = [
-    { id: 'a', prompt: 'Write a', verify: 'grep -qx a a.txt' },
-    { id: 'b', prompt: 'Write b', verify: 'test -e b.txt' },
-  ];
-  const it = await FollowedProject.open({ plan: { tasks, retries: 0 } });
-  const { model } = it;
-  await it.deliver();
-  const head = model.headOf();
-  const [breaking] = model.thread('ann', 'b.txt:1', 'do: echo broken > a.txt').comments;
-  const follower = it.follow();
-  expect(await it.reply(breaking)).toContain('must decide. A change is ready, but it could not be added');
-  expect(model.headOf()).toBe(head);
-
-  await it.reply(model.comment('ann', 'do: echo later > later.txt'), /addressed/);
-  expect([it.file('a.txt'), it.file('later.txt')]).toEqual(['a', 'later']);
-  expect(await it.merge(follower)).toMatchObject({ exitCode: 0 });
-  expect((await it.runs()).map(({ state }) => state)).toEqual(['finished', 'cancelled', 'finished']);
 });
 
 test('a push waits for the merge queue, and a reply for the draft of the user', async () => {

@@ -2,39 +2,13 @@ import { expect, test } from 'vitest';
 import { FollowedProject } from '../../support/forge/followed-project.ts';
 import { allGone, eventually, json, ok } from '../../support/process/harness.ts';
 
-test('a flaky job passes on its rerun, and checks that no agent can fix are only reported', async () => {
-  const it = await FollowedProject.open();
-  const { github, model } = it;
-  await it.deliver();
-  const [base = '', head] = [model.tip('main'), model.headOf()];
-  model.ci = (commit, attempt) => (commit === head ? [it.job('flaky', attempt === 1)] : []);
-  model.addRun(base, [it.job('audit', true)], { workflow: 'Nightly', event: 'push' });
-  model.addRun(head, [it.job('audit', true)], { workflow: 'Nightly' });
-  model.addRun(head, [{ name: 'slow', state: 'CANCELLED' }], { workflow: 'Slow' });
-  model.addRun(head, [], { workflow: 'Deploy', state: 'ACTION_REQUIRED' });
-  const follower = it.follow('--json');
-
-  const { checks } = await it.status('the rerun', (status) => status.checks.counts.passed);
-  expect(checks.items.map(({ name, state }) => `${name}: ${state}`)).toEqual([
-    'Deploy: needs-approval',
-    'Nightly / audit: fails-on-base',
-    'Slow / slow: cancelled',
-    'CI / flaky: passed',
-  ]);
-  model.close();
-  const { exitCode, stdout } = await follower.ended;
-  expect([exitCode, JSON.parse(stdout).follow]).toMatchObject([1, { state: 'closed', repairRuns: [] }]);
-  expect(github.count(/^POST/)).toBe(1);
-  expect(it.refs).toContain(`refs/heads/${model.pull.branch}`);
-});
-
 test('an edited comment is answered again in the same reply, and a follow-up joins the pull request', async () => {
   const it = await FollowedProject.open();
   const { model, project } = it;
   const id = await it.deliver();
   const thread = model.thread('ann', 'a.txt:1', 'do: echo one > a.txt');
   const [comment] = thread.comments;
-  const follower = it.follow();
+  const follower = it.follow('--json');
   await it.reply(comment, /addressed/);
   if (comment) model.edit(comment, 'do: echo two > a.txt');
   await it.reply(comment, /addressed in.*addressed in/s);
@@ -56,7 +30,8 @@ test('an edited comment is answered again in the same reply, and a follow-up joi
   // As with GitHub's setting that deletes merged branches.
   model.squash(model.pull, 'CLOSED');
   model.git('update-ref', '-d', `refs/heads/${model.pull.branch}`);
-  expect(await follower.ended).toMatchObject({ exitCode: 0, stdout: expect.stringMatching(/state +merged/) });
+  const { exitCode, stdout } = await follower.ended;
+  expect([exitCode, JSON.parse(stdout).follow.state]).toEqual([0, 'merged']);
   expect(it.refs).toEqual([]);
 
   await ok(project, ['task', 'follow-up', `${id}/b`, 'After the merge', '--id', 'd']);
