@@ -25,7 +25,7 @@ test('keys with a unit are read into their fields, and written back', () => {
 });
 
 test.each([
-  { surface: 'planner', keys: 'id title prompt acceptance dependsOn files priority' },
+  { surface: 'planner', keys: 'id title prompt agent acceptance dependsOn files priority' },
   {
     surface: 'mcpRun',
     keys: 'goal workspace setup verify review sandbox into history batch outageLimit pr follow hardBudget',
