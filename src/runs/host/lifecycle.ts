@@ -73,6 +73,7 @@ import {
   tasksInRun,
   whyStartsPaused,
 } from './start.ts';
+import { stayAwake } from './stay-awake.ts';
 import { watchStopRequest } from './stop-request.ts';
 import { recordWaits } from './wait-recorder.ts';
 
@@ -119,6 +120,7 @@ export async function executeRun(
   const unlock = await takeRunLock(context, run.key);
   const folder = runFolderOf(context.project, run.key);
   const stop = watchStopRequest(folder, host.signal);
+  const allowSleep = stayAwake(run.settings, context);
   let notifier: Notifier | undefined;
   try {
     if (run.file !== undefined) refreshSchemaCopy(run.file, context.project);
@@ -151,6 +153,7 @@ export async function executeRun(
     await notifier?.end({ state: 'failed', summary: messageOf(error) });
     throw error;
   } finally {
+    allowSleep();
     stop.close();
     unlock();
   }

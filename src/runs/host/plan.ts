@@ -122,6 +122,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     besides,
     defaults: parsed.defaults,
     outageLimitMs,
+    ...pickFields(['keepAwake'], parsed),
     startKeys: pickFields(FIXED_KEYS, parsed),
     ...present({ isEmbedded, merging, worktrees }),
     ...followSettings(taskFile, given, worktrees),

@@ -264,7 +264,7 @@ async function withEdits(
   for (const warning of lostCheckWarnings(run, read.runGoal)) warn(warning);
   return {
     ...withGoal(run, read.runGoal),
-    settings: { ...settings, defaults: read.defaults, outageLimitMs, merging },
+    settings: { ...settings, defaults: read.defaults, keepAwake: read.keepAwake, outageLimitMs, merging },
     changed,
     tasks,
     ...(read.hardBudget && { hardBudget: true }),
