@@ -42,7 +42,11 @@ export async function scanAgents(places: readonly AgentPlace[]) {
 }
 
 async function scanPlace({ owner, path }: AgentPlace): Promise<FolderScan> {
-  const scan = await findAgentFiles(path);
+  const scan = await findAgentFiles(path).catch((error: unknown): FolderScan => {
+    // Every start searches the standard places, and another user's home directory must not prevent it.
+    if (owner === 'argument') throw error;
+    return { files: [], diagnostics: [unreadable(path, error)] };
+  });
   if (scan !== undefined) return scan;
   if (owner !== 'argument') return { files: [], diagnostics: [] };
   throw new SwarmError('BAD_INPUT', `agent file or directory ${path} does not exist; check the path`, { path });

@@ -41,7 +41,7 @@ export function searchPlaces({ directory, environment }: AgentSearch): readonly 
  */
 export type OwnAgents = (name: string) => string | undefined;
 
-/** Reads the agents of the project and of the user once. @throws SwarmError BAD_INPUT if a folder cannot be read. */
+/** Reads the agents of the project and of the user once. */
 export async function findOwnAgents(search: AgentSearch): Promise<OwnAgents> {
   const { agents, diagnostics } = await scanAgents(searchPlaces(search).filter(({ owner }) => owner !== 'package'));
   return (name) =>

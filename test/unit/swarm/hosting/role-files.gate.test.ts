@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { loadAgentFile } from '../../../../src/agents/load.ts';
@@ -133,6 +133,13 @@ test('the files of the roles move with the project, and follow the assignment of
   const assigned = (swarm: Roster, workers: Roster) => applyAssignment(swarm, { workers }, 'raft-manager-1').roster;
   expect(await machine.filesOf(assigned(plain, roster))).toEqual(['packaged', CODER]);
   expect(await machine.filesOf(assigned(roster, plain))).toEqual(['packaged', 'packaged']);
+});
+
+test('a directory of agents that cannot be read does not prevent a start', async () => {
+  const machine = openMachine();
+  symlinkSync('home', join(machine.top, 'home'));
+  await machine.trust(CODER, 'coder');
+  expect(await machine.filesOf(await machine.create())).toEqual(['packaged', CODER]);
 });
 
 test('the priority of a raft-manager applies, and its executor is reported as ignored', async () => {
