@@ -147,7 +147,7 @@ function workFacts(task: TaskDetail): readonly (readonly [string, string])[] {
   ];
   return [
     ...(code === null ? [] : [['outcome', code] as const]),
-    ...(agentName === undefined ? [] : [['named agent', agentName] as const]),
+    ...(agentName === undefined ? [] : [['specialist', agentName] as const]),
     ...(model === null ? [] : [['model', model] as const]),
     ...(limits.length === 0 ? [] : [['limits', limits.join(', ')] as const]),
     ...(turn === null || turn === 0 ? [] : [['saved turn', String(turn)] as const]),

@@ -62,12 +62,8 @@ export async function checkNamedAgents(
       worktree === undefined ? withheldFrom(own, agent, 'shared') : withheldFrom(inWorktree, agent, 'worktree'),
     );
     return [
-      notice(agent, ignored, 'ignored, because a task that names an agent keeps its own'),
-      notice(
-        agent,
-        [...new Set(withheld)],
-        "not granted, because a task's agent can only narrow what its worker may do",
-      ),
+      notice(agent, ignored, 'ignored, because the settings of the worker and the task apply'),
+      notice(agent, [...new Set(withheld)], 'not granted beyond what its worker may do'),
     ].flat();
   });
   return [...new Set(notices)];
