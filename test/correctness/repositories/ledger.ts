@@ -50,6 +50,8 @@ export class Ledger {
   readonly passed: { readonly tree: string; readonly check: string }[] = [];
   /** Each commit that `main` or the result branch has had, with the length of `passed` when it was first seen. */
   readonly heads = new Map<string, number>();
+  /** The commits of the base that have landed with `--with-base`. The result keeps them if that landing is undone. */
+  includedCommits: readonly string[] = [];
   /** Violations that can be seen only while they happen. */
   readonly violations: string[] = [];
   /** For the message of a failure. */

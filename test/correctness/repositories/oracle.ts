@@ -150,7 +150,8 @@ export class Oracle {
 
   #baseChanges(): readonly (readonly [path: string, entry: string | undefined])[] {
     const { git } = this.#world.repository;
-    return this.#request.baseCommits.flatMap((commit) => {
+    const earlier = this.#report.into === null ? this.#world.ledger.includedCommits : [];
+    return [...earlier, ...this.#request.baseCommits].flatMap((commit) => {
       const after = readCommit(git, commit);
       return differences(readCommit(git, `${commit}~`), after).map((path) => [path, after.get(path)] as const);
     });

@@ -105,7 +105,9 @@ async function judge(world: World, command: string, { exitCode }: Stop): Promise
     landingError: error,
     tasks,
   };
-  const oracle = new Oracle(world, requestOf(world, command), report);
+  const request = requestOf(world, command);
+  if (into !== null) world.ledger.includedCommits = request.baseCommits;
+  const oracle = new Oracle(world, request, report);
   const violations = [...oracle.violations()];
   const cleaned = await world.execute('raft-manager worktrees clean');
   const lost = [...oracle.lostWork()].filter((violation) => !violations.includes(violation));
