@@ -70,6 +70,12 @@ async function findAgent(
   throw new SwarmError('BAD_INPUT', `the ${key} agent ${JSON.stringify(name)} does not exist; ${remedy}`);
 }
 
+/** A warning if the file of a planner or reviewer allows no tool that reads the repository. The role never adds one. */
+export function readingWarnings(role: 'planner' | 'reviewer', agent: AgentDefinition): readonly string[] {
+  if (readingTools(agent).length > 0) return [];
+  return [`the ${role} cannot read the repository; add ${READ_TOOLS.join(', ')} to "tools" in ${agent.source.path}`];
+}
+
 function readingTools({ tools: { allowed: own } }: AgentDefinition): readonly string[] {
   const allowed =
     own === undefined || own.includes('*') ? READ_TOOLS : own.filter((rule) => READ_TOOLS.includes(toolOf(rule)));

@@ -1,8 +1,11 @@
 /** Tells the user which agent files are in use. */
 import { join, relative } from 'node:path';
+import { loadAgentFile } from '../../agents/load.ts';
 import { PACKAGE_AGENTS, packagedName } from '../../agents/places.ts';
 import { ADVISER_ROLES, type AgentSearch, findOwnAgents, packagedFile, WORKER_ROLES } from '../../agents/roles.ts';
+import { readingWarnings } from '../../attempt/reviewer/agent.ts';
 import { holderOfRole } from '../../executors/trust/role-trust.ts';
+import { ifBadInput } from '../../protocol/errors.ts';
 import { loadRosterAgents } from '../../swarm/data-dir/node-agents.ts';
 import { isPrompt } from '../../tasks/task/task.ts';
 import type { RunContext } from '../context.ts';
@@ -51,7 +54,7 @@ export async function defaultAgentFiles({ cwd, environment }: Caller) {
 interface RunAgentFiles {
   /** One line: `coder (.claude/agents/coder.md), reviewer (packaged)`. */
   readonly text: string;
-  /** Why a file that has the name of a role is not used, each with its remedy. */
+  /** Why a file that has the name of a role is not used or cannot do its job, each with its remedy. */
   readonly notices: readonly string[];
   /** The search order chose a file of the project or the user. */
   readonly hasFoundFile: boolean;
@@ -68,7 +71,7 @@ export async function agentFilesOfRun(run: PlannedRun, { cwd, environment }: Cal
   const hasFoundFile = roster.roleFiles !== undefined || advisers.some(({ path }) => packagedName(path) === undefined);
   return {
     text: textOfFiles([...agents.map(({ own }) => ({ role, path: own.source.path })), ...advisers], cwd),
-    notices: agents.flatMap(({ notices }) => notices),
+    notices: [...agents.flatMap(({ notices }) => notices), ...(await reviewerWarnings(advisers))],
     hasFoundFile,
     isRelevant: hasFoundFile || advisers.length > 0 || run.tasks.some(isPrompt),
   };
@@ -80,6 +83,13 @@ export async function reportFoundFiles(run: PlannedRun, context: RunContext): Pr
   const { hasFoundFile, notices, text } = await agentFilesOfRun(run, context);
   for (const notice of notices) warn(notice);
   if (hasFoundFile) inform(`roles: ${text}`);
+}
+
+/** `plan` warns about the planner. A file that cannot be loaded is rejected when the run is checked. */
+async function reviewerWarnings(advisers: readonly RoleFile[]): Promise<readonly string[]> {
+  const paths = new Set(advisers.flatMap(({ path, role }) => (role === 'reviewer' ? path : [])));
+  const agents = await Promise.all([...paths].map((path) => loadAgentFile(path).catch(ifBadInput)));
+  return agents.flatMap((agent) => (agent === undefined ? [] : readingWarnings('reviewer', agent)));
 }
 
 async function adviserFiles(

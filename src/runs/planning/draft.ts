@@ -6,7 +6,7 @@ import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/
 import { type AgentOffer, assignmentErrors, MAX_OFFER_CHARS, offerOf } from '../../attempt/goal/agent-offer.ts';
 import type { AnsweredTask } from '../../attempt/goal/planner-answer.ts';
 import { whyTesterCannotExecute } from '../../attempt/goal/tester-ability.ts';
-import { loadRoleAgent } from '../../attempt/reviewer/agent.ts';
+import { loadRoleAgent, readingWarnings } from '../../attempt/reviewer/agent.ts';
 import type { ConsultedAgent } from '../../attempt/reviewer/consultation.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
@@ -121,7 +121,7 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   if (error) throw new SwarmError('BAD_INPUT', `cannot plan in ${directory}: ${error.cause}`);
   const client = await chooseClient(planning, current);
   const agent = await choosePlanner(planning, { client, current, directory, edited, repository });
-  if (current === undefined) for (const note of notes) warn(note);
+  if (current === undefined) for (const note of [...notes, ...readingWarnings('planner', agent.definition)]) warn(note);
   const start = current ?? (await newDraft(planning, { ...objective, client, directory, repository }));
   const draft = await withPlanningCheckout({ commit: base, repository, root, signal, warn }, (checkout) =>
     consult(planning, { agent, checkout, client, directory, start }),

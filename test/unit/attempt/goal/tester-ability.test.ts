@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { whyTesterCannotExecute } from '../../../../src/attempt/goal/tester-ability.ts';
-import { loadRoleAgent } from '../../../../src/attempt/reviewer/agent.ts';
+import { loadRoleAgent, readingWarnings } from '../../../../src/attempt/reviewer/agent.ts';
 import { checkRoles } from '../../../../src/runs/submit/review-preflight.ts';
+import { agentOf } from '../../../support/executors/execution.ts';
 import { ownFolder, PATH } from '../../../support/shell/playground.ts';
 import { write } from '../../../support/worktree/repository.ts';
 
@@ -49,4 +50,13 @@ test('workers that run only commands need a chosen tester, and do without the de
   expect(await check({ planner: {} })).toEqual(goal);
   await expect(check({ tester: {} })).rejects.toThrow(/cannot run a tester.*--no-tester/);
   await expect(check({ planner: { executor: 'exec: sh' } })).rejects.toThrow('`planner: false`');
+});
+
+test.each([
+  { why: 'only tools of other programs', tools: 'TodoWrite, mcp__flow__spawn', warnings: 1 },
+  { why: 'one tool that reads', tools: 'TodoWrite, Grep', warnings: 0 },
+  { why: 'a shell, which stands for the tools that read', tools: 'Bash', warnings: 0 },
+])('the user is told if a planner cannot read: $why', ({ tools, warnings }) => {
+  const agent = agentOf(`---\nname: planner\ndescription: plans\ntools: ${tools}\n---\nPlan.\n`);
+  expect(readingWarnings('planner', agent)).toHaveLength(warnings);
 });
