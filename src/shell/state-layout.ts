@@ -5,7 +5,7 @@ import { gitFolderOf, isGitFolder, sharedFolder } from './git.ts';
 import { stateAround } from './user-folder.ts';
 
 /** Latest format of a roster. Here, because the hooks of Claude Code have no time to load the module that reads it. */
-export const ROSTER_FORMAT = 2;
+export const ROSTER_FORMAT = 3;
 
 /** The task file that `plan` writes and `run` reads, in the working directory. */
 export const DEFAULT_PLAN_FILE = 'plan.yaml';

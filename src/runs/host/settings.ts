@@ -52,6 +52,8 @@ const projectKeys = storedFields<ProjectKeys>(Object.fromEntries(PROJECT_KEYS.ma
 
 const schema = z.object({
   roster: z.unknown(),
+  /** Part of the roster. It is stored apart, because members with an earlier release reject a roster with unknown keys. */
+  roleFiles: z.exactOptional(z.record(z.string(), z.string())),
   /** The `runs` directory of the project that stored them. */
   storedIn: z.string(),
   /** Defaults from options (`given`, `tester`), the project file and agent files (`otherwise`), for reading the task file again. */
@@ -109,7 +111,7 @@ const schema = z.object({
   ),
 });
 
-export interface RunSettings extends Readonly<Omit<z.output<typeof schema>, 'roster' | 'storedIn'>> {
+export interface RunSettings extends Readonly<Omit<z.output<typeof schema>, 'roleFiles' | 'roster' | 'storedIn'>> {
   /** The run's workers, as the swarm that they would form alone. */
   readonly roster: Roster;
 }
@@ -118,12 +120,8 @@ type Project = Pick<ProjectPlace, 'runs'> & Partial<Pick<ProjectPlace, 'project'
 
 /** Paths in the roster are relative to the run's directory, so that they stay valid when the project moves. */
 export function encodeSettings(project: Project, key: string, settings: RunSettings): string {
-  return JSON.stringify({
-    ...settings,
-    format: 1,
-    storedIn: project.runs,
-    roster: toStored(runFolderOf(project, key), settings.roster),
-  });
+  const { roleFiles, ...roster } = toStored(runFolderOf(project, key), settings.roster);
+  return JSON.stringify({ ...settings, format: 1, storedIn: project.runs, roster, roleFiles });
 }
 
 /**
@@ -133,9 +131,10 @@ export function encodeSettings(project: Project, key: string, settings: RunSetti
  * @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote them.
  */
 export function settingsOf(project: Project, run: RunJson): RunSettings {
-  const { storedIn, worktrees: stored, ...rest } = readSettings(run);
+  const { roleFiles, storedIn, worktrees: stored, ...rest } = readSettings(run);
   const home = homeMove(project, storedIn);
-  const workers = fromStored(runFolderOf(project, run.key), parseRoster(rest.roster, `the settings of run ${run.id}`));
+  const parsed = parseRoster(rest.roster, `the settings of run ${run.id}`);
+  const workers = fromStored(runFolderOf(project, run.key), { ...parsed, ...present({ roleFiles }) });
   const repository = stored && repositoryFor(project, run, { ...stored, storedIn });
   const checkout = stored && repository !== undefined ? { from: stored.repository, to: repository } : home;
   // An agent file of a checkout that is gone is replaced by the same file in the new one.

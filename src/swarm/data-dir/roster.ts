@@ -166,15 +166,16 @@ export function fromStored(folder: SwarmFolder, stored: Roster): Roster {
 /** Executors that releases with format 1 know. Those releases refuse unknown settings, too. */
 const FIRST_EXECUTORS: readonly string[] = ['command', 'claude', 'claude-code'];
 
+/** The earliest format that has all settings of the roster, so that as many releases as possible can read it. */
 function formatOf({ engine, executor, nodes, roleFiles, verifyJobs, worktrees }: Roster): number {
+  if (roleFiles !== undefined) return ROSTER_FORMAT;
   const isFirst =
     FIRST_EXECUTORS.includes(executor) &&
     nodes.every((node) => node.executor === undefined && node.isAgentChosen === undefined) &&
     engine === undefined &&
-    roleFiles === undefined &&
     verifyJobs === undefined &&
     worktrees === undefined;
-  return isFirst ? 1 : ROSTER_FORMAT;
+  return isFirst ? 1 : 2;
 }
 
 /** Corrects the absolute paths that the first release stored, after the project was moved from `from`. */
