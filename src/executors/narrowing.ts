@@ -20,7 +20,7 @@ const MODES = ['plan', 'dontAsk', 'default', 'acceptEdits', 'auto', 'bypassPermi
 /** Allows nothing, but keeps the shell, and with it `verify` and the commands that the user grants. */
 const SHELL_ONLY = 'Bash(true)';
 
-export type Workspace = 'shared' | 'worktree';
+type Workspace = 'shared' | 'worktree';
 
 /** `agent` with its own instructions and hooks, but only the permissions that it and `worker` both have. */
 export function narrowed(worker: AgentDefinition, agent: AgentDefinition, workspace: Workspace): AgentDefinition {
