@@ -109,7 +109,7 @@ describe('Codex', () => {
   test('switches off what a list of tools omits', async () => {
     const files = user({ mcp_servers: { kept: { command: 'a' }, other: { url: 'b' } } });
     const { args, notices } = await commandOf(codex, { files, lines: ['tools: Read, Edit, mcp__kept'] });
-    expect(args.slice(5, -2).map((arg) => arg.replace('--config=', ''))).toEqual([
+    expect(args.slice(6, -2).map((arg) => arg.replace('--config=', ''))).toEqual([
       'sandbox_workspace_write.network_access=false',
       'web_search="disabled"',
       'agents.enabled=false',
