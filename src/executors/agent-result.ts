@@ -17,11 +17,15 @@ export interface Answer {
   readonly structured?: unknown;
   /** It was asked for structured output. If that was unavailable, `text` may have the same object. */
   readonly hasSchema?: boolean;
+  /** The model ended without a final message. `text` is empty, or what it said before its last tool call. */
+  readonly isSilent?: boolean;
+  /** The commands that were still running at the end, and have been killed. */
+  readonly abandoned?: readonly string[];
 }
 
 export type Ending = Pick<
   ExecutionResult,
-  'commitMessage' | 'deniedTools' | 'doubt' | 'output' | 'result' | 'structured'
+  'abandoned' | 'commitMessage' | 'deniedTools' | 'doubt' | 'output' | 'result' | 'structured'
 >;
 
 type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'worktree'>;
@@ -98,6 +102,14 @@ export function endingOf(answer: Answer, { answerSchema, consultation }: Asked):
   if (answerSchema !== undefined || consultation !== undefined) {
     return { output: answer.text, ...present({ structured: answer.structured }) };
   }
+  const { abandoned = [], isSilent } = answer;
+  const ending = reportedEnding(answer);
+  if (isStop(ending.result)) return ending;
+  const isUnreported = isSilent === true && ending.result === undefined && ending.doubt === undefined;
+  return { ...ending, ...(isUnreported && { doubt: 'silent' }), ...(abandoned.length > 0 && { abandoned }) };
+}
+
+function reportedEnding(answer: Answer): Ending {
   const { data: report } = reportSchema.safeParse(answer.structured);
   if (report === undefined) return endingInText(answer);
   const { commitMessage, reason, status } = report;
@@ -137,6 +149,6 @@ export function reportText(value: unknown): string | undefined {
  * Whether the conversation may continue after this ending: with the result of a check in a worktree, with a request for
  * the result, or with a user's answer.
  */
-export function mayContinue({ doubt, result }: Ending, { worktree }: Asked): boolean {
-  return worktree !== undefined || doubt !== undefined || isStop(result);
+export function mayContinue({ abandoned, doubt, result }: Ending, { worktree }: Asked): boolean {
+  return worktree !== undefined || doubt !== undefined || abandoned !== undefined || isStop(result);
 }

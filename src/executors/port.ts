@@ -209,8 +209,10 @@ export interface ExecutionResult {
   readonly result?: AgentResult;
   /** Tools other than the shell whose use the client denied in this call. */
   readonly deniedTools?: readonly string[];
-  /** Set if the agent reported no result and may be waiting for a user. */
-  readonly doubt?: NonNullable<FinalMessage['doubt']>;
+  /** Set if the agent reported no result and may be waiting for a user. `silent`: it ended without a final message. */
+  readonly doubt?: NonNullable<FinalMessage['doubt']> | 'silent';
+  /** The commands that were killed because the agent reported its work as finished while they were running. */
+  readonly abandoned?: readonly string[];
   /** The commit message of a structured result. A `COMMIT:` line in `output` takes precedence. */
   readonly commitMessage?: string;
   /** The answer to `answerSchema`, which the caller must validate. Absent if the agent answered only in prose. */

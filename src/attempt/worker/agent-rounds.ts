@@ -1,5 +1,6 @@
 import { concernsIn, joinedConcerns, lastParagraph, unclosedStop } from '../../agents/final-message.ts';
 import { keptMessage } from '../../agents/long-message.ts';
+import { FAILED } from '../../executors/failures.ts';
 import { afterSpending } from '../../executors/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { present } from '../../protocol/present.ts';
@@ -53,14 +54,14 @@ export class AgentRounds {
     return { ...result, ...present({ result: resultWith(reported, this.#concerns) }) };
   }
 
-  /** An agent that reports no result and may be waiting for a user is asked for its result, once. */
+  /** An agent that may be waiting for a user, or may not have finished, is asked for its result, once. */
   async #round(message: string | undefined): Promise<ExecutionResult> {
     const first = await this.#call(message);
-    if (first.outcome !== 'completed' || first.doubt === undefined) return first;
+    if (first.outcome !== 'completed' || (first.doubt ?? first.abandoned) === undefined) return first;
     // A comment may be the answer.
     const comments = await this.#inputs.lease.takeComments();
     if (comments !== undefined) return this.#round(comments);
-    const second = await this.#call(resultRequest(first.output));
+    const second = await this.#call(resultRequest(first));
     return second.outcome === 'completed' ? combined(first, second) : second;
   }
 
@@ -107,24 +108,39 @@ export class AgentRounds {
   }
 }
 
-function resultRequest(output: string): string {
+function resultRequest({ abandoned, doubt, output }: ExecutionResult): string {
+  const unreported =
+    doubt === 'silent'
+      ? 'You stopped without a final message.'
+      : `Your last message reported no result, and nobody has read it. It ended with: ${asData(lastParagraph(output))}`;
+  const killed = `These commands were still running when you ended your turn, and were killed: ${asData(abandoned ?? [])}. If one had to finish, run it again and wait for it.`;
   return [
-    `Your last message reported no result, and nobody has read it. It ended with: ${asData(lastParagraph(output))}`,
+    ...(doubt === undefined ? [] : [unreported]),
+    ...(abandoned === undefined ? [] : [killed]),
     'If you need an answer from the user, report a question. If you cannot complete the task, report that you are blocked. Otherwise finish what is left, and report the task as done. Use the format that your instructions describe.',
   ].join('\n');
 }
 
-/** One result for an answer and the reply to `resultRequest`. A question or block that still has no result counts. */
-function combined(first: ExecutionResult, second: ExecutionResult): ExecutionResult {
+/**
+ * One result for an answer and the reply to `resultRequest`. A question or block that still has no result counts, and
+ * a silent reply is a failure.
+ */
+function combined(first: ExecutionResult, reply: ExecutionResult): ExecutionResult {
+  const second = { ...present({ commitMessage: first.commitMessage }), ...reply };
   const { result } = second;
   const addsNothing = second.output === first.output || /^\W*DONE\W*$/.test(second.output);
-  const both = keptMessage(`${first.output}\n\n${second.output}`);
+  const both = keptMessage(`${first.output}\n\n${second.output}`.trim());
   const output = addsNothing ? first.output : both;
   if (result !== undefined) {
-    return { ...second, output, result: { ...result, summary: result.summary || lastParagraph(first.output) } };
+    const summary = result.summary || first.result?.summary || lastParagraph(first.output);
+    return { ...second, output, result: { ...first.result, ...result, summary } };
   }
   const asked = [second, first].find(({ doubt }) => doubt === 'question');
   const question = asked && ({ status: 'question', summary: lastParagraph(asked.output) } as const);
   const stop = question ?? unclosedStop(second.output) ?? unclosedStop(first.output);
-  return { ...second, output, ...(stop && { result: stop }) };
+  if (stop !== undefined || second.doubt !== 'silent') {
+    return { ...second, output, ...present({ result: stop ?? first.result }) };
+  }
+  const reason = 'the agent stopped without a final message, also when asked for its result';
+  return { ...second, output, outcome: 'failed', reason, ...FAILED.BROKEN_ANSWER };
 }

@@ -17,7 +17,11 @@ export function activityOf(
 }
 
 /** `text` must be the client's own, and not that of its model or tools. */
-export function retryIn(text: string): Activity | undefined {
-  const notice = text.split('\n').find((line) => /\b(retrying|reconnecting)\b/i.test(line));
+export function retryIn(text: string, noticeIn = lineWithRetry): Activity | undefined {
+  const notice = noticeIn(text);
   return notice === undefined ? undefined : { type: 'retry', notice: clip(notice, MAX_REASON_CHARS) };
+}
+
+function lineWithRetry(text: string): string | undefined {
+  return text.split('\n').find((line) => /\b(retrying|reconnecting)\b/i.test(line));
 }

@@ -38,6 +38,8 @@ export interface AgentClient {
   /** @throws SwarmError BAD_INPUT when the user's settings forbid the call or cannot be combined with the agent file. */
   command(call: ClientCall): Promise<ClientCommand>;
   createTranscript(call: ClientCall, command: ClientCommand): Transcript;
+  /** The error of a request that it will repeat, in a piece of its standard error. Default: a line that mentions a retry. */
+  retryNoticeIn?(stderr: string): string | undefined;
 }
 
 /** One invocation of a client. */
@@ -144,6 +146,8 @@ export interface Transcript {
   readonly isBusy?: boolean;
   /** The result that the client has reported. */
   readonly end: ClientEnd | undefined;
+  /** It has no `end` yet, but its exit may follow without another request, so no limit needs to stop it. */
+  readonly isEnding?: boolean;
   /** The result if the client exits with code 0 without reporting one. */
   readonly endAtExit?: ClientEnd;
   /** The result if it exits with another code. Undefined if that is a failure. */
@@ -184,6 +188,10 @@ export type ClientEnd =
       /** The final message in prose; may be empty beside `structured`. */
       readonly answer: string;
       readonly structured?: unknown;
+      /** The model ended without a final message. `answer` is empty, or what it said before its last tool call. */
+      readonly isSilent?: boolean;
+      /** The commands that were still running at the end, and have been killed. */
+      readonly abandoned?: readonly string[];
       /** The tools whose use the client denied. */
       readonly deniedTools?: readonly string[];
     }

@@ -1,4 +1,4 @@
-import { clip } from '../../protocol/text.ts';
+import { clip, oneLine } from '../../protocol/text.ts';
 import { failureOf, type ProgramResult } from '../../shell/program.ts';
 import { classify, type FailureReport, quotedIn } from '../failure-table.ts';
 import { FAILED, MAX_REASON_CHARS } from '../failures.ts';
@@ -7,6 +7,9 @@ import type { AgentClient, ClientEnd, ClientFailure, Transcript } from './client
 
 /** Why this process stopped the client: a limit was reached, it cannot succeed, or it did not exit after its result. */
 export type StopReason = 'budget' | 'turns' | 'fatal' | 'silent-after-result';
+
+/** Leaves room for the remedy in a reason. */
+const MAX_HOOK_CHARS = 250;
 
 type Verdict = Pick<ExecutionResult, 'outcome' | 'exitCode' | 'reason' | 'code' | 'next'> &
   Pick<ClientFailure, 'resetsAt'>;
@@ -30,14 +33,21 @@ export function verdictOf(
     readonly stop: StopReason | undefined;
     /** Describes the limit of the task's budget that is reached. */
     readonly exhausted: string | undefined;
+    /** The error that the client was waiting to retry when a stall ended it. */
+    readonly stalledOn?: string | undefined;
     readonly timeoutMs: number;
   },
 ): Verdict {
-  const { client, transcript, stop, exhausted, timeoutMs } = context;
+  const { client, transcript, stop, exhausted, stalledOn, timeoutMs } = context;
   const exitCode = run.end.kind === 'exited' ? run.end.exitCode : undefined;
   const noResult = { outcome: 'failed', exitCode: 0, reason: 'exit code 0' } as const;
   const failure = failureOf(run.end, timeoutMs) ?? noResult;
-  if (run.end.kind === 'cancelled' && stop === undefined) return { ...failure, exitCode };
+  if (run.end.kind === 'cancelled' && stop === undefined) {
+    // A client may wait for hours until a limit resets. On hold, its tasks can go to another account.
+    if (stalledOn === undefined || classify({ text: stalledOn }) !== FAILED.USAGE_LIMIT)
+      return { ...failure, exitCode };
+    return { ...verdictOfEnd({ kind: 'failed', reason: stalledOn, ...FAILED.USAGE_LIMIT }, client), exitCode };
+  }
   const end = endIn(transcript, run);
   if (end !== undefined) return { ...verdictOfEnd(end, client), exitCode };
   if (stop === 'budget') return { outcome: 'failed', exitCode, reason: exhausted, ...FAILED.BUDGET };
@@ -64,4 +74,11 @@ function lastLine(stderr: string): string {
 /** The failure for what a client has reported. Unrecognized errors are retried. */
 export function clientFailure(report: FailureReport): ClientFailure {
   return classify(report) ?? { next: 'retry' };
+}
+
+/** The end of a session that a hook of the user has stopped. Clients report that as a success, and a retry would defy it. */
+export function stoppedByHook(message = ''): ClientEnd {
+  const said = message.trim() === '' ? '' : ` (${clip(oneLine(message), MAX_HOOK_CHARS)})`;
+  const reason = `a hook in your client's settings stopped the agent before it finished${said}; resolve its objection or change the hook, then retry the task`;
+  return { kind: 'failed', reason, code: 'PERMISSION_DENIED', next: 'park' };
 }

@@ -71,6 +71,7 @@ export class SessionRun {
   readonly #stop = new AbortController();
   readonly #saver: TurnSaver;
   #stopReason: StopReason | undefined;
+  #lastActivity: Activity | undefined;
   #linger: NodeJS.Timeout | undefined;
   #silence: NodeJS.Timeout | undefined;
 
@@ -108,10 +109,10 @@ export class SessionRun {
       environment: { ...call.environment, ...extraEnv, ...mark },
       signal: AbortSignal.any([signal, this.#stop.signal]),
       onStdout: (text) => this.#onStdout(text),
-      // Any output of a custom agent is progress. Gemini CLI reports its retries only on standard error.
+      // Any output of a custom agent is progress. Gemini CLI and OpenCode report their retries only on standard error.
       ...(client.name.startsWith('exec:')
         ? { onOutput: () => this.#onActivity({ type: 'progress' }) }
-        : { onStderr: (text) => this.#onActivity(retryIn(text)) }),
+        : { onStderr: (text) => this.#onActivity(retryIn(text, client.retryNoticeIn)) }),
       ...(openInput && { onInput: (stdin) => this.#keepOpen(openInput, stdin) }),
     });
     clearTimeout(this.#linger);
@@ -160,7 +161,7 @@ export class SessionRun {
     const parsed = this.#transcript.parseLine(line);
     const { text, isFatal, isTurn, entries = [] } = parsed;
     this.#onActivity(activityOf(parsed, this.#transcript));
-    const hasResult = this.#transcript.end !== undefined;
+    const hasResult = this.#transcript.end !== undefined || this.#transcript.isEnding === true;
     this.#report(text);
     this.#record(entries);
     if (isTurn) this.#saveTurn();
@@ -170,7 +171,9 @@ export class SessionRun {
   }
 
   #onActivity(activity: Activity | undefined): void {
-    if (activity !== undefined) this.#options.call.execution.onActivity?.(activity);
+    if (activity === undefined) return;
+    this.#lastActivity = activity;
+    this.#options.call.execution.onActivity?.(activity);
   }
 
   /** After a response that was cut off, the next attempt continues the session and is told the cause. */
@@ -187,7 +190,7 @@ export class SessionRun {
     const { call, client } = this.#options;
     const end = endIn(this.#transcript, run);
     if (end?.kind !== 'done') return undefined;
-    const answer = { text: end.answer, structured: end.structured, hasSchema: call.schema !== undefined };
+    const answer = { ...end, text: end.answer, hasSchema: call.schema !== undefined };
     const { doubt, output, ...ending } = endingOf(answer, call.execution);
     // The output of a custom agent may be a log, and calling it again repeats its work.
     const isDoubted = doubt === 'question' || (doubt !== undefined && !client.name.startsWith('exec:'));
@@ -275,13 +278,14 @@ export class SessionRun {
   #endOf(run: ProgramResult, ending: Ending | undefined): SessionEnd {
     const transcript = this.#transcript;
     const { call, client, timeoutMs } = this.#options;
-    const stop = this.#stopReason;
+    const [stop, last] = [this.#stopReason, this.#lastActivity];
     const { resetsAt, ...verdict } = verdictOf(run, {
       client,
       transcript,
       stop,
       timeoutMs,
       exhausted: this.#exhaustion(),
+      stalledOn: call.execution.signal.reason === SUSPENDED && last?.type === 'retry' ? last.notice : undefined,
     });
     const answer = (verdict.outcome === 'completed' && ending) || { output: this.#progress.text };
     const used = this.#usage;

@@ -189,7 +189,7 @@ class Attempt {
 
   #resultOf(end: LoopEnd): AttemptEnd {
     if (end.kind === 'failed') return this.#failed(end.failure);
-    const ending = endingOf({ text: end.answer }, this.#execution);
+    const ending = endingOf(end.answer, this.#execution);
     const output = keptAnswer(ending.output, this.#execution);
     return { ...this.#end(), outcome: 'completed', exitCode: 0, reason: undefined, ...ending, output };
   }

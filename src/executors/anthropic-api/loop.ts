@@ -3,7 +3,7 @@ import type { Message, ToolResultBlockParam } from '@anthropic-ai/sdk/resources/
 import { durationText } from '../../protocol/duration.ts';
 import { nextRetry, RETRY_POLICY, type RetryPolicy } from '../../protocol/retry.ts';
 import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '../../tasks/task/usage.ts';
-import { endingOf, mayContinue } from '../agent-result.ts';
+import { type Answer, endingOf, mayContinue } from '../agent-result.ts';
 import { callLine } from '../call-line.ts';
 import { type Execution, SUSPENDED } from '../port.ts';
 import {
@@ -63,7 +63,7 @@ export interface LoopOptions {
 }
 
 export type LoopEnd =
-  | { readonly kind: 'done'; readonly answer: string }
+  | { readonly kind: 'done'; readonly answer: Answer }
   | { readonly kind: 'failed'; readonly failure: Failure };
 
 /** Runs one task: calls the model, executes its tool calls and saves the turn, until the model finishes. */
@@ -133,11 +133,12 @@ export class AgentLoop {
     const continues = results.length > 0 || message.stop_reason === 'pause_turn';
     if (!continues) {
       const { execution } = this.#options;
-      const expectsFollowUp = mayContinue(endingOf({ text: this.#lastText }, execution), execution);
+      const answer = { text: this.#lastText, isSilent: text === '' };
+      const expectsFollowUp = mayContinue(endingOf(answer, execution), execution);
       // Saving a turn that exhausts the budget would park a task that is already finished.
       if ((expectsFollowUp || this.#steering.hasMessages) && this.#exhaustion() === undefined) await this.#save();
       this.#steering.acknowledge();
-      return { kind: 'done', answer: this.#lastText };
+      return { kind: 'done', answer };
     }
     this.#conversation = this.#steering.addTo(this.#conversation);
     await this.#save();

@@ -111,6 +111,17 @@ test('edits its worktree, runs the check, changes nothing outside, and continues
   expect(JSON.stringify(api.requests.at(-1)?.body.messages)).toMatch(/pruned.*the roses are dry/);
 });
 
+test('nothing moves to the background, and a command may take as long as the task', async () => {
+  const slow = use('Bash', { command: 'tail -f /dev/null', timeout: 100 });
+  const { api, execute, folder } = await setUpClient([wants(slow), says('over')]);
+  writeFiles(join(folder, '../home'), { '.claude/settings.json': { permissions: { allow: ['Bash'] } } });
+  await execute({ agent: agentWith('disallowedTools: WebFetch'), timeoutMs: 3_600_000 });
+  const { messages, tools = [] } = api.requests[1]?.body ?? {};
+  expect(JSON.stringify(messages)).toContain('Command timed out');
+  expect(tools.find(({ name }) => name === 'Bash')?.description).toContain('max 3600000');
+  expect(tools.filter(({ name }) => /^(Monitor|ScheduleWakeup|WebFetch)$/.test(name))).toEqual([]);
+});
+
 test('says when a usage limit ends', async () => {
   const reset = Math.ceil(Date.now() / 1_000) + 3_600;
   const headers = {

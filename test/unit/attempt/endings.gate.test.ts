@@ -80,6 +80,31 @@ describe('an agent that stops', () => {
   });
 });
 
+test('an agent that may not have finished is asked once', async () => {
+  const swarm = new WorktreeSwarm();
+  const silent = endingOf({ text: '', isSilent: true }, {});
+  const done = { status: 'done', summary: 'Generated.', commitMessage: 'generate' };
+  const hasty: Script = (execution, round) => {
+    write(execution.cwd, { out: round === 1 ? 'half' : 'whole' });
+    return endingOf(
+      round === 1 ? { text: '', structured: done, abandoned: ['make gen'] } : { text: 'DONE' },
+      execution,
+    );
+  };
+  const shy: Script = (_, round) => (round === 1 ? silent : endingOf({ text: 'Four roses.' }, {}));
+  const tasks = await swarm.work(
+    { hasty, shy, mute: () => silent },
+    { shy: NO_WORKTREE, mute: { ...NO_WORKTREE, retries: 0 } },
+  );
+  expect(tasks).toMatchObject({
+    hasty: { merged: true, result: { summary: 'Generated.' } },
+    shy: { state: 'completed', output: 'Four roses.' },
+    mute: { state: 'failed', code: 'BROKEN_ANSWER' },
+  });
+  expect(swarm.told.get('hasty')).toEqual([undefined, expect.stringContaining('were killed: ["make gen"]')]);
+  expect([resultLog(swarm), swarm.repository.git('show', 'raft/r1/result:out')]).toEqual(['generate', 'whole']);
+});
+
 describe('"no change"', () => {
   test.each([
     { why: 'in the merge queue', plan: {} },

@@ -17,6 +17,7 @@ import { promptOf, readerOf } from '../prompt.ts';
 import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
 import { addDenials, SandboxDenials, STILL_DENIED } from './denials.ts';
 import { entriesOf, type ResultEvent, readEvent, STRUCTURED_TOOL, Transcript } from './events.ts';
+import { FOREGROUND_RULE, inForeground } from './foreground.ts';
 import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf, Rejections } from './outcome.ts';
 import { createPlaceholders, PLACEHOLDER_RULE, removePlaceholders } from './placeholders.ts';
 import { sessionSettings } from './session-settings.ts';
@@ -49,7 +50,8 @@ export const claudeCode: AgentClient = {
       { environment, execution, processEnv, tempDir },
       mode,
     );
-    const instructions = systemPrompt(execution, readerOf(schema));
+    const rules = [...(placeholders.length === 0 ? [] : [PLACEHOLDER_RULE]), FOREGROUND_RULE];
+    const foreground = inForeground({ environment, execution });
     const args = clientArguments({
       agent,
       session,
@@ -58,7 +60,7 @@ export const claudeCode: AgentClient = {
       worktree,
       settings,
       schema,
-      systemPrompt: placeholders.length === 0 ? instructions : `${PLACEHOLDER_RULE}\n\n${instructions}`,
+      systemPrompt: [...rules, systemPrompt(execution, readerOf(schema))].join('\n\n'),
       maxCostUsd: maxCostMicros === Infinity ? undefined : usdOf(Math.max(1, maxCostMicros - budget.spent.costMicros)),
       permissionMode,
     });
@@ -66,8 +68,14 @@ export const claudeCode: AgentClient = {
     const notices = permissionMode === undefined && isRestrictive(settings) ? [notice] : [];
     const command = {
       ...added,
-      args: [...args, ...(hardCostMicros === undefined ? [] : ['--include-partial-messages']), ...added.args],
-      notices: [...notices, ...(added.notices ?? [])],
+      args: [
+        ...args,
+        ...foreground.args,
+        ...(hardCostMicros === undefined ? [] : ['--include-partial-messages']),
+        ...added.args,
+      ],
+      environment: { ...added.environment, ...foreground.environment },
+      notices: [...notices, ...foreground.notices, ...(added.notices ?? [])],
       input: promptOf(execution, session, readerOf(schema)),
       prepare: () => {
         createPlaceholders(placeholders);
@@ -164,6 +172,8 @@ class ClaudeReport implements Report {
       return;
     }
     const text = result.isError ? result.text : result.text.trim() || transcript.lastText;
-    this.#end = endOf({ ...result, text }, transcript, { ...this.#call.execution, remedy: this.#remedy });
+    const end = endOf({ ...result, text }, transcript, { ...this.#call.execution, remedy: this.#remedy });
+    const isSilent = result.text.trim() === '' && transcript.closingText === '';
+    this.#end = end.kind === 'done' && isSilent ? { ...end, isSilent } : end;
   }
 }

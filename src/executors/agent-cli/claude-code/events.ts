@@ -182,6 +182,8 @@ const result = z
     stop_reason: maybeText,
     /** `completed`, `aborted_tools`, `aborted_streaming`, … */
     terminal_reason: maybeText,
+    /** Present instead if the prompt has not reached the model: `blocked_by_hook`, … */
+    prompt_ending: z.object({ kind: textSchema }).optional().catch(undefined),
     /** Why the last request failed, such as `usage_limit_reached`. */
     api_error: maybeText,
     /** HTTP status of the failed request. */
@@ -217,7 +219,7 @@ const result = z
     unpricedTokens: data.modelUsage.tokens,
     tokens: data.usage,
     stopReason: data.stop_reason,
-    terminalReason: data.terminal_reason,
+    terminalReason: data.terminal_reason ?? data.prompt_ending?.kind,
     apiError: data.api_error,
     status: data.api_error_status,
     denied: data.permission_denials.map(({ tool_name, tool_use_id, tool_input }) => ({

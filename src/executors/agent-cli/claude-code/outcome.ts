@@ -8,10 +8,13 @@ import { FAILED } from '../../failures.ts';
 import type { Execution } from '../../port.ts';
 import { ALL_EDIT_TOOLS } from '../../restrictions.ts';
 import type { ClientEnd } from '../client.ts';
-import { clientFailure } from '../outcome.ts';
+import { clientFailure, stoppedByHook } from '../outcome.ts';
 import { type ClaudeEvent, type ResultEvent, STRUCTURED_TOOL, type Transcript } from './events.ts';
 
 type Prose = Partial<Pick<Transcript, 'closingText' | 'remindedText'>>;
+
+/** Terminal reasons of a `success` whose model has not finished. A `Stop` hook runs after it has, and is not among them. */
+const HOOK_STOPS: readonly unknown[] = ['blocked_by_hook', 'hook_stopped', 'tool_deferred'];
 
 /** Converts the client's result event to the outcome of the task. */
 export function endOf(
@@ -21,8 +24,8 @@ export function endOf(
 ): ClientEnd {
   const { last, refused, remindedText, resetsAt } = transcript;
   const isRefusal = end.stopReason === 'refusal' || last?.stopReason === 'refusal';
-  const cutOff = isSuccess(end) && end.structured === undefined ? classifyFinish(end.stopReason) : undefined;
-  if (cutOff !== undefined && remindedText === undefined && !isRefusal) return { kind: 'failed', ...cutOff };
+  const early = isSuccess(end) ? earlyEnd(end) : undefined;
+  if (early !== undefined && remindedText === undefined && !isRefusal) return early;
   // A final message in prose stands if the request for structured output after it fails or exceeds a limit.
   if ((isSuccess(end) || remindedText !== undefined) && !isRefusal) {
     const edits = end.denied.filter(({ id, tool }) => ALL_EDIT_TOOLS.includes(tool) && !refused.has(id));
@@ -36,6 +39,15 @@ export function endOf(
   const reason = (end.errors.join('; ') || end.text || end.subtype).trim();
   const failure = isRefusal ? FAILED.REFUSED : clientFailure(reportOf(end, last?.error));
   return { kind: 'failed', reason, ...failure, ...present({ resetsAt: resetsAt ?? resetIn(reason) }) };
+}
+
+/** The failure of a `success` that was cut off, or stopped by a hook; undefined if the model has finished. */
+function earlyEnd({ stopReason, structured, terminalReason, text, turns }: ResultEvent): ClientEnd | undefined {
+  if (structured !== undefined) return undefined;
+  // Only the text of a blocked prompt is the hook's. It is followed by the prompt.
+  if (HOOK_STOPS.includes(terminalReason)) return stoppedByHook(turns === 0 ? text.split('\n\n')[0] : '');
+  const cutOff = classifyFinish(stopReason);
+  return cutOff && { kind: 'failed', ...cutOff };
 }
 
 function isSuccess({ isError, subtype }: ResultEvent): boolean {

@@ -19,6 +19,7 @@ import {
   type Transcript,
 } from '../client.ts';
 import { CODEX_VARIABLES } from '../client-variables.ts';
+import { commandIn } from '../exact-command.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules, readerOf } from '../prompt.ts';
@@ -135,10 +136,10 @@ class CodexTranscript implements Transcript {
   readonly #earlier: Usage;
   readonly #environment: ClientCall['environment'];
   readonly #startedAt = Date.now();
-  /** Ids of the tool calls that have started and not completed. */
-  readonly #running = new Set<string>();
+  /** The tool calls that have started and not completed, by id: the command of a shell call, otherwise empty. */
+  readonly #running = new Map<string, string>();
   readonly #hasSchema: boolean;
-  #answer: Omit<Extract<ClientEnd, { kind: 'done' }>, 'kind'> = { answer: '' };
+  #answer: Omit<Extract<ClientEnd, { kind: 'done' }>, 'kind'> = { answer: '', isSilent: true };
   #threadId: string | undefined;
   #tokens = NO_USAGE;
   /** Why a command that the sandbox made fail cannot be granted; undefined without a policy. */
@@ -182,10 +183,13 @@ class CodexTranscript implements Transcript {
         if (!event.message.startsWith('Reconnecting... waiting for network')) return notice(event.message);
         this.end = { kind: 'failed', reason: event.message, ...FAILED.UNREACHABLE };
         return { ...notice(event.message), isFatal: true };
-      case 'turn.completed':
+      case 'turn.completed': {
         this.#count(event);
-        this.end = { kind: 'done', ...this.#answer };
+        // The model gets control back after some seconds of a command, and may end its turn without waiting for the rest.
+        const abandoned = [...this.#running.values()].filter((command) => command !== '');
+        this.end = { kind: 'done', ...this.#answer, abandoned };
         return IGNORED_LINE;
+      }
       case 'turn.failed': {
         const reason = event.error?.message ?? 'the turn failed';
         this.end = { kind: 'failed', reason, ...codexFailure(reason, Date.now()) };
@@ -206,7 +210,8 @@ class CodexTranscript implements Transcript {
 
   #start(call: ToolCall | undefined): ParsedLine {
     if (call === undefined) return IGNORED_LINE;
-    this.#running.add(call.id);
+    this.#running.set(call.id, call.name === 'shell' ? commandIn(call.input) : '');
+    this.#goOn();
     return { text: `${callLine(call)}\n`, isTurn: false, entries: [call] };
   }
 
@@ -218,12 +223,20 @@ class CodexTranscript implements Transcript {
       this.denials.add(commandOf(item), this.#cause);
     }
     if (this.#running.delete(call.id)) return { text: '', entries: [resultOf(item)] };
+    this.#goOn();
     return { text: `${callLine(call)}\n`, entries: [call, resultOf(item)] };
+  }
+
+  /** A message before a tool call is no result, although the schema forces it to have a status. */
+  #goOn(): void {
+    this.#answer = { answer: this.#answer.answer, isSilent: true };
   }
 
   #parseItem(item: CodexEvent['item']): ParsedLine {
     if (item === undefined || item.type === 'reasoning') return PROGRESS_LINE;
     if (item.type === 'error') return notice(item.message);
+    // Some releases report a command that is still running as completed when the turn ends.
+    if (item.type === 'command_execution' && item.status === 'in_progress') return IGNORED_LINE;
     this.turns += 1;
     const isFirst = this.sessionId === undefined;
     this.sessionId = this.#threadId;
@@ -231,7 +244,8 @@ class CodexTranscript implements Transcript {
     // The schema applies to every message of the model, if its provider enforces it.
     const structured = this.#hasSchema && item.text.trimStart().startsWith('{') ? parseJson(item.text) : undefined;
     const said = reportText(structured) ?? item.text;
-    this.#answer = structured === undefined ? { answer: said } : { answer: '', structured };
+    this.#answer =
+      structured === undefined ? { answer: said, isSilent: said.trim() === '' } : { answer: '', structured };
     return { text: `${said.trim()}\n`, isTurn: isFirst, entries: textEntries('text', said) };
   }
 

@@ -8,6 +8,7 @@ import { NO_USAGE, type Usage, withUnpriced } from '../../../tasks/task/usage.ts
 import { callLine } from '../../call-line.ts';
 import { Denials } from '../../denials.ts';
 import { classifyFinish, type FailureReport } from '../../failure-table.ts';
+import { FAILED } from '../../failures.ts';
 import { textEntries, type WorkEntry } from '../../history.ts';
 import {
   type AgentClient,
@@ -21,7 +22,7 @@ import {
 import { GEMINI_VARIABLES } from '../client-variables.ts';
 import { commandIn, whyNotInGemini } from '../exact-command.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
-import { clientFailure } from '../outcome.ts';
+import { clientFailure, stoppedByHook } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
 import { projectDirectories } from '../settings-files.ts';
 import { takeFinishReason, telemetryFileOf, telemetryVariables } from './finish-reason.ts';
@@ -121,6 +122,8 @@ class GeminiTranscript implements Transcript {
   #answer = '';
   /** The last error. A failed result has none if an event before it did. */
   #error: FailureReport = {};
+  /** Why the client has stopped the model, unless that has continued since. The result is `success` all the same. */
+  #stop: ClientEnd | undefined;
   #tokens = NO_USAGE;
   sessionId: string | undefined;
   model: string | undefined;
@@ -151,6 +154,7 @@ class GeminiTranscript implements Transcript {
         return IGNORED_LINE;
       case 'message':
         if (event.role !== 'assistant') return IGNORED_LINE;
+        this.#stop = undefined;
         // A message arrives in chunks.
         this.#answer += event.content;
         return { text: event.content, isTurn: false };
@@ -159,12 +163,14 @@ class GeminiTranscript implements Transcript {
         const call = { type: 'tool-call', id: event.tool_id, name: event.tool_name, input: event.parameters } as const;
         const entries = [...textEntries('text', this.#answer), call];
         this.#answer = '';
+        this.#stop = undefined;
         this.#commands.set(call.id, call.name === 'run_shell_command' ? commandIn(call.input) : '');
         return { text: `${separator}${callLine(call)}\n`, isTurn: false, entries };
       }
       case 'tool_result': {
         const { error, output, status, tool_id: id } = event;
         this.#endCommand(id, error?.type);
+        if (error?.type === 'stop_execution') this.#stop = stoppedByHook(error.message);
         const result: WorkEntry = {
           type: 'tool-result',
           id,
@@ -174,8 +180,7 @@ class GeminiTranscript implements Transcript {
         return { ...this.#endTurn(error === undefined ? '' : `  ${error.message}\n`), entries: [result] };
       }
       case 'error':
-        if (event.severity === 'error') this.#error = { text: event.message };
-        return { text: `${event.message}\n`, isTurn: false, entries: textEntries('notice', event.message) };
+        return this.#onError(event);
       case 'result':
         this.#finish(event);
         return { text: '\n', isTurn: false, entries: textEntries('text', this.#answer) };
@@ -185,9 +190,20 @@ class GeminiTranscript implements Transcript {
   }
 
   async settle(exitCode: number | undefined): Promise<void> {
-    if (this.end?.kind === 'failed') this.#fail(statusOf(exitCode));
+    if (this.end?.kind === 'failed' && this.end !== this.#stop) this.#fail(statusOf(exitCode));
     const failure = classifyFinish(this.#telemetryFile && (await takeFinishReason(this.#telemetryFile, this.#id)));
     if (failure !== undefined && this.end?.kind === 'done') this.end = { kind: 'failed', ...failure };
+  }
+
+  #onError({ message, severity }: z.output<typeof eventSchema>): ParsedLine {
+    if (severity === 'error') this.#error = { text: message };
+    const notice = { text: `${message}\n`, isTurn: false, entries: textEntries('notice', message) };
+    const stop = stopIn(message);
+    if (stop === undefined) return notice;
+    // If a hook sends the model back to work, its next message replaces this one.
+    const entries = [...textEntries('text', this.#answer), ...notice.entries];
+    [this.#stop, this.#answer] = [stop, ''];
+    return { ...notice, entries };
   }
 
   #fail(status?: number): void {
@@ -219,12 +235,21 @@ class GeminiTranscript implements Transcript {
       this.#tokens = { ...NO_USAGE, inputTokens: Math.max(0, input - cacheReadTokens), outputTokens, cacheReadTokens };
     }
     if (status === 'success') {
-      this.end = { kind: 'done', answer: this.#answer.trim() };
+      // A full context window and some hooks end the session without any event.
+      const answer = this.#answer.trim();
+      this.end = this.#stop ?? { kind: 'done', answer, isSilent: answer === '' };
       return;
     }
     if (error !== undefined) this.#error = { types: [error.type], text: error.message };
     this.#fail();
   }
+}
+
+/** The failure if `message` of an `error` event is the last thing that happens; undefined for a mere warning. */
+function stopIn(message: string): ClientEnd | undefined {
+  if (message.startsWith('Loop detected')) return { kind: 'failed', reason: message, ...FAILED.BROKEN_ANSWER };
+  if (message.startsWith('Maximum session turns')) return { kind: 'failed', reason: message, ...FAILED.MAX_TURNS };
+  return message.startsWith('Agent execution blocked') ? stoppedByHook(message) : undefined;
 }
 
 /** After a failed request the client exits with the HTTP status modulo 256. Its other codes, and signals, are below 144. */

@@ -21,6 +21,7 @@ import { commandIn, whyNotInOpenCode } from '../exact-command.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
+import { failedRequestIn, LOG_FLAGS } from './log.ts';
 import { openCodePermissions } from './permissions.ts';
 
 /**
@@ -48,6 +49,7 @@ export const openCode: AgentClient = {
       args: [
         'run',
         '--format=json',
+        ...LOG_FLAGS,
         ...(model === undefined ? [] : [`--model=${model}`]),
         ...(session.kind === 'new' ? [] : [`--session=${session.parent ?? session.id}`]),
         ...(session.parent === undefined ? [] : ['--fork']),
@@ -57,6 +59,7 @@ export const openCode: AgentClient = {
     };
   },
   createTranscript: (call, { isUnasked = false }) => new OpenCodeTranscript(call, isUnasked),
+  retryNoticeIn: failedRequestIn,
 };
 
 const text = z.string().catch('');
@@ -110,6 +113,13 @@ class OpenCodeTranscript implements Transcript {
   readonly #hasCommandList: boolean;
   readonly denials: Denials;
   #answer = '';
+  /** The latest step has text after its tool calls. */
+  #hasSpoken = false;
+  /**
+   * The end if the client exits now. It has no final event, and continues after some steps that look like the last: one
+   * that has called tools, one without a known finish reason, and those that summarize a full context.
+   */
+  #latest: ClientEnd | undefined;
   sessionId: string | undefined;
   usage: Usage = NO_USAGE;
   /** During a whole step, because the client reports a tool only when it has ended. */
@@ -125,18 +135,29 @@ class OpenCodeTranscript implements Transcript {
     return this.usage.turns;
   }
 
+  get isEnding(): boolean {
+    return this.#latest !== undefined;
+  }
+
+  async settle(exitCode: number | undefined): Promise<void> {
+    if (exitCode !== undefined) this.end = this.#latest;
+  }
+
   parseLine(line: string): ParsedLine {
     const { data: event } = eventSchema.safeParse(parseJson(line));
     switch (event?.type) {
       case 'step_start':
         this.isBusy = true;
-        this.end = undefined;
+        this.#hasSpoken = false;
+        this.#latest = undefined;
         return IGNORED_LINE;
       case 'text':
         this.#answer = event.part?.text.trim() ?? '';
+        this.#hasSpoken = this.#answer !== '';
         return { text: `${this.#answer}\n`, isTurn: false, entries: textEntries('text', this.#answer) };
       case 'tool_use': {
         const { callID: id = '', state, tool: name = '' } = event.part ?? {};
+        this.#hasSpoken = false;
         const refusal = state?.error ? `  ${state.error.split('\n')[0]}\n` : '';
         const call = { type: 'tool-call', id, name, input: state?.input } as const;
         if (name === 'bash' && DENIAL.test(state?.error ?? '')) this.#deny(commandIn(call.input), state?.error ?? '');
@@ -147,10 +168,10 @@ class OpenCodeTranscript implements Transcript {
       case 'step_finish':
         this.isBusy = false;
         this.#endStep(event);
-        return { text: '', isTurn: this.end === undefined };
+        return { text: '', isTurn: !this.isEnding, isProgress: true };
       case 'error': {
         const { reason, ...failure } = failureOf(event.error);
-        this.end = { kind: 'failed', reason, ...failure };
+        this.#latest = { kind: 'failed', reason, ...failure };
         return IGNORED_LINE;
       }
       default:
@@ -168,14 +189,14 @@ class OpenCodeTranscript implements Transcript {
     } else this.denials.add(command, this.#hasCommandList ? whyNotInOpenCode(command) : BY_USER_RULE);
   }
 
-  /** The client emits no final event, so the last step marks the end. */
   #endStep({ part, sessionID }: OpenCodeEvent): void {
     this.sessionId = sessionID;
     const step = { ...NO_USAGE, ...tokensIn(part), turns: 1, costMicros: microsOf(part?.cost ?? 0) };
     this.usage = addUsage(this.usage, withUnpriced(step));
-    if (part?.reason === 'tool-calls' || this.end?.kind === 'failed') return;
+    if (part?.reason === 'tool-calls' || this.#latest?.kind === 'failed') return;
     const failure = classifyFinish(part?.reason);
-    this.end = failure === undefined ? { kind: 'done', answer: this.#answer } : { kind: 'failed', ...failure };
+    const done = { kind: 'done', answer: this.#answer, isSilent: !this.#hasSpoken } as const;
+    this.#latest = failure === undefined ? done : { kind: 'failed', ...failure };
   }
 }
 

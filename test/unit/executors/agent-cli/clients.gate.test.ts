@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { SUSPENDED } from '../../../../src/executors/port.ts';
 import { writeFiles } from '../../../support/executors/agent-cli/files.ts';
 import { agentOf } from '../../../support/executors/execution.ts';
 import { CODEX, GEMINI, OPENCODE } from './recorded.ts';
@@ -108,6 +109,17 @@ test.each([
   writeFiles(setup.folder, files);
   await setup.execute();
   expect(Object.keys(setup.calls()[0]?.env ?? {}).filter((name) => name.includes('TELEMETRY'))).toEqual([]);
+});
+
+test.each([
+  { error: 'The usage limit has been reached', is: { outcome: 'failed', hold: { code: 'USAGE_LIMIT' } } },
+  { error: 'Overloaded', is: { outcome: 'cancelled' } },
+])('OpenCode stalls while it waits to retry after "$error"', async ({ error, is }) => {
+  const stderr = `level=ERROR message="stream error" modelID=m small=false agent=build error.error="${error}"\n`;
+  const setup = setUpClient(OPENCODE.client, [{ stderr, hangs: true }]);
+  const stall = new AbortController();
+  expect(await setup.execute({ signal: stall.signal, onActivity: () => stall.abort(SUSPENDED) })).toMatchObject(is);
+  expect(setup.calls()[0]?.args).toContain('--print-logs');
 });
 
 describe('permissions', () => {

@@ -36,6 +36,15 @@ const geminiFails = (message: string, exit: number): Answer => ({
   exit,
 });
 
+/** Gemini CLI stops its model with `event`, and reports a success. */
+const geminiStops = (event: object): Answer => ({
+  lines: [
+    { type: 'message', role: 'assistant', content: 'First the red ones.' },
+    event,
+    { type: 'result', status: 'success' },
+  ],
+});
+
 const openCodeFails = (name: string, data: object): Answer => ({
   lines: [{ type: 'error', sessionID: SESSION, error: { name, data } }],
   exit: 1,
@@ -185,6 +194,22 @@ export const GEMINI: Recorded = {
     {
       answer: geminiFails('You exceeded your current quota, please check your plan and billing details.', 173),
       is: { code: 'RATE_LIMITED', hold: { code: 'USAGE_LIMIT' } },
+    },
+    {
+      answer: geminiStops({ type: 'error', severity: 'warning', message: 'Loop detected, stopping execution' }),
+      is: { code: 'BROKEN_ANSWER', next: 'retry', reason: 'gemini: Loop detected, stopping execution' },
+    },
+    {
+      answer: geminiStops({ type: 'error', severity: 'error', message: 'Maximum session turns exceeded' }),
+      is: { code: 'MAX_TURNS', next: 'park' },
+    },
+    {
+      answer: geminiStops({ type: 'error', severity: 'warning', message: 'Agent execution blocked: frost' }),
+      is: { code: 'PERMISSION_DENIED', next: 'park', reason: expect.stringMatching(/a hook .*frost/) },
+    },
+    {
+      answer: geminiStops({ type: 'tool_result', status: 'error', error: { type: 'stop_execution', message: 'hail' } }),
+      is: { code: 'PERMISSION_DENIED', next: 'park', reason: expect.stringMatching(/a hook .*hail/) },
     },
     { answer: geminiFails('Only the exit code has the status.', 247), is: { code: 'OVERLOADED', next: 'retry' } },
     {

@@ -14,6 +14,8 @@ export interface Answer {
   readonly lines?: readonly (object | string)[];
   readonly stderr?: string;
   readonly exit?: number;
+  /** It does not exit. */
+  readonly hangs?: true;
 }
 
 interface Call {

@@ -23,7 +23,8 @@ appendFileSync(
   `${JSON.stringify({ args: process.argv.slice(2), stdin, env, files, cwd: process.cwd() })}\n`,
 );
 
-const { lines = [], stderr = '', exit = 0 } = JSON.parse(readFileSync(STAND_IN, 'utf8'))[number];
+const { lines = [], stderr = '', exit = 0, hangs } = JSON.parse(readFileSync(STAND_IN, 'utf8'))[number];
 process.stderr.write(stderr);
 for (const line of lines) process.stdout.write(`${typeof line === 'string' ? line : JSON.stringify(line)}\n`);
 process.exitCode = exit;
+if (hangs) setInterval(() => undefined, 60_000);

@@ -181,10 +181,10 @@ describe('an attempt that fails', () => {
 test.each([
   { why: 'no content', blocks: [] },
   { why: 'empty text', blocks: [text('')] },
-])('the request after a response with $why is valid', async ({ blocks }) => {
+])('a response with $why is no result, and the next request is valid', async ({ blocks }) => {
   const garden = await openGarden([{ kind: 'answer', blocks, stop: 'end_turn', usage: {} }, says('pruned')]);
   const worktree = { verify: undefined };
-  await garden.work({ worktree });
+  expect(await garden.work({ worktree })).toMatchObject({ doubt: 'silent' });
   expect(await garden.work({ worktree, followUp: 'go on' })).toMatchObject({ outcome: 'completed', output: 'pruned' });
 });
 

@@ -59,6 +59,21 @@ describe('how the client ended', () => {
       is: { code: 'BUDGET', next: 'park', reason: 'claude: Reached maximum budget ($1)' },
     },
     {
+      why: 'a hook that stops it between two tools',
+      steps: [line.result({ result: '', terminal_reason: 'hook_stopped' })],
+      is: { code: 'PERMISSION_DENIED', next: 'park' },
+    },
+    {
+      why: 'a hook that blocks the prompt',
+      steps: [line.result({ result: 'no\n\nprompt', num_turns: 0, prompt_ending: { kind: 'blocked_by_hook' } })],
+      is: { code: 'PERMISSION_DENIED', next: 'park', reason: expect.stringContaining('finished (no); resolve') },
+    },
+    {
+      why: 'a hook that stops it after its answer',
+      steps: [line.result({ terminal_reason: 'stop_hook_prevented' })],
+      is: { outcome: 'completed' },
+    },
+    {
       why: 'a refusal',
       steps: [line.result({ stop_reason: 'refusal', result: 'I cannot help with that.' })],
       is: { code: 'REFUSED', next: 'final', reason: 'claude: I cannot help with that.' },
