@@ -68,7 +68,8 @@ function writeIgnored(editor: Editor, path: string): void {
 }
 
 const COMMIT = 'git add --all; git commit --quiet --no-verify --allow-empty --message=WIP';
-const RESULT = '"raft/$RAFT_MANAGER_RUN/result"';
+/** A result branch that the user has deleted returns with the next merge. */
+const RESULT = '$(git rev-parse --verify --quiet "raft/$RAFT_MANAGER_RUN/result" || echo HEAD)';
 const rebase = (onto: string): string => `${COMMIT}; git rebase --quiet ${onto} || git rebase --abort || true`;
 
 /** None of these changes the agent's files. `amend` and `reset` may rewrite a commit of the user or of another task. */

@@ -124,7 +124,7 @@ export class User {
   /** Whether the worktree or branch with this name belongs to no task, or to one that has handed in all its work. */
   #isExpendable(name: string): boolean {
     const task = this.#ledger.tasks.get(name);
-    return task === undefined || (task.isSubmitted && task.problems.size === 0);
+    return task === undefined || (task.isSubmitted && task.problems.size + task.ignored.size === 0);
   }
 
   /** The checkout in which the user works on `main`. */
