@@ -1,7 +1,9 @@
 /** Finds text whose beginning YAML takes for a tag or an anchor and drops, as in `verify: ! grep -q TODO a.txt`. */
 import { CST } from 'yaml';
 import { printable } from './diagnostic.ts';
-import { COMMENT_GAP } from './yaml-slips.ts';
+
+/** Two spaces before `#` and one after it, as yamllint requires, mark a comment that is meant as one. */
+export const COMMENT_GAP = /(?<=\S)(?:[ \t]{2,}|\t)(?=#\s)/;
 
 /** These state a type, and nobody means them as text. */
 const CORE_TAG = /^!!(?:str|int|float|bool|null|map|seq)$/;

@@ -1,8 +1,6 @@
 /** Finds where a valid YAML value is not the text that its author sees: cut at ` #`, joined, or with invisible characters. */
 import type { YamlValue } from './yaml.ts';
-
-/** Two spaces before `#` and one after it, as yamllint requires, mark a comment that is meant as one. */
-export const COMMENT_GAP = /(?<=\S)(?:[ \t]{2,}|\t)(?=#\s)/;
+import { COMMENT_GAP } from './yaml-properties.ts';
 
 /** A value of a file, and what it is for. */
 export interface TypedText {

@@ -1,6 +1,7 @@
 /** Finds the values of a task file that are not the text which their author sees, as in `prompt: Fix issue #12`. */
 import type { YamlValue } from '../agents/yaml.ts';
-import { COMMENT_GAP, type Slip, slipsIn, type TypedText } from '../agents/yaml-slips.ts';
+import { COMMENT_GAP } from '../agents/yaml-properties.ts';
+import { type Slip, slipsIn, type TypedText } from '../agents/yaml-slips.ts';
 import { KEYS, type KeyName, namesOf } from './fields.ts';
 import type { Keys } from './key.ts';
 import { REVIEWER } from './keys.ts';
