@@ -119,6 +119,7 @@ function read(
   const currentAgent = (id: string) => known.find((task) => bareId(task.id) === id)?.spec.agentName;
   const errors = [
     ...proposalErrors(proposed, { planner, tasks: known }),
+    ...proposed.flatMap(limitErrors),
     ...assignmentErrors(parsed.tasks, offer, currentAgent),
   ];
   if (errors.length > 0) return { errors };
@@ -140,8 +141,15 @@ function toProposed({ acceptance, agent, dependsOn, files, id, prompt, title }: 
     id,
     title: oneLine(title ?? id),
     prompt: withAcceptance(prompt ?? '', acceptance ?? []),
-    dependsOn: [...new Set(dependsOn)].slice(0, MAX_DEPENDENCIES),
-    ...(patterns.length > 0 && { files: patterns.slice(0, MAX_TASK_FILES) }),
+    dependsOn: [...new Set(dependsOn)],
+    ...(patterns.length > 0 && { files: patterns }),
     ...(agent && { agentName: agent }),
   };
+}
+
+function limitErrors({ dependsOn, files = [], id }: ProposedTask): readonly string[] {
+  return [
+    ...(dependsOn.length > MAX_DEPENDENCIES ? [`task ${id} has more than ${MAX_DEPENDENCIES} dependencies`] : []),
+    ...(files.length > MAX_TASK_FILES ? [`task ${id} has more than ${MAX_TASK_FILES} files; use globs`] : []),
+  ];
 }

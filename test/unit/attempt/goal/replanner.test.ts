@@ -64,3 +64,9 @@ test.each([
 ])('the answer %s', (output, expected) => {
   expect(questionAfter((log) => log.check(1)).answer(output)).toMatchObject(expected);
 });
+
+test('a list that exceeds its limit goes back to the planner, and is not cut', () => {
+  const tasks = [{ id: 'x', prompt: 'Fix.', files: Array.from({ length: 65 }, (_, at) => `${at}.js`) }];
+  const { answer } = questionAfter((log) => log.check(1));
+  expect(answer(JSON.stringify({ tasks }))).toMatchObject({ errors: [expect.stringContaining('more than 64 files')] });
+});
