@@ -14,6 +14,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/agents/yaml-causes.ts': 'message',
   'src/etcd/gateway.ts': 'reason',
   'src/executors/agent-cli/codex/client.ts': 'message',
+  'src/executors/agent-cli/gemini/client.ts': 'message',
   'src/executors/agent-cli/opencode/client.ts': 'error',
   'src/integrations/import/github.ts': 'message',
   'src/shell/parent-shell.ts': 'message',
