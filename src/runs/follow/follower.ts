@@ -6,6 +6,7 @@ import { sleep } from '../../shell/retry.ts';
 import type { FollowStatus } from '../../tasks/run/follow.ts';
 import { fetchPullBase, fetchPullBranch } from '../land/pull-branch.ts';
 import { hasLandedOnBase, removeBranches } from './clean-up.ts';
+import { NO_TRIES } from './journal.ts';
 import { type Assessment, assess, bareFacts, type Facts, hasWork, isRoundDue, isRunning } from './policy.ts';
 import type { Poller } from './poller.ts';
 import { runsOfPullRequest } from './pull-request-runs.ts';
@@ -151,7 +152,9 @@ export class PullRequestFollower {
 
   /** Gives failed jobs their one rerun. Returns the `rerunId`s of those that wait for it. */
   async #rerunFailed(facts: Facts): Promise<ReadonlySet<string>> {
-    const failed = assess(facts).work.checks.filter(({ id }) => !this.#spentChecks.has(id));
+    // A rerun needs no agent, so a check at its limit of rounds gets it too: the last of them may have fixed it.
+    const unlimited = { ...facts, journal: { ...facts.journal, tries: NO_TRIES } };
+    const failed = assess(unlimited).work.checks.filter(({ id }) => !this.#spentChecks.has(id));
     const rerunning = new Set(failed.flatMap(({ rerunId }) => rerunId ?? []));
     if (rerunning.size === 0) return rerunning;
     await this.#record(facts, assess({ ...facts, rerunning }));

@@ -51,7 +51,8 @@ export function assess(facts: Facts): Assessment {
   const checkState = ({ name, rerunId, state }: Check): CheckState => {
     if (state !== 'failed') return state;
     if (failingOnBase.has(name)) return 'fails-on-base';
-    return repairOf(checkKey(name)) ?? (rerunId !== undefined && facts.rerunning.has(rerunId) ? 'rerunning' : state);
+    const isRerunning = rerunId !== undefined && facts.rerunning.has(rerunId) && !sent.has(checkKey(name));
+    return isRerunning ? 'rerunning' : (repairOf(checkKey(name)) ?? state);
   };
   const checks = pull.checks.map((check) => ({ check, state: checkState(check) }));
   const bots = [...journal.bots, ...pull.comments.flatMap(({ author }) => (author.kind === 'bot' ? author.login : []))];

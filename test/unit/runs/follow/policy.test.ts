@@ -42,6 +42,12 @@ test.each([
   { why: 'it fails on the base too', pull: baseWith(check('test', 'failed')), state: 'fails-on-base' },
   { why: 'another one fails on the base', pull: baseWith(check('lint', 'failed')), state: 'failed' },
   { why: 'it waits for its rerun', rerunId: 'running', state: 'rerunning' },
+  {
+    why: 'it is at its limit, and waits for its rerun',
+    journal: { tries: { head: '', counts: { 'check test': 3 } } },
+    rerunId: 'running',
+    state: 'rerunning',
+  },
   { why: 'it is in a round', journal: sent('check test'), state: 'repairing' },
   { why: 'its repair pushed nothing', journal: answered('check test', HEAD), state: 'needs-decision' },
   {

@@ -15,3 +15,12 @@ test('a repair that breaks the verify of another task is not pushed, and later c
     ['after reply', 'a person asks for a change'],
   ]);
 });
+
+test('a check that its last round has fixed gets its rerun', async () => {
+  await expectProgress([
+    ['idle', 'the base breaks the merge'],
+    ['idle', 'the base fails'],
+    ['idle', 'a job is flaky'],
+    ['agent', 'a person asks for a change'],
+  ]);
+});
