@@ -173,7 +173,9 @@ class WorkerAttempt {
     if (pre !== undefined && pre.outcome !== 'succeeded') {
       await this.#runPhase('post', 'false');
       if (this.#lease.signal.aborted) return this.#aborted();
-      return failed(`pre hook: ${pre.reason ?? pre.outcome}`, present({ exitCode: pre.exitCode }));
+      // A task that names its agent has other hooks than its worker.
+      const file = this.#record.spec.agentName === undefined ? '' : `, in ${this.#options.definition.source.path}`;
+      return failed(`pre hook: ${pre.reason ?? pre.outcome}${file}`, present({ exitCode: pre.exitCode }));
     }
     return this.#finish(this.#work());
   }

@@ -55,6 +55,11 @@ test('a task gets its agent on the machine that trusts it, and waits for a perso
   const { later } = await swarm.work({ later: script }, { later: named });
   expect(later).toMatchObject({ state: 'parked', reason: expect.stringContaining('raft-manager trust /') });
   expect(seen.later).toBeUndefined();
+
+  write(join(swarm.repository.folder, 'clone-2'), { [FILE]: fileWith('hooks:\n  pre: exit 1') });
+  await trust(swarm.repository, `../clone-2/${FILE}`);
+  const { hooked } = await swarm.work({ hooked: script }, { hooked: named });
+  expect(hooked).toMatchObject({ state: 'failed', reason: expect.stringMatching(/^pre hook: .*migrations\.md$/) });
 });
 
 test('a named agent runs unlisted commands in the sandbox only if its worker may', async () => {
