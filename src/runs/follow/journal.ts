@@ -35,7 +35,7 @@ const round = z.object({
 const answer = z.object({ revision: z.string(), outcome: z.enum(['addressed', 'answered', 'needs-decision']) });
 
 const tries = z.object({
-  /** The rounds without progress, by the counters of `tries.ts`. */
+  /** The rounds without progress, by the keys of `counters.ts`. */
   counts: z.record(z.string(), z.int()),
   /** The head after the latest round for a bot. */
   head: z.string(),

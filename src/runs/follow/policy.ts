@@ -2,8 +2,8 @@
 import type { Author, Check, Comment, PullRequestState } from '../../integrations/forge.ts';
 import { asksNothing, botName } from '../../integrations/remarks.ts';
 import type { CheckState, CommentState } from '../../tasks/run/follow.ts';
+import { countersOf, isStuck } from './counters.ts';
 import { CONFLICT_KEY, checkKey, type Journal } from './journal.ts';
-import { countersOf, isStuck } from './tries.ts';
 
 export interface Facts {
   readonly pull: PullRequestState;

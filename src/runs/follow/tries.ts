@@ -1,31 +1,12 @@
 /** Counts the rounds without progress, separately for each item of a pull request. Pure. */
-import type { Comment } from '../../integrations/forge.ts';
 import { counted } from '../../protocol/text.ts';
+import { ALL_BOTS, countersOf, isStuck, ONE_BOT } from './counters.ts';
 import { CONFLICT_KEY, checkKey, type Tries } from './journal.ts';
 import type { Assessment, Facts, Work } from './policy.ts';
-
-const MAX_TRIES = 3;
-
-/** A bot that finds something new in each push would never reach the limit of a single thread. */
-const ALL_BOTS = { key: 'bots', maxTries: 10 } as const;
-const ONE_BOT = 'bot ';
-
-/** The counts that a round for this comment raises. People bound their own comments. */
-export function countersOf({ author, id, reply, thread }: Comment): readonly string[] {
-  if (author.kind !== 'bot') return [];
-  if (thread !== undefined) return [thread.id, ALL_BOTS.key];
-  // Outside a thread, each answer of a bot to our reply is a new comment.
-  return [id, ...(reply === undefined ? [`${ONE_BOT}${author.login}`] : []), ALL_BOTS.key];
-}
 
 export function countersOfRound({ checks, comments, hasConflict }: Work): readonly string[] {
   const conflict = hasConflict ? [CONFLICT_KEY] : [];
   return [...new Set([...conflict, ...checks.map(({ name }) => checkKey(name)), ...comments.flatMap(countersOf)])];
-}
-
-/** Whether an item with these counters gets no further round. */
-export function isStuck({ counts }: Tries, counters: readonly string[]): boolean {
-  return counters.some((key) => (counts[key] ?? 0) >= (key === ALL_BOTS.key ? ALL_BOTS.maxTries : MAX_TRIES));
 }
 
 /** Why items are left to the user, and what to do about it. Empty if none is stuck. */
