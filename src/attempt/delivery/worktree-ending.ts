@@ -5,7 +5,6 @@ import { isMergedInto } from '../../git/place.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { shortened } from '../../protocol/text.ts';
-import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { Rejection, RequestedWork } from '../../tasks/commands/queue-command.ts';
 import { CI_SOURCE } from '../../tasks/run/follow.ts';
 import type { AgentResult } from '../../tasks/task/evidence.ts';
@@ -94,7 +93,7 @@ export async function emptyRequest({ place }: TaskWorktree, { base }: WorktreeSp
 
 /** Whether an agent's "no change" goes through the queue: to be verified, or because the base alone may repair a check of CI. */
 export function needsEmptyRequest(
-  { prompt, source }: Pick<TaskSpec, 'prompt' | 'source'>,
+  { prompt, source }: Readonly<Record<'prompt' | 'source', string | undefined>>,
   spec: WorktreeSpec,
 ): boolean {
   return prompt !== undefined && (spec.verify !== undefined || source === CI_SOURCE);
