@@ -143,6 +143,11 @@ class WorkerAttempt {
     }
   }
 
+  /** For a message. Empty unless the task names its agent, and so has other hooks than its worker. */
+  get #fileOfHooks(): string {
+    return this.#record.spec.agentName === undefined ? '' : `, in ${this.#options.definition.source.path}`;
+  }
+
   async #runWithHooks(): Promise<AttemptOutcome> {
     const { hooks } = this.#options;
     const refused = (await this.#declination()) ?? (await this.#refusal());
@@ -173,9 +178,7 @@ class WorkerAttempt {
     if (pre !== undefined && pre.outcome !== 'succeeded') {
       await this.#runPhase('post', 'false');
       if (this.#lease.signal.aborted) return this.#aborted();
-      // A task that names its agent has other hooks than its worker.
-      const file = this.#record.spec.agentName === undefined ? '' : `, in ${this.#options.definition.source.path}`;
-      return failed(`pre hook: ${pre.reason ?? pre.outcome}${file}`, present({ exitCode: pre.exitCode }));
+      return failed(`pre hook: ${pre.reason ?? pre.outcome}${this.#fileOfHooks}`, present({ exitCode: pre.exitCode }));
     }
     return this.#finish(this.#work());
   }
