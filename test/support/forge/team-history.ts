@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { createRandom } from '../../../src/raft/random.ts';
 import type { FollowStatus } from '../../../src/tasks/run/follow.ts';
-import { EVENTS, type History, MOMENTS, Team } from './team.ts';
+import { EVENTS, type History, MOMENTS, Team, THANKS } from './team.ts';
 
 type Event = History[number][1];
 
@@ -61,7 +61,9 @@ function violationsOf(team: Team): readonly string[] {
     'only verified work is pushed': !files.has('invalid'),
     'no agent reads a stranger': !sent.some(({ item }) => item.includes('stranger')),
     // A bot gets new rounds for thanks after each push that it has not asked for.
-    'rounds are bounded': [...endless].every((item) => rounds(item) <= (item === 'helper: thanks' ? 10 : 3) + redone),
+    'rounds are bounded': [...endless].every(
+      (item) => rounds(item) <= (item === `helper: ${THANKS}` ? 10 : 3) + redone,
+    ),
   };
   const failed = Object.entries(demands).flatMap(([demand, holds]) => (holds ? [] : demand));
   return [...failed, ...forge.comments.flatMap((comment) => replyViolation(comment, team) ?? [])];

@@ -31,6 +31,9 @@ const [ANN, BOT] = [
   { login: 'helper', kind: 'bot' },
 ] as const;
 
+/** More than an approval, which would get no reply. */
+export const THANKS = 'thanks for the explanation';
+
 /** `n` numbers the event. The agent acts on the words of a comment: see `Team.#answer`. */
 export const EVENTS = {
   'the base moves': (it, n) => it.push('main', { [`main-${n}`]: '' }),
@@ -54,8 +57,8 @@ export const EVENTS = {
   'the user starts a review': (it) => Object.assign(it.forge, { hasDraftReview: true }),
   'a bot asks for a change': (it, n) => it.comment(BOT, `change ${n}`, `T${n}`),
   'a bot edits its summary for ever': (it) => it.comment(BOT, 'summary'),
-  'a bot argues for ever': (it, n) => it.comment(BOT, 'thanks', `T${n}`),
-  'a bot thanks for ever': (it) => it.comment(BOT, 'thanks'),
+  'a bot argues for ever': (it, n) => it.comment(BOT, THANKS, `T${n}`),
+  'a bot thanks for ever': (it) => it.comment(BOT, THANKS),
   'the pull request is closed': (it) => Object.assign(it.forge, { state: 'closed' }),
   'a request fails': (it) => it.begin('outage'),
   'the follower is killed': (it) => it.begin('kill'),
@@ -201,7 +204,7 @@ export class Team {
   #answerReply(): void {
     const { body, id = '', thread } = this.forge.comments.find((one) => one.id === this.forge.replies.at(-1)?.to) ?? {};
     if (body === 'summary') this.forge.edit(id, body);
-    if (body === 'thanks') this.comment(BOT, body, thread?.id);
+    if (body === THANKS) this.comment(BOT, body, thread?.id);
   }
 
   /** The rounds that were started again on the commits of others. */
