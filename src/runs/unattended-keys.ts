@@ -2,8 +2,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { SwarmError } from '../protocol/errors.ts';
 import type { Swarm } from '../swarm/port.ts';
-import { NAMED_AGENT_LEVEL } from '../tasks/commands/level.ts';
 import type { ReviewSpec } from '../tasks/task/evidence.ts';
+import { NAMED_AGENT_LEVEL } from '../tasks/task/named-agent.ts';
 import { UNATTENDED_LEVEL } from '../tasks/task/unattended-level.ts';
 
 type Log = Pick<Swarm, 'query'>;

@@ -7,6 +7,7 @@ import { RUN_LEVEL } from '../run/run.ts';
 import type { AgentResult } from '../task/evidence.ts';
 import { RETRY_PAUSED_LEVEL } from '../task/lifecycle.ts';
 import { STEERING_LEVEL } from '../task/messages.ts';
+import { NAMED_AGENT_LEVEL } from '../task/named-agent.ts';
 import { UNATTENDED_LEVEL } from '../task/unattended-level.ts';
 import type { Usage } from '../task/usage.ts';
 import type { AttemptResult, CommandOf, Envelope, TaskCommand, TaskResult, TaskSpec } from './command.ts';
@@ -76,9 +77,6 @@ const MODEL_LEVEL = 5;
 
 /** First level at which `complete` may ask for the next task. */
 export const NEXT_TASK_LEVEL = 5;
-
-/** First level at which a task may name its agent. */
-export const NAMED_AGENT_LEVEL = 8;
 
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 

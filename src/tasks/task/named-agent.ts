@@ -1,5 +1,8 @@
-/** Tasks that name their agent. From log level 8. */
+/** Tasks that name their agent. */
 import type { TaskSpec } from '../commands/command.ts';
+
+/** First level at which a task may name its agent. */
+export const NAMED_AGENT_LEVEL = 8;
 
 /** The code of a failure by which a worker says that it lacks, or does not trust, the agent that the task names. */
 export const AGENT_UNAVAILABLE = 'AGENT_UNAVAILABLE';

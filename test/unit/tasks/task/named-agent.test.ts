@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { levelOf, NAMED_AGENT_LEVEL } from '../../../../src/tasks/commands/level.ts';
+import { levelOf } from '../../../../src/tasks/commands/level.ts';
 import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
-import { AGENT_UNAVAILABLE } from '../../../../src/tasks/task/named-agent.ts';
+import { AGENT_UNAVAILABLE, NAMED_AGENT_LEVEL } from '../../../../src/tasks/task/named-agent.ts';
 import { leaseOf, PROMPT_WORK, toJson, WORKTREE_WORK } from '../../../../src/tasks/task/task.ts';
 import { GoalLog } from '../../../support/tasks/goal-log.ts';
 import { PLAN, RunLog } from '../../../support/tasks/run-log.ts';
