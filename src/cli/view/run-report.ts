@@ -159,9 +159,18 @@ function nextLines(
     hints.push(`to allow the denied commands: raft-manager task grant ${name} [--for run]`);
   }
   if (parked.length > 0) hints.push('to review and resume: raft-manager review');
-  if (failed.length > 0) hints.push(`fix the cause, then resume: ${resume}`, dropHint(run.id, failed));
+  if (failed.length > 0)
+    hints.push(`fix the cause, then resume: ${resume}`, ...executorHints(tasks, resume), dropHint(run.id, failed));
   else if (run.reason !== undefined || (hasUnfinished && parked.length === 0)) hints.push(`to resume: ${resume}`);
   return hints.length === 0 ? [] : ['', ...waiting, ...hints.map((hint) => `${arrow} ${hint}`)];
+}
+
+/** A resume keeps the executor. It is suspect if its program has failed, and has completed no task. */
+function executorHints(tasks: readonly TaskJson[], resume: string): readonly string[] {
+  const prompts = tasks.filter(({ isPrompt, role }) => isPrompt && role === undefined);
+  const hasFailed = prompts.some(({ exitCode, state }) => state === 'failed' && (exitCode ?? 0) !== 0);
+  const isSuspect = hasFailed && prompts.every(({ state }) => state !== 'completed');
+  return isSuspect ? [`or correct the executor: ${resume} --executor EXECUTOR`] : [];
 }
 
 function dropHint(runId: string, failed: readonly TaskJson[]): string {

@@ -135,6 +135,16 @@ describe('the report', () => {
     ]);
   });
 
+  test.each([
+    { why: 'the only agent program has failed', isPrompt: true, others: [], isOffered: true },
+    { why: 'the executor has completed another task', isPrompt: true, others: [{ ...TASK, isPrompt: true }] },
+    { why: 'a command has no executor', isPrompt: false, others: [] },
+  ])('offers another executor only if that may be the cause: $why', ({ isOffered = false, isPrompt, others }) => {
+    const failed: TaskJson = { ...TASK, id: 'a', state: 'failed', exitCode: 127, isPrompt };
+    const lines = reportLines({ ...run, tasks: [failed, ...others] }, { ...SHOWN, resume });
+    expect(lines.includes(`→ or correct the executor: ${resume} --executor EXECUTOR`)).toBe(isOffered);
+  });
+
   test('shows the hook that failed, and of much output the end', () => {
     const hooks = [{ ...HOOK, hook: 'pre', outcome: 'failed', stderr: 'not allowed\n' }] as const;
     const failed: TaskJson = { ...TASK, state: 'failed', reason: 'the pre hook failed', hooks, output: '' };
