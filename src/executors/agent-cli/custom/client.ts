@@ -67,9 +67,11 @@ export function customClient(name: ExecutorName): AgentClient {
         model: modelOf(execution) ?? '',
         session: session.id,
       };
-      const { source, tools } = execution.agent;
+      const { narrows, source, tools } = execution.agent;
+      // A named agent without a list has that of its worker.
+      const { path } = narrows !== undefined && narrows.tools.allowed === tools.allowed ? narrows.source : source;
       return {
-        notices: tools.allowed === undefined ? [] : [`"tools" in ${source.path} is not enforced for ${program}`],
+        notices: tools.allowed === undefined ? [] : [`"tools" in ${path} is not enforced for ${program}`],
         args: args.map((word) => word.replaceAll(PLACEHOLDER, (_text, one: Placeholder) => values[one])),
         ...(named.includes('promptFile') ? { files: { [PROMPT_FILE]: prompt } } : { input: prompt }),
       };
