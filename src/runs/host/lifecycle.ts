@@ -259,7 +259,7 @@ class HostedRun {
   #stopIfCheckoutIsGone(): boolean {
     const checkout = this.#run.settings.worktrees?.repository;
     const isGone = checkout !== undefined && !existsSync(checkout);
-    if (isGone) this.stop(`${checkout} no longer exists; resume from another checkout of the repository`);
+    if (isGone) this.stop(`${checkout} no longer exists; resume in any checkout of the repository`);
     return isGone;
   }
 
