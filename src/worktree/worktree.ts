@@ -35,6 +35,7 @@ import { directoryName } from './open/directory-names.ts';
 import { copyIncluded, copyLocalInstructions, LOCAL_INSTRUCTIONS } from './open/include.ts';
 import { recordMiseTrust } from './open/mise-trust.ts';
 import { type CurrentRecord, forgetLostWorktree, lockSlots, readCurrentRecord } from './open/moved.ts';
+import { recoverSubmodules } from './open/moved-submodules.ts';
 import { rebuildIndex, widenCheckout } from './open/sparse-checkout.ts';
 import { refreshUnchanged } from './open/unchanged-files.ts';
 import { checkOutsideCheckouts, usableRoot } from './open/worktree-root.ts';
@@ -120,6 +121,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     // A checkout of the merge queue is cleaned before each use.
     if (target.branch !== undefined) {
       await widenCheckout(worktree);
+      await recoverSubmodules(worktree);
       await recoverProvenance(worktree);
     }
     await changeRecord(record, { openedAt: Date.now(), isMerging: false, isUnused: undefined });

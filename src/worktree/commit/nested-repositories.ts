@@ -273,7 +273,8 @@ async function submoduleFolders(worktree: Folder): Promise<readonly string[]> {
   return paths;
 }
 
-async function filesIn(top: string, prefix: string): Promise<readonly string[]> {
+/** The files below `top/prefix` without dependencies, relative to `top`. `prefix` is empty or ends with a slash. */
+export async function filesIn(top: string, prefix: string): Promise<readonly string[]> {
   const found: (readonly string[])[] = [];
   for (const entry of (await readdir(join(top, prefix), { withFileTypes: true }).catch(ifUnreadable)) ?? []) {
     const name = prefix + entry.name + (entry.isDirectory() ? '/' : '');

@@ -10,6 +10,7 @@ import { gitFolderOf } from '../../shell/git.ts';
 import { discardIsolation } from '../isolation/directory.ts';
 import { isRegistered, readRecord, recordFile, takeSlot, type WorktreeRecord, writeRecord } from '../record.ts';
 import { replaceFile } from '../shared-state/store.ts';
+import { linkSubmodules } from './moved-submodules.ts';
 import { defaultRoot } from './worktree-root.ts';
 
 /** About as long as a task holds the lock of the slots. Tasks often start together. */
@@ -40,7 +41,7 @@ export async function readCurrentRecord(repository: string, record: string): Pro
     // Another process may have been faster.
     const latest = (await readRecord(record)) ?? known;
     if (await isRegistered(record, latest)) return { ...latest, isOwn: true };
-    connect(repository, { former: known.path, path });
+    if (connect(repository, { former: known.path, path })) await linkSubmodules({ path, record });
     // What `setup` has installed may contain the former path or slot.
     const moved = { ...latest, path, prepared: undefined };
     // First, because the record counts as registered as soon as it has its former slot again.
@@ -84,11 +85,15 @@ function findMoved(
     .find(isOurs);
 }
 
-/** As `git worktree repair`, which in a copy of a repository would also take all worktrees of the original. */
-function connect(repository: string, { former, path }: { readonly former: string; readonly path: string }): void {
+/**
+ * As `git worktree repair`, which in a copy of a repository would also take all worktrees of the original. False if git has
+ * pruned the worktree.
+ */
+function connect(repository: string, { former, path }: { readonly former: string; readonly path: string }): boolean {
   const entry = listCheckouts({ repository }).find((checkout) => [former, path].includes(checkout.path));
   if (entry !== undefined) replaceFile(join(entry.gitDir, 'gitdir'), `${join(path, '.git')}\n`, { mode: 0o644 });
   // If git has pruned the entry, a link that leads nowhere lets `openWorktree` create another.
   const gitDir = entry?.gitDir ?? join(gitFolder(repository), 'worktrees', '=pruned');
   replaceFile(join(path, '.git'), `gitdir: ${gitDir}\n`, { mode: 0o644 });
+  return entry !== undefined;
 }

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync, renameSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { RunPlace } from '../../../../src/git/place.ts';
@@ -64,6 +64,25 @@ test.each<{ why: string; change(user: User): unknown; top?: string; root?: strin
   const user = await taskWithWork();
   change(user);
   expect(await user.open(top)).toEqual({ path: user.at(`${root}/r1/t`), status: 'M a.txt' });
+});
+
+test.each([
+  { why: 'the repository was renamed', isPruned: false, kept: `${ROOT}/r1/t/lib` },
+  { why: 'git has pruned its data since', isPruned: true, kept: 'app/.git/raft-manager/archive/r1/t/lib' },
+])('a submodule keeps its edits, and can be updated, when $why', async ({ isPruned, kept }) => {
+  const { at, git, move, open } = await taskWithWork();
+  const submodule = (...args: string[]) =>
+    git(`${ROOT}/r1/t`, '-c', 'protocol.file.allow=always', 'submodule', ...args);
+  git('.', 'clone', '--quiet', REPOSITORY, 'upstream');
+  submodule('--quiet', 'add', at('upstream'), 'lib');
+  git(`${ROOT}/r1/t`, 'commit', '--quiet', '--message=Add lib', '.gitmodules', 'lib');
+  write(at(`${ROOT}/r1/t/lib`), { 'a.txt': 'edited\n' });
+  move(REPOSITORY, 'app');
+  if (isPruned) rmSync(at('app/.git/worktrees'), { recursive: true });
+  await open('app');
+  submodule('--quiet', 'update', '--init');
+  expect(git(`${ROOT}/r1/t/lib`, 'rev-parse', '--show-toplevel')).toBe(at(`${ROOT}/r1/t/lib`));
+  expect(read(at(kept), 'a.txt')).toBe('edited\n');
 });
 
 test('a worktree that has moved is listed with its work, and is not cleaned up', async () => {
