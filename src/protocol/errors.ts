@@ -57,6 +57,7 @@ export const RETRY_SAFETY = {
   QUESTION: 'useless',
   GOAL_UNMET: 'useless',
   PERMISSION_DENIED: 'useless',
+  AGENT_UNAVAILABLE: 'useless',
   COMMIT_REFUSED: 'useless',
   VERIFY_FAILED: 'useless',
   BASE_FAILING: 'useless',
