@@ -59,6 +59,8 @@ const schema = z.object({
   /** The latest outcome of each item, by its key. */
   answers: z.record(z.string(), answer),
   tries: z._default(tries, NO_TRIES),
+  /** The counts of release 0.4.0, which may take over on another machine and requires them. They are only passed on. */
+  streaks: z.exactOptional(z.record(z.string(), z.unknown())),
 });
 
 export type Journal = Readonly<z.output<typeof schema>>;
@@ -83,8 +85,7 @@ export function usageWith({ usage }: RunJson, rounds: readonly Round[]): Usage {
 }
 
 export function encodeJournal(journal: Journal): string {
-  // An earlier release on another machine may take over, and requires `streaks`.
-  return JSON.stringify({ format: 1, ...journal, streaks: {} });
+  return JSON.stringify({ format: 1, streaks: {}, ...journal });
 }
 
 /** Undefined if the run was never followed. @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote it. */

@@ -249,7 +249,7 @@ describe('rounds are counted for each item', () => {
 test('the journal of an earlier release is continued, and that release can read ours', () => {
   const { tries: _tries, ...rest } = JOURNAL;
   const journal = JSON.stringify({ format: 1, ...rest, streaks: { checks: { fewest: 1, rounds: 2, names: ['a'] } } });
-  expect(journalOf({ id: 'r', follower: { version: 1, journal } } as RunJson)).toEqual(JOURNAL);
+  expect(journalOf({ id: 'r', follower: { version: 1, journal } } as RunJson)).toMatchObject(JOURNAL);
   expect(JSON.parse(encodeJournal(JOURNAL))).toMatchObject({ format: 1, ...rest, streaks: {} });
 });
 
