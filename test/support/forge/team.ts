@@ -249,8 +249,9 @@ export class Team {
       );
     }
     const hasConflict = read(path, 'a').includes('<<<<<<<');
-    if (hasConflict) write('a', `resolved ${this.#calls}`);
     const lines = splitBlocks(prompt).flatMap(({ label = '', text }) => this.#answer(label, text, write, path));
+    // Last, because a resolution that only repeats the agent's side is returned to it.
+    if (hasConflict) write('a', `resolved ${this.#calls}`);
     this.trace.push(`  agent ${this.#run}/${taskId}${hasConflict ? ' (conflict)' : ''}: ${lines.join('; ')}`);
     const hasChanged = this.repository.in(path, 'status', '--porcelain') !== '';
     return [...lines, hasChanged ? 'DONE' : 'NO CHANGES: nothing to change'].join('\n');
