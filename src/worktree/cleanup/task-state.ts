@@ -42,6 +42,8 @@ export type FolderWork =
   | { readonly head: string | undefined; readonly ignored: readonly string[] };
 
 export const UNCOMMITTED = { risk: 'it has uncommitted changes; run "git status" there to list them' };
+/** `git status` fails in such a directory. */
+const FORGOTTEN = { risk: 'git has forgotten it, so it may have files that are in no commit' } as const;
 /** A line of `git status --porcelain=v2`, except for a submodule whose HEAD is merely not the recorded one. */
 const CHANGE = /^(?!1 \.M S)[^#\n]/m;
 
@@ -55,8 +57,7 @@ export async function inspectFolder(
   { path, record, usedBy = null }: InspectedFolder,
 ): Promise<FolderWork> {
   if (!existsSync(path)) return { head: undefined, ignored: [] };
-  // Git cannot compare a directory that it has forgotten.
-  if (stateOf(path, gitFolder(repository), true) !== 'linked') return UNCOMMITTED;
+  if (stateOf(path, gitFolder(repository), true) !== 'linked') return FORGOTTEN;
   const folder = { path, record, place: { repository } };
   if (usedBy === null) await grantWorktreeAccess(folder);
   const [nested] = await nestedWork(folder);
