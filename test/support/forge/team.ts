@@ -56,7 +56,7 @@ export const EVENTS = {
   'a stranger comments': (it, n) => it.comment({ login: 'eve', kind: 'user' }, `stranger ${n}`),
   'the user starts a review': (it) => Object.assign(it.forge, { hasDraftReview: true }),
   'a bot asks for a change': (it, n) => it.comment(BOT, `change ${n}`, `T${n}`),
-  'a bot edits its summary for ever': (it) => it.comment(BOT, 'summary'),
+  'a bot edits its summary for ever': (it, n) => it.comment(BOT, `summary ${n}`),
   'a bot argues for ever': (it, n) => it.comment(BOT, THANKS, `T${n}`),
   'a bot thanks for ever': (it) => it.comment(BOT, THANKS),
   'the pull request is closed': (it) => Object.assign(it.forge, { state: 'closed' }),
@@ -203,7 +203,7 @@ export class Team {
   /** The bot answers as soon as it has a reply. */
   #answerReply(): void {
     const { body, id = '', thread } = this.forge.comments.find((one) => one.id === this.forge.replies.at(-1)?.to) ?? {};
-    if (body === 'summary') this.forge.edit(id, body);
+    if (body?.startsWith('summary')) this.forge.edit(id, body);
     if (body === THANKS) this.comment(BOT, body, thread?.id);
   }
 
