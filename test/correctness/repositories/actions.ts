@@ -135,7 +135,9 @@ const MISTAKES: Record<Mistake, (context: Context) => Problem | Promise<Problem>
     return {
       name: SUBMODULE,
       async correct(later) {
-        await later.shell.run(`git -C ${SUBMODULE} reset --quiet --hard ${quote(before)}`);
+        // If `setup` has run again, the commit is on a branch that the product has made to keep it.
+        await later.shell.run(`cd ${SUBMODULE}; git reset --quiet --hard ${quote(before)}
+          git for-each-ref --format='delete %(refname)' 'refs/heads/before-setup-*' | git update-ref --stdin`);
         later.task.unique.delete(path);
       },
     };

@@ -253,7 +253,8 @@ export class Oracle {
         if (!stores.some((store) => store.includes(text))) yield `3: ${show(path)} of ${script.id} is lost`;
       }
       const unnamed = [...ignored].filter((path) => !this.#output.includes(/\w+\.\w+$/.exec(path)?.[0] ?? path));
-      if (state === 'completed' && unnamed.length > 0) yield `3: the report does not name ${show(unnamed)}`;
+      const isKept = this.#output.includes(`/${script.id}: git has forgotten it`);
+      if (state === 'completed' && !isKept && unnamed.length > 0) yield `3: the report does not name ${show(unnamed)}`;
     }
   }
 

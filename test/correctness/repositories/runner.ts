@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { ownerOf } from '../../support/merge-queue/blocked-run.ts';
+import { hasOwner, ownerOf } from '../../support/merge-queue/blocked-run.ts';
 import {
   allGone,
   type Command,
@@ -177,6 +177,8 @@ exec ${git} "$@"`;
   };
 
   async #crash(crash: Crash, shell: RemoteShell): Promise<void> {
+    // The script of a worker that was just killed may still arrive here. The next one takes its place.
+    if (crash.victim === 'worker' && !hasOwner(shell.pid)) return shell.disconnect();
     this.#crashes.delete(crash);
     this.ledger.trace.push(`kill the ${crash.victim} in ${crash.at}`);
     let killed = [shell];

@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Ledger } from './ledger.ts';
-import type { UserRepository } from './repository.ts';
+import { SUBMODULE, type UserRepository } from './repository.ts';
 import { isAt, type Point, type Scenario } from './scenario.ts';
 import { type Chore, leavesOperation, type UserAction, type UserStep } from './user-script.ts';
 
@@ -107,7 +107,9 @@ export class User {
       for (const path of paths.filter((one) => !checkouts.includes(one) && this.#isExpendable(basename(one)))) {
         rmSync(path, { force: true, recursive: true });
       }
-      this.#git('worktree', 'prune');
+      // After a move, this would delete the only copy of a commit in a submodule.
+      const problems = [...this.#ledger.tasks.values()].flatMap((task) => [...task.problems]);
+      if (!problems.some(({ name }) => name === SUBMODULE)) this.#git('worktree', 'prune');
     },
     // Git refuses to delete a branch that is checked out.
     'delete-run-branches': () => {

@@ -28,12 +28,20 @@ import { executorOf, installScripts, planWith, type Step, writeAgentFile } from 
 
 /** The nearest ancestor of a process that is a command or an instance of this build. */
 export function ownerOf(pid: number): number {
+  const owner = findOwner(pid);
+  if (owner === undefined) throw new Error(`process ${pid} does not belong to raft-manager`);
+  return owner;
+}
+
+export const hasOwner = (pid: number): boolean => findOwner(pid) !== undefined;
+
+function findOwner(pid: number): number | undefined {
   const parents = new Map(listProcesses().map((one) => [one.pid, one.parent]));
-  for (let at = parents.get(pid); at !== undefined; at = parents.get(at)) {
+  for (let at = parents.get(pid); at !== undefined && at !== 0; at = parents.get(at)) {
     const [, ...args] = readFileSync(`/proc/${at}/cmdline`, 'utf8').split('\0');
     if (args.some((arg) => arg.startsWith(`${ROOT}/dist/bin/`))) return at;
   }
-  throw new Error(`process ${pid} does not belong to raft-manager`);
+  return undefined;
 }
 
 export class BlockedRun {
