@@ -74,7 +74,15 @@ export class Rounds {
       if (event.type === 'started') recording.push(this.#recordId(event.runId).catch(ifSwarmError));
       host.onEvent(event);
     };
-    await executeRun(planned, options, { ...host, onEvent }, run.context).finally(() => Promise.all(recording));
+    // A host listens to its halt signal for good, so the follower's own would collect the hosts of all rounds.
+    const halt = new AbortController();
+    const onHalt = (): void => halt.abort();
+    if (host.haltSignal.aborted) onHalt();
+    host.haltSignal.addEventListener('abort', onHalt);
+    await executeRun(planned, options, { ...host, haltSignal: halt.signal, onEvent }, run.context).finally(() => {
+      host.haltSignal.removeEventListener('abort', onHalt);
+      return Promise.all(recording);
+    });
     this.#tried.hosting.add(planned.key);
   }
 
