@@ -37,16 +37,19 @@ export function historyOf(seed: number): History {
 /** Plays a history, and returns the status at its end. The message of a failure has all that happened. */
 export async function expectProgress(history: History): Promise<FollowStatus> {
   const team = await Team.play(history);
-  expect(violationsOf(team), `${JSON.stringify(history)}\n${team.trace.join('\n')}\n`).toEqual([]);
+  expect(violationsOf(team, history), `${JSON.stringify(history)}\n${team.trace.join('\n')}\n`).toEqual([]);
   return team.status;
 }
 
-function violationsOf(team: Team): readonly string[] {
+function violationsOf(team: Team, history: History): readonly string[] {
   const { forge, pushed, redone, sent, status } = team;
   const files = forge.filesOf(forge.head);
-  const isOpen = ({ name, state }: { name: string; state: string }): boolean =>
-    state !== (name === 'preview' ? 'needs-decision' : 'passed');
   const rounds = (item: string): number => new Set(sent.flatMap((one) => (one.item === item ? one.run : []))).size;
+  // A repair leaves out a failing base, so a check that needs its commits can use up its three rounds meanwhile.
+  const hasBaseFailed = history.some(([, event]) => event === 'the base fails');
+  const mayBeLeft = (name: string): boolean => name === 'preview' || (hasBaseFailed && rounds(name) >= 3);
+  const isOpen = ({ name, state }: { name: string; state: string }): boolean =>
+    state !== 'passed' && !(state === 'needs-decision' && mayBeLeft(name));
   const endless = new Set(
     sent.map(({ item }) => item).filter((item) => /^(?:preview|helper.*(?:summary|thanks))/.test(item)),
   );
