@@ -47,22 +47,19 @@ export function discardLines({ kept, keptRuns }: Cleaned): string[] {
 }
 
 /** What remains of a run that has ended and needs no branch any more, and how to remove it. Empty if nothing does. */
-export async function remainsLines(repository: string, run: string, cleaned: Cleaned): Promise<string[]> {
-  const { kept, keptRuns } = cleaned;
+export async function remainsLines(repository: string, run: string, { kept, keptRuns }: Cleaned): Promise<string[]> {
   const [archives] = await keptArchives(repository, run);
   const free = archives === undefined ? [] : [freeArchivesLine(archives)];
   if (keptRuns.length === 0) return free;
   const unmerged = kept.flatMap(({ state, task }) => (task !== null && isAtRisk(state) ? plain(task) : []));
-  if (unmerged.length === 0) {
-    return [
-      ...keptRuns.map(keptRunLine),
-      `to try again: raft-manager worktrees clean --run ${shellWord(run)}`,
-      ...free,
-    ];
+  if (unmerged.length === 0 && !keptRuns.some(({ reason }) => reason === 'not-landed')) {
+    const retry = `to try again: raft-manager worktrees clean --run ${shellWord(run)}`;
+    return [...keptRuns.map(keptRunLine), retry, ...free];
   }
+  const tasks = unmerged.length === 0 ? '' : `: ${unmerged.join(', ')}`;
   return [
-    `run ${plain(run)} keeps its branches, because it has work that was not merged: ${unmerged.join(', ')}`,
-    ...(free.length > 0 ? free : discardLines(cleaned)),
+    `run ${plain(run)} keeps its branches, because it has work that was not merged${tasks}`,
+    ...(free.length > 0 ? free : [discardLine(run, 'all unmerged work of the run')]),
   ];
 }
 
