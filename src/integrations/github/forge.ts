@@ -19,7 +19,7 @@ const RESERVED_QUOTA = 0.4;
 /** GitHub's limit for `nodes`. */
 const MAX_NODES = 100;
 
-/** A reading goes on without these fields, which serve only the checks. */
+/** A reading continues without these fields, which serve only the checks. */
 const CHECK_FIELDS = ['commits', 'statusCheckRollup', 'contexts', 'checkSuites', 'annotations'];
 /** GitHub offers no permission for the check runs of a private repository to a fine-grained token. */
 const CHECKS_REFUSED =

@@ -88,7 +88,7 @@ describe('reading', () => {
     ]);
   });
 
-  test('goes on without the checks that the token may not read, but not without comments', async () => {
+  test('continues without the checks that the token may not read, but not without comments', async () => {
     const { forge, head, model } = await open();
     model.addRun(
       head,
