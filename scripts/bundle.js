@@ -99,7 +99,7 @@ function bundle(entryPoints, options) {
   return build({
     ...BUILD_OPTIONS,
     entryPoints,
-    // As deep as src/cli, because the code finds the agents and package.json two directories up.
+    // `PACKAGE_ROOT` expects the package two directories up.
     outdir: 'dist/bin',
     // A dynamic import becomes a separate file, so a process loads only the code and the packages that it uses.
     splitting: true,

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { PACKAGE_ROOT } from '../shell/package-root.ts';
 
 // Hooks of Claude Code and all clients of a swarm load this file: no parser and no schema library here.
 
@@ -50,8 +50,8 @@ export function userAgentFolder({ home, config }: ClientFolders): string {
   return join(config || join(home, '.claude'), 'agents');
 }
 
-/** The agents of this package: beside `src/` in a clone, beside `dist/` when installed. */
-export const PACKAGE_AGENTS = fileURLToPath(new URL('../../agents', import.meta.url));
+/** The agent files of this package. */
+export const PACKAGE_AGENTS = join(PACKAGE_ROOT, 'agents');
 
 /** The agent of instances for which the user names none. */
 export const DEFAULT_AGENT = join(PACKAGE_AGENTS, 'raft-manager.md');

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import * as z from 'zod';
 import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
+import { PACKAGE_ROOT } from '../shell/package-root.ts';
 import type { PageManifest } from './wire.ts';
 
 /** A static file of the page, held in memory. */
@@ -19,8 +19,7 @@ const manifestSchema: z.ZodType<PageManifest> = z.object({
   files: z.array(z.object({ path: z.string().regex(/^[\w.-]+$/), type: z.string() })),
 });
 
-/** Relative to `dist/bin`, and to `src/board` when run from source. */
-const PAGE_DIRECTORY = fileURLToPath(new URL('../../dist/board/', import.meta.url));
+const PAGE_DIRECTORY = join(PACKAGE_ROOT, 'dist/board/');
 
 /**
  * Loads the static files, keyed by URL path. No other file is ever served.

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { projectAgentFolders, userAgentFolder } from '../agents/places.ts';
 import { escapeRegExp } from '../protocol/text.ts';
+import { PACKAGE_ROOT } from '../shell/package-root.ts';
 import type { Session } from './session.ts';
 
 /** Name of this package's plugin, whose agents are named `raft-manager:NAME`. */
@@ -36,8 +36,8 @@ function namePattern(name: string): RegExp {
 }
 
 function ownAgents({ environment }: Session): string {
-  const { CLAUDE_PLUGIN_ROOT: root } = environment;
-  return root === undefined ? fileURLToPath(new URL('../../../agents', import.meta.url)) : join(root, 'agents');
+  const { CLAUDE_PLUGIN_ROOT: root = PACKAGE_ROOT } = environment;
+  return join(root, 'agents');
 }
 
 /** In Claude Code's order: the project's agents, then the user's. */

@@ -1,4 +1,6 @@
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PACKAGE_ROOT } from '../shell/package-root.ts';
 
 interface Package {
   readonly version: string;
@@ -15,7 +17,7 @@ export function nodeRange(): string {
 }
 
 function readPackage(): Package {
-  return JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as Package;
+  return JSON.parse(readFileSync(join(PACKAGE_ROOT, 'package.json'), 'utf8')) as Package;
 }
 
 /** How the user calls this program again: one that npm has started may not be on the PATH. */

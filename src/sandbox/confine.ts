@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { isWithin, makeTemporaryFolder, mkdir, socketRoot } from '../shell/files.ts';
+import { PACKAGE_ROOT } from '../shell/package-root.ts';
 import { endMarked, processStart } from '../shell/processes.ts';
 import { failureOf, type ProgramResult, type ProgramRun, runProgram } from '../shell/program.ts';
 import { pnpmVariables } from './caches.ts';
 import { LAUNCH_VARIABLE, type Launch, REFUSED_FILE } from './launch.ts';
-import { canonical, OWN_PACKAGE, pathEntries, readSettings, unique } from './paths.ts';
+import { canonical, pathEntries, readSettings, unique } from './paths.ts';
 import type { SandboxPolicy } from './policy.ts';
 import { startScript } from './start-script.ts';
 import { removeTemporary } from './temporary.ts';
@@ -34,7 +35,7 @@ export interface Confined extends Omit<Command, 'cwd'> {
   release(): Promise<void>;
 }
 
-const LAUNCHER = join(OWN_PACKAGE, 'dist', 'bin', 'sandbox.js');
+const LAUNCHER = join(PACKAGE_ROOT, 'dist', 'bin', 'sandbox.js');
 
 /** They give access to the swarm, or to the user's keys. */
 const WITHHELD = ['RAFT_MANAGER_TOKEN', 'SSH_AUTH_SOCK'];

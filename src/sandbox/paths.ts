@@ -1,14 +1,10 @@
 import { type Dirent, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Environment } from '../hooks/environment.ts';
 import { ifCode, orElse } from '../protocol/errors.ts';
 import { findProgram } from '../shell/parent-shell.ts';
 import { absolutePath } from '../shell/program.ts';
-
-/** The top of this package: two directories above both `src/sandbox` and `dist/bin`. */
-export const OWN_PACKAGE = resolve(fileURLToPath(new URL('../..', import.meta.url)));
 
 const MAX_SETTINGS_BYTES = 1024 * 1024;
 

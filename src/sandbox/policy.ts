@@ -3,10 +3,11 @@ import { basename, join } from 'node:path';
 import type { Environment } from '../hooks/environment.ts';
 import { isWithin } from '../shell/files.ts';
 import { gitFolderOf, sharedFolder } from '../shell/git.ts';
+import { PACKAGE_ROOT } from '../shell/package-root.ts';
 import { stateAround, trustFolder } from '../shell/user-folder.ts';
 import { packageCaches } from './caches.ts';
 import { credentialPaths } from './credentials.ts';
-import { canonical, entriesIn, OWN_PACKAGE, pathEntries, unique } from './paths.ts';
+import { canonical, entriesIn, pathEntries, unique } from './paths.ts';
 import { PUBLIC_REGISTRIES, userRegistries } from './registries.ts';
 
 /** What a confined process may do. Paths are absolute and canonical. Everything that is not listed is read-only. */
@@ -68,14 +69,14 @@ export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
   ];
   const unreadable = unique(secrets.map(canonical)).filter((path) => path !== root);
   const caches = packageCaches(environment, [root, ...(common === undefined ? [] : [common]), ...unreadable]);
-  const programs = [OWN_PACKAGE, ...pathEntries(environment)].map((path) => installationOf(canonical(path)));
+  const programs = [PACKAGE_ROOT, ...pathEntries(environment)].map((path) => installationOf(canonical(path)));
   const readOnly = [
     join(root, '.git'),
     ...(isLinkedWorktree ? [] : CHECKOUT_SETTINGS.map((name) => join(root, name))),
     ...protectedFiles,
     ...programs.filter((path) => caches.some((cache) => isWithin(cache, path))),
     // The launcher runs outside the sandbox.
-    join(OWN_PACKAGE, 'dist', 'bin'),
+    join(PACKAGE_ROOT, 'dist', 'bin'),
   ];
   const writable = unique([root, ...caches]);
   const isWritable = (path: string): boolean => writable.some((folder) => isWithin(folder, path));

@@ -1,12 +1,12 @@
 /** Adapts the environment of a command to a sandbox, be it ours or that of a client. */
 import { join } from 'node:path';
+import { PACKAGE_ROOT } from '../shell/package-root.ts';
 import { withoutToolProxies } from '../shell/tool-variables.ts';
-import { OWN_PACKAGE } from './paths.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
 /** Replacements for the programs of macOS that fail in a sandbox. */
-const MACOS_PROGRAMS = join(OWN_PACKAGE, 'bin', 'macos');
+const MACOS_PROGRAMS = join(PACKAGE_ROOT, 'bin', 'macos');
 
 /** `environment` without the proxies that a confined command cannot reach, and with the programs that it needs. */
 export function forSandbox(environment: Variables, platform: NodeJS.Platform = process.platform): Variables {
