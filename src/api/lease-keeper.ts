@@ -1,6 +1,6 @@
 import { type HeldLease, LeaseRenewer } from '../attempt/lease-renewer.ts';
+import type { Clock } from '../node/clock.ts';
 import { systemClock } from '../node/clock.ts';
-import type { Clock } from '../node/port.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { Swarm } from '../swarm/port.ts';
 import type { TaskEvent } from '../tasks/machine/change.ts';

@@ -1,7 +1,7 @@
 /** Frees the agent of an attempt for another task during checks that call no model, and gets one back afterwards. */
 import type { QueueLog } from '../merge-queue/port.ts';
+import type { Clock } from '../node/clock.ts';
 import { systemClock } from '../node/clock.ts';
-import type { Clock } from '../node/port.ts';
 import { retry } from '../node/retry.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';

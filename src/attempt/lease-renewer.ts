@@ -1,5 +1,5 @@
+import type { Clock } from '../node/clock.ts';
 import { bootTimeOf } from '../node/clock.ts';
-import type { Clock } from '../node/port.ts';
 import { tolerate } from '../node/retry.ts';
 import type { SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';

@@ -1,6 +1,6 @@
 import type { CommandLog } from '../merge-queue/port.ts';
+import type { Clock } from '../node/clock.ts';
 import { systemClock } from '../node/clock.ts';
-import type { Clock } from '../node/port.ts';
 import { tolerate } from '../node/retry.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { PendingOutput } from '../shell/output.ts';

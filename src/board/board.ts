@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../node/clock.ts';
 import { systemClock } from '../node/clock.ts';
-import type { Clock } from '../node/port.ts';
 import { isRetriable } from '../node/retry.ts';
 import { hasCode, isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';

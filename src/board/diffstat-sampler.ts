@@ -1,5 +1,5 @@
 /** Measures the changes of running tasks, which the log records only once they are committed. */
-import type { Clock } from '../node/port.ts';
+import type { Clock } from '../node/clock.ts';
 import type { Diffstat } from '../tasks/task/worktree.ts';
 
 interface SamplerOptions {

@@ -1,5 +1,5 @@
+import type { Clock } from '../node/clock.ts';
 import { bootTimeOf, pause } from '../node/clock.ts';
-import type { Clock } from '../node/port.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { Millis, NodeId, Term } from '../protocol/ids.ts';
 import { type EtcdGateway, REASON, unless } from './gateway.ts';

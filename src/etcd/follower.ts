@@ -1,5 +1,6 @@
+import type { Clock } from '../node/clock.ts';
 import { pause } from '../node/clock.ts';
-import type { Clock, NodeListener, StateMachine } from '../node/port.ts';
+import type { NodeListener, StateMachine } from '../node/port.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { LogIndex, Millis, NodeId, Term } from '../protocol/ids.ts';
 import {

@@ -1,5 +1,6 @@
+import type { Clock } from '../node/clock.ts';
 import { pause, systemClock } from '../node/clock.ts';
-import type { Applied, Clock, NodeListener, PeerStatus, StateMachine } from '../node/port.ts';
+import type { Applied, NodeListener, PeerStatus, StateMachine } from '../node/port.ts';
 import { inBatches, notAppended, type Proposal, Proposals, refusalOfCommand } from '../node/proposal-queue.ts';
 import type { AppendCondition, ReplicatedLog } from '../node/replicated-log.ts';
 import { hasCode, messageOf, type Outcome, RETRY_SAFETY, SwarmError } from '../protocol/errors.ts';

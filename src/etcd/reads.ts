@@ -1,5 +1,5 @@
+import type { Clock } from '../node/clock.ts';
 import { pause } from '../node/clock.ts';
-import type { Clock } from '../node/port.ts';
 import type { Outcome, SwarmError } from '../protocol/errors.ts';
 import type { LogIndex, Millis } from '../protocol/ids.ts';
 import type { EtcdStore, LogState, Revision } from './store.ts';

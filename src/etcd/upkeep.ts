@@ -1,5 +1,6 @@
+import type { Clock } from '../node/clock.ts';
 import { pause } from '../node/clock.ts';
-import type { Clock, NodeListener } from '../node/port.ts';
+import type { NodeListener } from '../node/port.ts';
 import { type ErrorCode, externalError, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { readSpace } from './client-space.ts';

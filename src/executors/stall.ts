@@ -1,6 +1,7 @@
 /** Interrupts an agent that makes no progress and continues its conversation, for every executor. */
+
+import type { Clock } from '../node/clock.ts';
 import { every, systemClock } from '../node/clock.ts';
-import type { Clock } from '../node/port.ts';
 import { durationText } from '../protocol/duration.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { DEFAULT_STALL_MS } from '../protocol/limits.ts';

@@ -1,8 +1,8 @@
 /** Executes the steps of the merge policy while a queue is held. */
 import { failsAlike } from '../checks/failure-signature.ts';
+import type { Clock } from '../node/clock.ts';
 import { pause, systemClock } from '../node/clock.ts';
 import { OutageWait } from '../node/outage-wait.ts';
-import type { Clock } from '../node/port.ts';
 import { isRetriable } from '../node/retry.ts';
 import { hasCode, hasKind, ifCode, ifSwarmError, messageOf, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';

@@ -1,6 +1,7 @@
 /** The lease of a holder on a merge queue. */
+
+import type { Clock } from '../node/clock.ts';
 import { every, systemClock } from '../node/clock.ts';
-import type { Clock } from '../node/port.ts';
 import { hasCode, ifSwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';

@@ -1,6 +1,7 @@
 /** Lets a worker hold the merge queues that need a holder. */
+
+import type { Clock } from '../node/clock.ts';
 import { pause, systemClock } from '../node/clock.ts';
-import type { Clock } from '../node/port.ts';
 import { hasCode } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';

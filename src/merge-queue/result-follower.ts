@@ -1,5 +1,5 @@
 import type { RunPlace } from '../git/place.ts';
-import type { Clock } from '../node/port.ts';
+import type { Clock } from '../node/clock.ts';
 import { retry } from '../node/retry.ts';
 import { ifBadInput, isTransient, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';

@@ -3,7 +3,7 @@ import type { Millis, NodeId } from '../protocol/ids.ts';
 import { isVoter } from '../protocol/state.ts';
 import type { Core } from '../raft/core.ts';
 import type { Event, TransferReply } from '../raft/effects.ts';
-import type { Clock } from './port.ts';
+import type { Clock } from './clock.ts';
 
 type Done = (outcome: Outcome<NodeId>) => void;
 

@@ -3,8 +3,8 @@ import type { Millis } from '../protocol/ids.ts';
 import { type Outage, outageDelayMs, outageOfError } from '../protocol/outage.ts';
 import { outageReason } from '../protocol/reasons.ts';
 import { plainLines } from '../shell/plain-text.ts';
+import type { Clock } from './clock.ts';
 import { pause, systemClock } from './clock.ts';
-import type { Clock } from './port.ts';
 
 export interface OutageWaitOptions {
   /** Shows why the work waits; undefined: the outage is over. It should not throw if the log cannot be reached. */

@@ -1,7 +1,7 @@
 import type { LogIndex, Millis } from '../protocol/ids.ts';
 import type { Core } from '../raft/core.ts';
 import { quorumValue } from '../raft/quorum.ts';
-import type { Clock } from './port.ts';
+import type { Clock } from './clock.ts';
 
 /**
  * How long the commands of one append took on the leader, in ms. `sync` and `replicate` run side by side, and `commit`

@@ -24,20 +24,6 @@ export interface Restoration {
   finish(): void;
 }
 
-/** Time, passed in so that a simulator can control it. */
-export interface Clock {
-  /** Monotonic. Stands still while the machine sleeps. */
-  now(): Millis;
-  /** How long the machine may have slept so far, in total. Absent: it never sleeps. */
-  sleptMs?(): Millis;
-  /** Calls back once at or after `at`, on the scale of `now`. Returns a function that cancels the timer. */
-  setTimer(at: Millis, callback: () => void): () => void;
-  /** Calls back at the end of the event loop turn, after all events that are ready now. */
-  defer(callback: () => void): void;
-  /** Wall clock in ms since 1970. It goes on while the machine sleeps, and users can set it. Absent: the system's. */
-  wall?(): Millis;
-}
-
 export interface Applied<Result> {
   readonly index: LogIndex;
   readonly result: Result;

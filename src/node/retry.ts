@@ -1,7 +1,7 @@
 import { type ErrorCode, hasCode, type Outcome, RETRY_SAFETY, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import type { Clock } from './clock.ts';
 import { pause, systemClock } from './clock.ts';
-import type { Clock } from './port.ts';
 
 export interface RetryOptions {
   /** Errors after which the request is repeated. Default: `isRetriable`, for idempotent requests. */

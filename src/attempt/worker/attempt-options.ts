@@ -3,7 +3,8 @@
 import type { AgentDefinition } from '../../agents/definition.ts';
 import type { Executor, SwarmTools } from '../../executors/port.ts';
 import type { HookPolicy } from '../../executors/trust/hook-policy.ts';
-import type { Clock, NodeStatus } from '../../node/port.ts';
+import type { Clock } from '../../node/clock.ts';
+import type { NodeStatus } from '../../node/port.ts';
 import type { TaskFence } from '../../tasks/commands/command.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import type { TaskRecord } from '../../tasks/task/task.ts';

@@ -1,8 +1,8 @@
 /** Keeps as many spare checkouts as unstarted tasks can use. The workers of a machine share them. */
 
 import type { Worktree } from '../../git/place.ts';
+import type { Clock } from '../../node/clock.ts';
 import { pause, systemClock } from '../../node/clock.ts';
-import type { Clock } from '../../node/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import type { TaskRecord } from '../../tasks/task/task.ts';

@@ -1,8 +1,8 @@
 import type { QueueKeeper } from '../../merge-queue/keeper.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 import { concernsQueues, LocalQueues } from '../../merge-queue/queue-log.ts';
+import type { Clock } from '../../node/clock.ts';
 import { bootTimeOf, pause, systemClock } from '../../node/clock.ts';
-import type { Clock } from '../../node/port.ts';
 import { retry, tolerate } from '../../node/retry.ts';
 import type { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';

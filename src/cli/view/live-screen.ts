@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../node/port.ts';
+import type { Clock } from '../../node/clock.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { width } from './table.ts';
 

@@ -1,5 +1,5 @@
 /** Decides when an outage has lasted too long for a run to keep waiting. */
-import type { Clock } from '../../node/port.ts';
+import type { Clock } from '../../node/clock.ts';
 import { durationText } from '../../protocol/duration.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { isOutageReason, WAITING_FOR_AGENT } from '../../protocol/reasons.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Clock } from '../../node/port.ts';
+import type { Clock } from '../../node/clock.ts';
 import { checked } from '../../protocol/checked.ts';
 import { type ErrorCode, type Outcome, SwarmError } from '../../protocol/errors.ts';
 import { ID_PATTERN, type Millis, type NodeId } from '../../protocol/ids.ts';

@@ -1,5 +1,5 @@
+import type { Clock } from '../../node/clock.ts';
 import { wallTimeOf } from '../../node/clock.ts';
-import type { Clock } from '../../node/port.ts';
 import { settled } from '../../node/retry.ts';
 import { ifCode, orElse, reworded, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
+import type { Clock } from '../../node/clock.ts';
 import { pause, systemClock } from '../../node/clock.ts';
-import type { Clock } from '../../node/port.ts';
 import { isRefusedForNow, type RetryOptions, retry } from '../../node/retry.ts';
 import { type ErrorCode, hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { ClusterId, Millis, NodeId } from '../../protocol/ids.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
+import type { Clock } from '../../node/clock.ts';
 import { systemClock, wallTimeOf } from '../../node/clock.ts';
-import type { Clock } from '../../node/port.ts';
 import { isRefusedForNow, isRetriable, retry } from '../../node/retry.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { MAX_SESSION_RESULTS } from '../../protocol/limits.ts';

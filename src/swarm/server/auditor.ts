@@ -1,5 +1,5 @@
+import type { Clock } from '../../node/clock.ts';
 import { every, systemClock } from '../../node/clock.ts';
-import type { Clock } from '../../node/port.ts';
 import { tolerate } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';

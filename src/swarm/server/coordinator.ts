@@ -1,5 +1,5 @@
+import type { Clock } from '../../node/clock.ts';
 import { systemClock, wallTimeOf } from '../../node/clock.ts';
-import type { Clock } from '../../node/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { DEFAULT_LEASE_MS } from '../../protocol/limits.ts';
 import type { TaskCommand } from '../../tasks/commands/command.ts';

@@ -1,5 +1,6 @@
+import type { Clock } from '../../node/clock.ts';
 import type { PhaseListener } from '../../node/phases.ts';
-import type { Clock, NodeStatus } from '../../node/port.ts';
+import type { NodeStatus } from '../../node/port.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import type { Ballot, Misconduct } from '../../protocol/message.ts';

@@ -1,7 +1,8 @@
 import type { InstanceServices } from '../../attempt/worker/attempt-options.ts';
 import type { Worker } from '../../attempt/worker/worker.ts';
+import type { Clock } from '../../node/clock.ts';
 import { every, systemClock, wallTimeOf } from '../../node/clock.ts';
-import type { Applied, Clock, NodeListener, NodeStatus } from '../../node/port.ts';
+import type { Applied, NodeListener, NodeStatus } from '../../node/port.ts';
 import type { AppendCondition, ReplicatedLog } from '../../node/replicated-log.ts';
 import { settled, tolerate } from '../../node/retry.ts';
 import { ifSwarmError, type Outcome, SwarmError } from '../../protocol/errors.ts';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { sessionIn } from '../../executors/agent-cli/saved-session.ts';
+import type { Clock } from '../../node/clock.ts';
 import { systemClock, wallTimeOf } from '../../node/clock.ts';
-import type { Clock } from '../../node/port.ts';
 import type { ReplicatedLog } from '../../node/replicated-log.ts';
 import { settled } from '../../node/retry.ts';
 import { checked } from '../../protocol/checked.ts';

@@ -1,6 +1,7 @@
 import * as z from 'zod';
+import type { Clock } from '../../node/clock.ts';
 import { systemClock } from '../../node/clock.ts';
-import type { Clock, NodeStatus } from '../../node/port.ts';
+import type { NodeStatus } from '../../node/port.ts';
 import type { ReplicatedLog } from '../../node/replicated-log.ts';
 import { checked } from '../../protocol/checked.ts';
 import { asSwarmError, type Outcome, SwarmError } from '../../protocol/errors.ts';

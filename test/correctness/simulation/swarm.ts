@@ -1,6 +1,7 @@
+import type { Clock } from '../../../src/node/clock.ts';
 import { bootTimeOf } from '../../../src/node/clock.ts';
 import type { createNode, Node } from '../../../src/node/node.ts';
-import type { Clock, NodeListener, NodeStatus } from '../../../src/node/port.ts';
+import type { NodeListener, NodeStatus } from '../../../src/node/port.ts';
 import { clusterId, type NodeId } from '../../../src/protocol/ids.ts';
 import type { Message } from '../../../src/protocol/message.ts';
 import { configuration } from '../../../src/protocol/state.ts';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../src/node/port.ts';
+import type { Clock } from '../../../src/node/clock.ts';
 import type { Millis, NodeId } from '../../../src/protocol/ids.ts';
 import { EventQueue } from './event-queue.ts';
 

@@ -1,5 +1,6 @@
+import type { Clock } from '../../../src/node/clock.ts';
 import { createNode, type Node } from '../../../src/node/node.ts';
-import type { Applied, Clock, NodeStatus } from '../../../src/node/port.ts';
+import type { Applied, NodeStatus } from '../../../src/node/port.ts';
 import { invariant, type Outcome } from '../../../src/protocol/errors.ts';
 import { clusterId, type LogIndex, type Millis, nodeId } from '../../../src/protocol/ids.ts';
 import type { Message } from '../../../src/protocol/message.ts';

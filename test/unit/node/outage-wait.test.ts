@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import type { Clock } from '../../../src/node/clock.ts';
 import { waitOutOutage } from '../../../src/node/outage-wait.ts';
-import type { Clock } from '../../../src/node/port.ts';
 import { externalError } from '../../../src/protocol/errors.ts';
 import { DEFAULT_OUTAGE_LIMIT_MS } from '../../../src/protocol/outage.ts';
 

@@ -1,7 +1,7 @@
 import type { AgentDefinition } from '../../../../src/agents/definition.ts';
 import type { Execution, ExecutionResult, Executor } from '../../../../src/executors/port.ts';
+import type { Clock } from '../../../../src/node/clock.ts';
 import { pause } from '../../../../src/node/clock.ts';
-import type { Clock } from '../../../../src/node/port.ts';
 import { hasCode } from '../../../../src/protocol/errors.ts';
 import type { Millis } from '../../../../src/protocol/ids.ts';
 import { MAX_TURN_STATE_BYTES } from '../../../../src/protocol/limits.ts';

@@ -1,5 +1,5 @@
+import type { Clock } from '../../../../src/node/clock.ts';
 import { pause } from '../../../../src/node/clock.ts';
-import type { Clock } from '../../../../src/node/port.ts';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import type { RunFence, TaskSpec } from '../../../../src/tasks/commands/command.ts';

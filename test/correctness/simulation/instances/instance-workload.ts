@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../src/node/port.ts';
+import type { Clock } from '../../../../src/node/clock.ts';
 import { tolerate } from '../../../../src/node/retry.ts';
 import { ifCode, orElse, SwarmError } from '../../../../src/protocol/errors.ts';
 import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.ts';

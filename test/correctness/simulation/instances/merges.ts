@@ -2,8 +2,8 @@
 
 import type { AttemptRunner } from '../../../../src/attempt/worker/worker-attempt.ts';
 import type { MergeSettings } from '../../../../src/merge-queue/keeper.ts';
+import type { Clock } from '../../../../src/node/clock.ts';
 import { pause } from '../../../../src/node/clock.ts';
-import type { Clock } from '../../../../src/node/port.ts';
 import { tolerate } from '../../../../src/node/retry.ts';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import type { ClusterClient } from '../../../../src/swarm/client/client.ts';

@@ -1,5 +1,5 @@
+import type { Clock } from '../../../../src/node/clock.ts';
 import { createClock } from '../../../../src/node/clock.ts';
-import type { Clock } from '../../../../src/node/port.ts';
 import type { Millis, NodeId } from '../../../../src/protocol/ids.ts';
 import type { Skew, VirtualTime } from '../../../support/simulation/virtual-time.ts';
 

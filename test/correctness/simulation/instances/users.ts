@@ -1,5 +1,5 @@
+import type { Clock } from '../../../../src/node/clock.ts';
 import { pause } from '../../../../src/node/clock.ts';
-import type { Clock } from '../../../../src/node/port.ts';
 import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
 import { encodeRequest, type Request } from '../../../../src/siblings/quorum-manager/requests.ts';
 import type { ClusterClient } from '../../../../src/swarm/client/client.ts';

@@ -2,8 +2,9 @@ import type { AttemptOptions, InstanceServices } from '../../../../src/attempt/w
 import { Worker, type WorkerOptions } from '../../../../src/attempt/worker/worker.ts';
 import { createAttemptRunner } from '../../../../src/attempt/worker/worker-attempt.ts';
 import { QueueKeeper } from '../../../../src/merge-queue/keeper.ts';
+import type { Clock } from '../../../../src/node/clock.ts';
 import { createNode, type Node } from '../../../../src/node/node.ts';
-import type { Clock, NodeListener } from '../../../../src/node/port.ts';
+import type { NodeListener } from '../../../../src/node/port.ts';
 import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
 import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
 import type { Message } from '../../../../src/protocol/message.ts';

@@ -1,6 +1,6 @@
 /** The host of the run, with the real `OutageWatch`, and a user who resumes the run when it has stopped. */
 
-import type { Clock } from '../../../../src/node/port.ts';
+import type { Clock } from '../../../../src/node/clock.ts';
 import { type Millis, nodeId } from '../../../../src/protocol/ids.ts';
 import { OutageWatch } from '../../../../src/runs/host/outage-watch.ts';
 import type { TaskEvent } from '../../../../src/tasks/machine/change.ts';

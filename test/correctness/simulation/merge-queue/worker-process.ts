@@ -1,8 +1,8 @@
 /** One process of a worker: the real `Worker` and `CommandSession`, on a replica that lags behind the shared log. */
 import { Worker } from '../../../../src/attempt/worker/worker.ts';
 import { QueueKeeper } from '../../../../src/merge-queue/keeper.ts';
+import type { Clock } from '../../../../src/node/clock.ts';
 import { pause } from '../../../../src/node/clock.ts';
-import type { Clock } from '../../../../src/node/port.ts';
 import { ifSwarmError, SwarmError } from '../../../../src/protocol/errors.ts';
 import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';

@@ -1,6 +1,6 @@
 /** What the parts of one simulation share. */
 
-import type { Clock } from '../../../../src/node/port.ts';
+import type { Clock } from '../../../../src/node/clock.ts';
 import type { Millis } from '../../../../src/protocol/ids.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';

@@ -1,8 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { Worker } from '../../../../src/attempt/worker/worker.ts';
+import type { Clock } from '../../../../src/node/clock.ts';
 import { createClock } from '../../../../src/node/clock.ts';
-import type { Clock } from '../../../../src/node/port.ts';
 import { type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
 import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits.ts';
 import { Coordinator } from '../../../../src/swarm/server/coordinator.ts';
