@@ -17,7 +17,7 @@ import type { NodeListener, NodeStatus } from './node/port.ts';
 import type { ReplicatedLog } from './node/replicated-log.ts';
 import { hasCode, SwarmError } from './protocol/errors.ts';
 import type { ClusterId, NodeId } from './protocol/ids.ts';
-import { DEFAULT_VERIFY_MS } from './protocol/limits.ts';
+import { DEFAULT_VERIFY_MS } from './protocol/limits/tasks.ts';
 import { raftConfig } from './raft/config.ts';
 import { SharedRunCleaner } from './runs/machines/cleaner.ts';
 import { mkdirSync, removeAbandonedFolders } from './shell/files.ts';

@@ -1,6 +1,6 @@
 /** Renders docs/reference/task-file.md from the descriptions of the keys. */
 import { basename } from 'node:path';
-import { MAX_TASK_FILE_BYTES } from '../../src/protocol/limits.ts';
+import { MAX_TASK_FILE_BYTES } from '../../src/protocol/limits/task-files.ts';
 import { GOAL } from '../../src/task-file/goal-keys.ts';
 import { SCHEMA_NAME } from '../../src/task-file/json-schema.ts';
 import type { Keys } from '../../src/task-file/key.ts';

@@ -1,5 +1,5 @@
 /** Reads the marker lines with which an agent ends its final message. */
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_NOTE_CHARS, MAX_STATEMENT_CHARS } from '../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_NOTE_CHARS, MAX_STATEMENT_CHARS } from '../protocol/limits/tasks.ts';
 import { present } from '../protocol/present.ts';
 import { keptItems, shortened } from '../protocol/text.ts';
 import { discardedIn } from '../shell/output.ts';

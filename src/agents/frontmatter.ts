@@ -5,7 +5,7 @@ import {
   MAX_FRONTMATTER_BLANK_LINES,
   MAX_FRONTMATTER_CHARS,
   MAX_INDENTED_LINES,
-} from '../protocol/limits.ts';
+} from '../protocol/limits/agent-files.ts';
 import { fenceInside } from './client-view.ts';
 import type { Finding } from './diagnostic.ts';
 import { type Edit, editText, type MappedText, mapText, sliceText } from './mapped-text.ts';

@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { messageOf, SwarmError } from '../protocol/errors.ts';
-import { MAX_AGENT_FILE_BYTES } from '../protocol/limits.ts';
+import { MAX_AGENT_FILE_BYTES } from '../protocol/limits/agent-files.ts';
 import { sha256Of } from '../shell/digest.ts';
 import { open } from '../shell/files.ts';
 import { type AgentDefinition, type AgentOrigin, defineAgent } from './definition.ts';

@@ -1,5 +1,5 @@
 /** Shortens an agent's message to the limit of an output without changing the result that it reports. */
-import { MAX_EVIDENCE_ITEMS, MAX_NOTE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_NOTE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '../protocol/limits/tasks.ts';
 import { shortened } from '../protocol/text.ts';
 import { discardedIn, discardedLine, lastChars } from '../shell/output.ts';
 import { joinedConcerns, MAX_COMMIT_CHARS, type Outline, type OutlinedSection, outlineOf } from './final-message.ts';

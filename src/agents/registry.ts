@@ -2,7 +2,7 @@ import type { Dirent } from 'node:fs';
 import { readdir, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isCode, messageOf, SwarmError } from '../protocol/errors.ts';
-import { MAX_AGENT_FILES, MAX_SCAN_DEPTH, MAX_SCAN_ENTRIES } from '../protocol/limits.ts';
+import { MAX_AGENT_FILES, MAX_SCAN_DEPTH, MAX_SCAN_ENTRIES } from '../protocol/limits/agent-files.ts';
 import type { AgentDefinition } from './definition.ts';
 import { type Diagnostic, SEVERITIES } from './diagnostic.ts';
 import { lintAgentFile } from './load.ts';

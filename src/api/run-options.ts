@@ -3,7 +3,8 @@ import { resolve } from 'node:path';
 import * as z from 'zod';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../agents/executor-name.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import * as limits from '../protocol/limits.ts';
+import { MAX_LOCAL_INSTANCES } from '../protocol/limits/local.ts';
+import { MAX_LEASE_MS, MAX_TURNS, MAX_USAGE, MAX_VERIFY_JOBS, MIN_LEASE_MS } from '../protocol/limits/tasks.ts';
 import { present } from '../protocol/present.ts';
 import type { PlanOptions } from '../runs/host/plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/hosting/bootstrap.ts';
@@ -27,8 +28,8 @@ const notify = text.refine(isNotifyTarget, 'expected "desktop", or an http:// or
 const signal = z.instanceof(AbortSignal);
 const budget = z
   .strictObject({
-    maxTokens: z.int().min(1).max(limits.MAX_USAGE),
-    maxCostUsd: z.number().min(usdOf(1)).max(usdOf(limits.MAX_USAGE)),
+    maxTokens: z.int().min(1).max(MAX_USAGE),
+    maxCostUsd: z.number().min(usdOf(1)).max(usdOf(MAX_USAGE)),
   })
   .partial();
 
@@ -41,17 +42,17 @@ const SCHEMAS = {
   runPlan: open.extend({
     name: text,
     executor: z.custom((value) => isFunction(value) || isExecutor(value), `expected a function, ${EXECUTORS}`),
-    agents: z.int().min(1).max(limits.MAX_LOCAL_INSTANCES),
-    workers: z.array(executorName).min(1).max(limits.MAX_LOCAL_INSTANCES),
+    agents: z.int().min(1).max(MAX_LOCAL_INSTANCES),
+    workers: z.array(executorName).min(1).max(MAX_LOCAL_INSTANCES),
     agentFiles: z.array(text).min(1),
     model: modelName,
-    maxTurns: z.int().min(1).max(limits.MAX_TURNS),
+    maxTurns: z.int().min(1).max(MAX_TURNS),
     budget,
     ...shapeOf('api'),
     prePush: z.boolean(),
     withBase: z.boolean(),
-    verifyJobs: z.int().min(1).max(limits.MAX_VERIFY_JOBS),
-    leaseMs: z.int().min(limits.MIN_LEASE_MS).max(limits.MAX_LEASE_MS),
+    verifyJobs: z.int().min(1).max(MAX_VERIFY_JOBS),
+    leaseMs: z.int().min(MIN_LEASE_MS).max(MAX_LEASE_MS),
     notify,
   }),
   resume: z.strictObject({ budget, executor: executorName, hardBudget: z.boolean(), signal }),

@@ -3,7 +3,7 @@ import type { AttemptOutcome } from '../attempt/outcome.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { MAX_LINE_CHARS } from '../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../protocol/limits/tasks.ts';
 import { present } from '../protocol/present.ts';
 import { shortened } from '../protocol/text.ts';
 import { type AssignedWorktree, workOnClaim } from '../runs/act/claim.ts';

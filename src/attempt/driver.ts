@@ -3,7 +3,7 @@ import type { ExecutionResult } from '../executors/port.ts';
 import { watchCheckout } from '../git/changes.ts';
 import { commitOf, gitIn } from '../git/place.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { MAX_LINE_CHARS } from '../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../protocol/limits/tasks.ts';
 import { present } from '../protocol/present.ts';
 import { shortened } from '../protocol/text.ts';
 import { bareId } from '../tasks/task/task-id.ts';

@@ -3,7 +3,7 @@ import { bootTimeOf } from '../node/clock.ts';
 import { tolerate } from '../node/retry.ts';
 import type { SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { MAX_BATCH } from '../protocol/limits.ts';
+import { MAX_BATCH } from '../protocol/limits/tasks.ts';
 import type { RenewCommand, ResultValues } from '../tasks/commands/command.ts';
 
 /** A task or a reservation that its holder keeps for as long as the lease is renewed. */

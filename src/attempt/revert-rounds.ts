@@ -2,7 +2,7 @@
 
 import type { ExecutionResult } from '../executors/port.ts';
 import { commitOf, gitIn } from '../git/place.ts';
-import { MAX_LINE_CHARS } from '../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../protocol/limits/tasks.ts';
 import { asBlock } from '../protocol/quote.ts';
 import { clip } from '../protocol/text.ts';
 import { beginAgain, type Conflict, openConflicts } from '../worktree/conflicts/catch-up.ts';

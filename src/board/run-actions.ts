@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { EXECUTOR_NAMES } from '../agents/executor-name.ts';
 import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import { MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
+import { MAX_LOCAL_INSTANCES } from '../protocol/limits/local.ts';
 import { present } from '../protocol/present.ts';
 import { cancelRun as cancel } from '../runs/act/cancel.ts';
 import { stopRun as stop } from '../runs/act/stop.ts';

@@ -1,7 +1,7 @@
 /** The flags of `BootstrapOptions`, which `run` and `up` share. */
 import { InvalidArgumentError, Option } from 'commander';
 import type { ExecutorName } from '../agents/executor-name.ts';
-import { DEFAULT_INSTANCES, MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
+import { DEFAULT_INSTANCES, MAX_LOCAL_INSTANCES } from '../protocol/limits/local.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/hosting/bootstrap.ts';
 import { compactOption } from './compact-etcd.ts';
 import {

@@ -4,7 +4,7 @@ import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../agents/exe
 import { parseEngine } from '../etcd/engine.ts';
 import { parseDuration } from '../protocol/duration.ts';
 import { messageOf, SwarmError } from '../protocol/errors.ts';
-import { MAX_TURNS, MAX_USAGE } from '../protocol/limits.ts';
+import { MAX_TURNS, MAX_USAGE } from '../protocol/limits/tasks.ts';
 import { present } from '../protocol/present.ts';
 import { microsOf, type UsageLimits } from '../tasks/task/usage.ts';
 

@@ -1,6 +1,6 @@
 /** The flags of `WorktreeOptions`. */
 import { type Command, Option } from 'commander';
-import { MAX_VERIFY_JOBS } from '../protocol/limits.ts';
+import { MAX_VERIFY_JOBS } from '../protocol/limits/tasks.ts';
 import { EXECUTION } from '../task-file/execution-keys.ts';
 import { MERGE_KEYS, namesOf, SHARED_KEYS } from '../task-file/fields.ts';
 import { FILE_ONLY } from '../task-file/keys.ts';

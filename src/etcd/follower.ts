@@ -9,7 +9,7 @@ import {
   SNAPSHOT_EVERY_ENTRIES,
   SNAPSHOT_TAIL_BYTES,
   SNAPSHOT_TAIL_ENTRIES,
-} from '../protocol/limits.ts';
+} from '../protocol/limits/log.ts';
 import { type Entry, entrySize, members } from '../protocol/state.ts';
 import { decodeConfiguration } from '../raft/membership.ts';
 import type { Election } from './election.ts';

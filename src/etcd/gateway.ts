@@ -3,7 +3,7 @@ import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ErrorCode, externalError, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { BUSY_RETRY_AFTER_MS } from '../protocol/limits.ts';
+import { BUSY_RETRY_AFTER_MS } from '../protocol/limits/log.ts';
 import type { EtcdAccess } from './engine.ts';
 
 /** Longer than etcd itself waits for a majority: 5 s and two election timeouts (`ReqTimeout` in its source). */

@@ -2,7 +2,7 @@ import { Packr } from 'msgpackr/pack';
 import * as z from 'zod/mini';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import type { LogIndex, Millis, Term } from '../protocol/ids.ts';
-import { MAX_COMMAND_BYTES } from '../protocol/limits.ts';
+import { MAX_COMMAND_BYTES } from '../protocol/limits/log.ts';
 import type { EntryKind, SnapshotMeta } from '../protocol/state.ts';
 import { checkFormat } from '../protocol/stored-format.ts';
 import { decodeConfiguration, encodeConfiguration } from '../raft/membership.ts';

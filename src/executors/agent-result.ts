@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { isMarkerLine, isStop, joinedConcerns, readFinalMessage } from '../agents/final-message.ts';
 import { LongMessage } from '../agents/long-message.ts';
-import { MAX_NOTE_CHARS } from '../protocol/limits.ts';
+import { MAX_NOTE_CHARS } from '../protocol/limits/tasks.ts';
 import { present } from '../protocol/present.ts';
 import { parseJson } from '../protocol/stored-format.ts';
 import { shortened } from '../protocol/text.ts';

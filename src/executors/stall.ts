@@ -4,7 +4,7 @@ import type { Clock } from '../node/clock.ts';
 import { every, systemClock } from '../node/clock.ts';
 import { durationText } from '../protocol/duration.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { DEFAULT_STALL_MS } from '../protocol/limits.ts';
+import { DEFAULT_STALL_MS } from '../protocol/limits/tasks.ts';
 import { FAILED } from './failures.ts';
 import { afterSpending, joinedResult } from './further-call.ts';
 import { type Activity, type Execution, type ExecutionResult, type Executor, SUSPENDED } from './port.ts';

@@ -6,7 +6,7 @@ import { OutageWait } from '../node/outage-wait.ts';
 import { isRetriable } from '../node/retry.ts';
 import { hasCode, hasKind, ifCode, ifSwarmError, messageOf, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../protocol/limits.ts';
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../protocol/limits/tasks.ts';
 import { type Outage, outageDelayMs, outageOfError } from '../protocol/outage.ts';
 import { present } from '../protocol/present.ts';
 import { conflictReason, isOutageReason } from '../protocol/reasons.ts';

@@ -4,7 +4,7 @@ import { confinementOf } from '../executors/trust/task-confinement.ts';
 import { type RunPlace, treeOf, type Worktree } from '../git/place.ts';
 import { type Environment, lackingVariable } from '../hooks/environment.ts';
 import { ifSwarmError, isTransient } from '../protocol/errors.ts';
-import { MAX_LINE_CHARS } from '../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../protocol/limits/tasks.ts';
 import { present } from '../protocol/present.ts';
 import { clip } from '../protocol/text.ts';
 import { timelineIn } from '../shell/timeline.ts';

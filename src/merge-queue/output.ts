@@ -1,6 +1,6 @@
 /** The parts of a command's output that rejections and feedback quote. */
 import { messageOf } from '../protocol/errors.ts';
-import { MAX_LINE_CHARS } from '../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../protocol/limits/tasks.ts';
 import { clip, oneLine } from '../protocol/text.ts';
 import { plainLines } from '../shell/plain-text.ts';
 

@@ -5,7 +5,7 @@ import { gitIn, type Worktree } from '../git/place.ts';
 import { OutageWait } from '../node/outage-wait.ts';
 import { ifCode } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { MAX_LINE_CHARS } from '../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../protocol/limits/tasks.ts';
 import { heldPortReason } from '../protocol/reasons.ts';
 import { clip } from '../protocol/text.ts';
 import { makeClean } from '../worktree/open/clean-checkout.ts';

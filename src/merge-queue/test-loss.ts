@@ -1,6 +1,6 @@
 /** Compares the test results of a candidate with those of its parent. Pure. */
 import type { TestResults } from '../checks/test-results/results.ts';
-import { MAX_LINE_CHARS } from '../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../protocol/limits/tasks.ts';
 import { clip, listText } from '../protocol/text.ts';
 import { plain } from '../shell/plain-text.ts';
 import type { RequestedWork } from '../tasks/commands/queue-command.ts';

@@ -1,6 +1,6 @@
 /** Names the variables of the user that a check did not get, and may have needed. */
 import { type Environment, lackingVariable } from '../hooks/environment.ts';
-import { MAX_LINE_CHARS } from '../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../protocol/limits/tasks.ts';
 import { clip } from '../protocol/text.ts';
 import { plainLines } from '../shell/plain-text.ts';
 import type { Failure } from '../tasks/queue/merge-policy.ts';

@@ -1,6 +1,6 @@
 import { InvariantError, invariant, type Outcome, SwarmError } from '../protocol/errors.ts';
 import type { ClusterId, LogIndex, Millis, NodeId } from '../protocol/ids.ts';
-import { MAX_WAITING_READS, SNAPSHOT_EVERY_BYTES, SNAPSHOT_EVERY_ENTRIES } from '../protocol/limits.ts';
+import { MAX_WAITING_READS, SNAPSHOT_EVERY_BYTES, SNAPSHOT_EVERY_ENTRIES } from '../protocol/limits/log.ts';
 import type { Message } from '../protocol/message.ts';
 import type { Configuration, Entry, SnapshotMeta } from '../protocol/state.ts';
 import type { RaftConfig } from '../raft/config.ts';

@@ -6,7 +6,7 @@ import {
   MAX_COMMAND_BYTES,
   MAX_PENDING_PROPOSAL_BYTES,
   MAX_PENDING_PROPOSALS,
-} from '../protocol/limits.ts';
+} from '../protocol/limits/log.ts';
 import type { Message, ProposalForward, ProposalReceipt, ProposalRefusal } from '../protocol/message.ts';
 import type { Entry } from '../protocol/state.ts';
 import { type Core, envelope } from '../raft/core.ts';

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { SwarmError } from '../protocol/errors.ts';
 import type { Millis, NodeId } from '../protocol/ids.ts';
-import { MAX_SNAPSHOT_CHUNK_BYTES } from '../protocol/limits.ts';
+import { MAX_SNAPSHOT_CHUNK_BYTES } from '../protocol/limits/log.ts';
 import type { Message, SnapshotAnswer, SnapshotChunk } from '../protocol/message.ts';
 import { NO_DATA, type SnapshotMeta } from '../protocol/state.ts';
 import { type Core, envelope } from '../raft/core.ts';

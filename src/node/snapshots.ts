@@ -1,6 +1,6 @@
 import { invariant, type Outcome, SwarmError } from '../protocol/errors.ts';
 import type { LogIndex, Millis } from '../protocol/ids.ts';
-import { SNAPSHOT_BUSY_FACTOR, SNAPSHOT_INTERVAL_MS } from '../protocol/limits.ts';
+import { SNAPSHOT_BUSY_FACTOR, SNAPSHOT_INTERVAL_MS } from '../protocol/limits/log.ts';
 import type { Message } from '../protocol/message.ts';
 import { type Entry, entrySize, type SnapshotMeta } from '../protocol/state.ts';
 import type { Core } from '../raft/core.ts';

@@ -1,5 +1,5 @@
 import { INDEX_ZERO, type LogIndex } from '../protocol/ids.ts';
-import { MAX_APPLIED_AT_ONCE } from '../protocol/limits.ts';
+import { MAX_APPLIED_AT_ONCE } from '../protocol/limits/log.ts';
 import type { Entry } from '../protocol/state.ts';
 import type { Restoration, StateMachine } from './port.ts';
 

@@ -1,5 +1,5 @@
 /** The log stores the reason of a failure only as text. Those that must be read again are written and read here alone. */
-import { MAX_LINE_CHARS } from './limits.ts';
+import { MAX_LINE_CHARS } from './limits/tasks.ts';
 import { clip, oneLine } from './text.ts';
 
 export function exitReason(exitCode: number): string {

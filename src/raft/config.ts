@@ -8,7 +8,7 @@ import {
   MAX_UNCOMMITTED_BYTES,
   SNAPSHOT_TAIL_BYTES,
   SNAPSHOT_TAIL_ENTRIES,
-} from '../protocol/limits.ts';
+} from '../protocol/limits/log.ts';
 
 const millis = z.number().int().positive();
 const count = z.number().int().positive();

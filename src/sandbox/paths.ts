@@ -1,6 +1,6 @@
 import { type Dirent, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
-import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, join } from 'node:path';
 import type { Environment } from '../hooks/environment.ts';
 import { ifCode, orElse } from '../protocol/errors.ts';
 import { findProgram } from '../shell/parent-shell.ts';

@@ -1,4 +1,4 @@
-import { MAX_OUTPUT_CHARS, MAX_PROGRESS_CHARS } from '../protocol/limits.ts';
+import { MAX_OUTPUT_CHARS, MAX_PROGRESS_CHARS } from '../protocol/limits/tasks.ts';
 
 /** Space reserved for the truncation notice. */
 const NOTICE_CHARS = 64;

@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { isCode, messageOf, SwarmError } from '../protocol/errors.ts';
-import { BUSY_RETRY_AFTER_MS, DISK_RESERVE_BYTES } from '../protocol/limits.ts';
+import { BUSY_RETRY_AFTER_MS, DISK_RESERVE_BYTES } from '../protocol/limits/log.ts';
 import { present } from '../protocol/present.ts';
 import type { OpenWalFile, WalFile } from './wal-file.ts';
 

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import * as z from 'zod';
 import { invariant, SwarmError } from '../protocol/errors.ts';
 import { type ClusterId, isId, type LogIndex, type NodeId, type Term } from '../protocol/ids.ts';
-import { MAX_FRAME_BYTES, MAX_SNAPSHOT_PIECE_BYTES } from '../protocol/limits.ts';
+import { MAX_FRAME_BYTES, MAX_SNAPSHOT_PIECE_BYTES } from '../protocol/limits/log.ts';
 import type { SnapshotMeta } from '../protocol/state.ts';
 import { checkFormat, parseJson } from '../protocol/stored-format.ts';
 import type { WalFile } from './wal-file.ts';

@@ -2,7 +2,7 @@ import { type FileHandle, readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import type { ClusterId, LogIndex, Term } from '../protocol/ids.ts';
-import { MAX_SNAPSHOT_PIECE_BYTES } from '../protocol/limits.ts';
+import { MAX_SNAPSHOT_PIECE_BYTES } from '../protocol/limits/log.ts';
 import type { LogPosition, SnapshotMeta } from '../protocol/state.ts';
 import { rm, withFile } from '../shell/files.ts';
 import type { SnapshotSource } from './port.ts';

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { invariant } from '../protocol/errors.ts';
 import { type ClusterId, INDEX_ZERO, type LogIndex, type NodeId, TERM_ZERO, type Term } from '../protocol/ids.ts';
-import { MAX_FRAME_BYTES } from '../protocol/limits.ts';
+import { MAX_FRAME_BYTES } from '../protocol/limits/log.ts';
 import type { Entry, EntryKind, HardState, LogPosition } from '../protocol/state.ts';
 import { checkFormat } from '../protocol/stored-format.ts';
 

@@ -1,6 +1,6 @@
 import { InvariantError, invariant, SwarmError } from '../protocol/errors.ts';
 import type { LogIndex } from '../protocol/ids.ts';
-import { MAX_SEGMENT_BYTES, MAX_SYNC_MS } from '../protocol/limits.ts';
+import { MAX_SEGMENT_BYTES, MAX_SYNC_MS } from '../protocol/limits/log.ts';
 import { isBefore, type LogPosition, type LogWrite } from '../protocol/state.ts';
 import { unlink } from '../shell/files.ts';
 import { DiskSpace, diskFailed, diskNearlyFull, retryWhenFull, type SpaceOptions } from './disk-space.ts';

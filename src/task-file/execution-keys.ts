@@ -1,4 +1,4 @@
-import * as limits from '../protocol/limits.ts';
+import { DEFAULT_TASK_TIMEOUT_MS, MAX_TURNS } from '../protocol/limits/tasks.ts';
 import type { Keys } from './key.ts';
 import * as types from './value-types.ts';
 
@@ -6,7 +6,7 @@ import * as types from './value-types.ts';
 export const EXECUTION = {
   timeout: {
     type: types.DURATION,
-    default: `\`${limits.DEFAULT_TASK_TIMEOUT_MS / 3_600_000}h\``,
+    default: `\`${DEFAULT_TASK_TIMEOUT_MS / 3_600_000}h\``,
     description:
       'The time limit for the script, or for each call of the agent. It does not cover `setup` and `verify`.',
     field: 'timeoutMs',
@@ -47,7 +47,7 @@ export const EXECUTION = {
     surfaces: ['mcpTask'],
   },
   maxTurns: {
-    type: types.integer(1, limits.MAX_TURNS),
+    type: types.integer(1, MAX_TURNS),
     default: 'that of the executor',
     description: 'The most exchanges with the model in one attempt. `--max-turns` replaces that of the top level.',
     flag: ['--max-turns <n>', 'maximum number of model turns per attempt'],

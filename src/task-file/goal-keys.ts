@@ -1,6 +1,6 @@
 /** Declares the top-level keys that say when the goal of a run is reached, and who checks that. */
 import type { YamlValue } from '../agents/yaml.ts';
-import { MAX_CRITERIA, MAX_STATEMENT_CHARS } from '../protocol/limits.ts';
+import { MAX_CRITERIA, MAX_STATEMENT_CHARS } from '../protocol/limits/tasks.ts';
 import type { AgentChoice, Criterion, TaskRole } from '../tasks/goal/goal.ts';
 import type { Keys } from './key.ts';
 import { REVIEWER } from './keys.ts';

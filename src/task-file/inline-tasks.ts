@@ -2,7 +2,8 @@
 import type { Place } from '../agents/diagnostic.ts';
 import type { YamlValue } from '../agents/yaml.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import { MAX_TASK_FILE_DEPTH, MAX_TASKS_PER_SUBMISSION } from '../protocol/limits.ts';
+import { MAX_TASK_FILE_DEPTH } from '../protocol/limits/task-files.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '../protocol/limits/tasks.ts';
 import { present } from '../protocol/present.ts';
 import { newId } from '../shell/random-id.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';

@@ -2,7 +2,19 @@
  * Declares the keys of the task file, with `execution-keys.ts` and `goal-keys.ts`. The reader, the JSON Schema, the
  * reference, the flags, the schemas of the other surfaces and the stored defaults of a run are derived from these rows.
  */
-import * as limits from '../protocol/limits.ts';
+
+import { DEFAULT_INSTANCES, MAX_LOCAL_INSTANCES } from '../protocol/limits/local.ts';
+import {
+  DEFAULT_ATTEMPTS,
+  DEFAULT_MAX_FILE_BYTES,
+  DEFAULT_STALL_MS,
+  MAX_ATTEMPTS,
+  MAX_CAPABILITIES,
+  MAX_DEPENDENCIES,
+  MAX_GOAL_CHARS,
+  MAX_MERGE_BATCH,
+  MAX_USAGE,
+} from '../protocol/limits/tasks.ts';
 import { DEFAULT_OUTAGE_LIMIT_MS } from '../protocol/outage.ts';
 import { PRIORITIES } from '../tasks/commands/command.ts';
 import { REVIEW_CONDITIONS, type ReviewSpec } from '../tasks/task/evidence.ts';
@@ -86,7 +98,7 @@ export const FILE_ONLY = {
     surfaces: ['api', 'mcpRun'],
   },
   batch: {
-    type: types.integer(1, limits.MAX_MERGE_BATCH),
+    type: types.integer(1, MAX_MERGE_BATCH),
     default: 'adaptive, starting at 32',
     description: 'The most tasks that the merge queue verifies together. With 1, each task is verified by itself.',
     page: 'internals/merge-queue.md',
@@ -130,7 +142,7 @@ export const FILE_ONLY = {
     hint: 'repair the pr until merged',
   },
   followBots: {
-    type: types.list('logins', limits.MAX_CAPABILITIES),
+    type: types.list('logins', MAX_CAPABILITIES),
     description: 'The GitHub apps whose comments on a followed pull request reach an agent, such as `coderabbitai`.',
     page: 'guides/pull-requests.md#whose-feedback-counts',
     flag: ['--follow-bot <login>', 'GitHub app whose comments on a followed pull request reach an agent; repeatable'],
@@ -151,8 +163,8 @@ export const FILE_ONLY = {
   },
   // The flags of the next four keys are declared with those that swarms have too.
   agents: {
-    type: types.integer(1, limits.MAX_LOCAL_INSTANCES),
-    default: String(limits.DEFAULT_INSTANCES),
+    type: types.integer(1, MAX_LOCAL_INSTANCES),
+    default: String(DEFAULT_INSTANCES),
     description: 'The number of agents that work concurrently.',
     aliases: ['workers', 'concurrency', 'jobs'],
   },
@@ -162,7 +174,7 @@ export const FILE_ONLY = {
     aliases: ['budget', 'maxCostUsd'],
   },
   budgetTokens: {
-    type: types.integer(1, limits.MAX_USAGE),
+    type: types.integer(1, MAX_USAGE),
     description: 'A budget in tokens for the whole run, including cached tokens.',
     aliases: ['maxTokens'],
   },
@@ -183,20 +195,20 @@ export const FILE_ONLY = {
 /** Keys of a task that the top level can set for all tasks. */
 export const SHARED = {
   goal: {
-    type: types.text(limits.MAX_GOAL_CHARS),
+    type: types.text(MAX_GOAL_CHARS),
     description: 'What the tasks achieve together. Every agent receives it with its prompt.',
     isFreeText: true,
     surfaces: ['api', 'mcpRun'],
     hint: 'given to every agent',
   },
   retries: {
-    type: types.integer(0, limits.MAX_ATTEMPTS - 1),
-    default: String(limits.DEFAULT_ATTEMPTS - 1),
+    type: types.integer(0, MAX_ATTEMPTS - 1),
+    default: String(DEFAULT_ATTEMPTS - 1),
     description: 'Additional attempts after a failure. Use 0 for work that must not be repeated, such as a deployment.',
     aliases: ['attempts'],
     flag: [
       '--retries <n>',
-      `number of retries after a failure, unless the task sets its own; use 0 for tasks that must not run twice (default: ${limits.DEFAULT_ATTEMPTS - 1})`,
+      `number of retries after a failure, unless the task sets its own; use 0 for tasks that must not run twice (default: ${DEFAULT_ATTEMPTS - 1})`,
     ],
     surfaces: ['api', 'board', 'mcpTask'],
     forms: { board: { kind: 'integer', min: 0 }, mcpTask: { kind: 'integer', min: 0 } },
@@ -300,7 +312,7 @@ export const SHARED = {
   },
   maxFileSize: {
     type: types.FILE_SIZE,
-    default: `\`${limits.DEFAULT_MAX_FILE_BYTES / 2 ** 20}MiB\``,
+    default: `\`${DEFAULT_MAX_FILE_BYTES / 2 ** 20}MiB\``,
     description: 'A larger file that the task adds needs approval.',
     page: 'reference/checks.md#held-back-content',
     field: 'maxFileBytes',
@@ -328,7 +340,7 @@ export const SHARED = {
   },
   stall: {
     type: types.DURATION_OR_OFF,
-    default: `\`${limits.DEFAULT_STALL_MS / 60_000}m\`; \`off\` for \`exec:\` and scripts`,
+    default: `\`${DEFAULT_STALL_MS / 60_000}m\`; \`off\` for \`exec:\` and scripts`,
     description:
       'An agent or reviewer without progress for this long is interrupted, and continues. A script without output fails.',
     page: 'reference/stalls.md',
@@ -396,7 +408,7 @@ export const TASK_ONLY = {
     plannerHint: 'Criteria that a reviewer can check, one sentence each.',
   },
   dependsOn: {
-    type: types.list('task ids', limits.MAX_DEPENDENCIES),
+    type: types.list('task ids', MAX_DEPENDENCIES),
     description: 'Tasks that must be completed first. In a worktree, the task starts from their merged work.',
     aliases: ['needs', 'after'],
     flag: ['--depends-on <id>', 'run only after this task has completed; repeatable'],
@@ -423,7 +435,7 @@ export const TASK_ONLY = {
     forms: { flag: { kind: 'text' }, mcpTask: { kind: 'choice', choices: ['critical', 'high', 'normal', 'low'] } },
   },
   requires: {
-    type: types.list('capabilities', limits.MAX_CAPABILITIES),
+    type: types.list('capabilities', MAX_CAPABILITIES),
     description: 'Only a worker with all of these capabilities gets the task.',
     page: 'reference/agent-files.md',
     aliases: ['capabilities'],
@@ -432,7 +444,7 @@ export const TASK_ONLY = {
     hint: 'worker capabilities',
   },
   maxTokens: {
-    type: types.integer(1, limits.MAX_USAGE),
+    type: types.integer(1, MAX_USAGE),
     description: 'A budget in tokens for all attempts, including cached tokens. The task is parked when it is reached.',
     flag: ['--max-tokens <n>', 'park the task when its attempts have used this many tokens'],
     surfaces: ['mcpTask'],

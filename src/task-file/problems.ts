@@ -1,6 +1,6 @@
 import type { Place } from '../agents/diagnostic.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import { MAX_TASK_FILE_PROBLEMS } from '../protocol/limits.ts';
+import { MAX_TASK_FILE_PROBLEMS } from '../protocol/limits/task-files.ts';
 
 /** An error in a file. `at` is an offset into its text. */
 export interface Problem {

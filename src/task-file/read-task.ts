@@ -1,6 +1,6 @@
 /** Reads the maps of a task file by the declarations of their keys. */
 import type { YamlEntries, YamlValue } from '../agents/yaml.ts';
-import { MAX_ENV_VARIABLES, MAX_WORK_CHARS } from '../protocol/limits.ts';
+import { MAX_ENV_VARIABLES, MAX_WORK_CHARS } from '../protocol/limits/tasks.ts';
 import { present } from '../protocol/present.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { overlay, type WorktreeSteps, worktreeStepsOf } from './checks.ts';

@@ -5,7 +5,7 @@ import { readYaml } from '../agents/yaml.ts';
 import { explain } from '../agents/yaml-causes.ts';
 import { lackingVariable } from '../hooks/environment.ts';
 import { messageOf, SwarmError } from '../protocol/errors.ts';
-import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH } from '../protocol/limits.ts';
+import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH } from '../protocol/limits/task-files.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { worktreeSpec } from '../tasks/task/directory.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';

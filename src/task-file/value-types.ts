@@ -8,7 +8,17 @@ import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { mayBeSet } from '../hooks/environment.ts';
 import { parseDuration } from '../protocol/duration.ts';
 import { ID_PATTERN, isId } from '../protocol/ids.ts';
-import * as limits from '../protocol/limits.ts';
+import {
+  MAX_ENV_CHARS,
+  MAX_ENV_VARIABLES,
+  MAX_LINE_CHARS,
+  MAX_PATTERN_CHARS,
+  MAX_TASK_FILES,
+  MAX_TASKS_PER_SUBMISSION,
+  MAX_TIMEOUT_MS,
+  MAX_USAGE,
+  MAX_WORK_CHARS,
+} from '../protocol/limits/tasks.ts';
 import { present } from '../protocol/present.ts';
 import { normalisePattern } from '../tasks/machine/glob.ts';
 import { parseDirectory } from '../tasks/task/directory.ts';
@@ -80,8 +90,8 @@ export function text(max: number): ValueType<string> {
 }
 
 export const NAME = text(MAX_NAME_CHARS);
-export const LINE = text(limits.MAX_LINE_CHARS);
-export const WORK = text(limits.MAX_WORK_CHARS);
+export const LINE = text(MAX_LINE_CHARS);
+export const WORK = text(MAX_WORK_CHARS);
 
 export function integer(min: number, max: number): ValueType<number> {
   return {
@@ -124,19 +134,19 @@ export function list(what: string, max: number, items: JsonSchema = NAME.schema)
 
 /** The items are read later, with the defaults of the file. */
 export const TASKS: ValueType<readonly YamlValue[]> = {
-  name: `list of 1 to ${grouped(limits.MAX_TASKS_PER_SUBMISSION)} tasks`,
+  name: `list of 1 to ${grouped(MAX_TASKS_PER_SUBMISSION)} tasks`,
   schema: {
     type: 'array',
     minItems: 1,
-    maxItems: limits.MAX_TASKS_PER_SUBMISSION,
+    maxItems: MAX_TASKS_PER_SUBMISSION,
     items: { $ref: '#/definitions/task' },
   },
   form: { kind: 'list' },
   read({ keyAt: at, value }, problems) {
     const items = listOf(value, '`tasks`', problems);
     if (items?.length === 0) problems.push({ at, message: '`tasks` is empty; list at least one task' });
-    if (items === undefined || items.length <= limits.MAX_TASKS_PER_SUBMISSION) return items;
-    const message = `too many tasks in one file (${items.length}); the maximum is ${limits.MAX_TASKS_PER_SUBMISSION}`;
+    if (items === undefined || items.length <= MAX_TASKS_PER_SUBMISSION) return items;
+    const message = `too many tasks in one file (${items.length}); the maximum is ${MAX_TASKS_PER_SUBMISSION}`;
     return reject({ at }, message, problems);
   },
 };
@@ -149,7 +159,7 @@ function executor(names: readonly string[]): ValueType<string> {
 export const EXECUTOR: ValueType<ExecutorName, string> = {
   ...executor(EXECUTOR_NAMES),
   read(entry, problems) {
-    const name = readText(entry, limits.MAX_WORK_CHARS, problems);
+    const name = readText(entry, MAX_WORK_CHARS, problems);
     if (name === undefined || isExecutorName(name)) return name;
     const hint = suggestion(name, [...EXECUTOR_NAMES, 'exec: COMMAND']);
     return reject(entry.value, `unknown executor ${quoted(name)}; ${hint}`, problems);
@@ -186,18 +196,18 @@ export const ID: ValueType<string> = {
 
 /** Read as milliseconds. */
 export const DURATION: ValueType<number, number | string> = {
-  name: `seconds, or a number with \`ms\`, \`s\`, \`m\` or \`h\`; up to ${limits.MAX_TIMEOUT_MS / 86_400_000} days`,
+  name: `seconds, or a number with \`ms\`, \`s\`, \`m\` or \`h\`; up to ${MAX_TIMEOUT_MS / 86_400_000} days`,
   schema: {
     type: ['string', 'number'],
     pattern: `${QUOTED_NUMBER}|^\\s*\\d{1,9}(\\.\\d{1,3})? ?(ms|s|m|h)\\s*$`,
     patternErrorMessage: 'Expected seconds, or a number with ms, s, m or h.',
     exclusiveMinimum: 0,
-    maximum: limits.MAX_TIMEOUT_MS / 1_000,
+    maximum: MAX_TIMEOUT_MS / 1_000,
   },
   form: { kind: 'duration' },
   read({ key, value }, problems) {
     const millis = value.kind === 'scalar' ? parseDuration(numberOf(value) ?? value.value) : undefined;
-    if (millis !== undefined && millis >= 1 && millis <= limits.MAX_TIMEOUT_MS) return millis;
+    if (millis !== undefined && millis >= 1 && millis <= MAX_TIMEOUT_MS) return millis;
     return reject(value, `\`${key}\` must be ${DURATION_RULE}, got ${kindName(value)}`, problems);
   },
   write: (millis) => `${millis / 1_000}s`,
@@ -262,13 +272,13 @@ export const FILE_SIZE: ValueType<number, number | string> = {
 
 /** Read as millionths of a dollar. */
 export const DOLLARS: ValueType<number> = {
-  name: `number above 0, up to ${grouped(usdOf(limits.MAX_USAGE))}`,
-  schema: { type: ['number', 'string'], pattern: QUOTED_NUMBER, exclusiveMinimum: 0, maximum: usdOf(limits.MAX_USAGE) },
+  name: `number above 0, up to ${grouped(usdOf(MAX_USAGE))}`,
+  schema: { type: ['number', 'string'], pattern: QUOTED_NUMBER, exclusiveMinimum: 0, maximum: usdOf(MAX_USAGE) },
   form: { kind: 'dollars' },
   read({ key, value }, problems) {
     const usd = numberOf(value) ?? 0;
     const micros = usd > 0 && Number.isFinite(usd) ? microsOf(usd) : 0;
-    if (micros >= 1 && micros <= limits.MAX_USAGE) return micros;
+    if (micros >= 1 && micros <= MAX_USAGE) return micros;
     return reject(value, `\`${key}\` must be a dollar amount such as \`0.5\`, got ${kindName(value)}`, problems);
   },
   write: usdOf,
@@ -280,10 +290,10 @@ const PATH = { type: SCALAR, pattern: '^(?!([\\s\\S]*/)?\\.\\.(/|$))\\s*\\S' };
 /** The top of the repository is read as `TOP_DIRECTORY`. */
 export const DIRECTORY: ValueType<string> = {
   name: 'path without `..`',
-  schema: { ...PATH, maxLength: limits.MAX_WORK_CHARS },
+  schema: { ...PATH, maxLength: MAX_WORK_CHARS },
   form: { kind: 'text' },
   read(entry, problems) {
-    const path = readText(entry, limits.MAX_WORK_CHARS, problems);
+    const path = readText(entry, MAX_WORK_CHARS, problems);
     if (path === undefined) return undefined;
     const directory = path.trim() === '' ? undefined : parseDirectory(path);
     const remedy = 'write a path from the top of the repository without ".." or ".git", such as `packages/web`';
@@ -293,9 +303,9 @@ export const DIRECTORY: ValueType<string> = {
 
 /** Read in canonical form. An empty list counts as absent. */
 export const PATTERNS: ValueType<readonly string[]> = {
-  ...list('paths or globs', limits.MAX_TASK_FILES, { ...PATH, maxLength: limits.MAX_PATTERN_CHARS }),
+  ...list('paths or globs', MAX_TASK_FILES, { ...PATH, maxLength: MAX_PATTERN_CHARS }),
   read(entry, problems) {
-    const paths = readNames(entry, { max: limits.MAX_TASK_FILES, maxChars: limits.MAX_PATTERN_CHARS }, problems);
+    const paths = readNames(entry, { max: MAX_TASK_FILES, maxChars: MAX_PATTERN_CHARS }, problems);
     const remedy = 'write a path or glob from the top of the repository, without ".."';
     const patterns = new Set<string>();
     for (const path of whileFew(problems, paths)) {
@@ -327,7 +337,7 @@ export const PATTERNS_OR_OFF: ValueType<readonly string[] | false> = {
 
 export const REPORT_PATH: ValueType<string | false> = {
   name: 'path or glob without `..`, or `false`',
-  schema: { anyOf: [{ ...PATH, type: ['string', 'number'], maxLength: limits.MAX_LINE_CHARS }, { const: false }] },
+  schema: { anyOf: [{ ...PATH, type: ['string', 'number'], maxLength: MAX_LINE_CHARS }, { const: false }] },
   form: { kind: 'report' },
   read({ key, value }, problems) {
     if (scalarOf(value) === false) return false;
@@ -341,8 +351,8 @@ export const REPORT_PATH: ValueType<string | false> = {
 /** Why `path` cannot name the reports of `verify`; undefined if it can. */
 export function testReportError(path: string): string | undefined {
   const example = 'such as `reports/*.xml`';
-  if (path.trim() === '' || /\p{Cc}/u.test(path) || path.length > limits.MAX_LINE_CHARS) {
-    return `expected one path or glob of at most ${limits.MAX_LINE_CHARS} characters, ${example}`;
+  if (path.trim() === '' || /\p{Cc}/u.test(path) || path.length > MAX_LINE_CHARS) {
+    return `expected one path or glob of at most ${MAX_LINE_CHARS} characters, ${example}`;
   }
   const isOutside = /^(?:\/|~\/)/.test(path) || path.split('/').some((name) => name === '..' || name === '.git');
   return isOutside ? `expected a path from the task's directory without ".." or ".git", ${example}` : undefined;
@@ -351,12 +361,12 @@ export function testReportError(path: string): string | undefined {
 const VARIABLE_NAME = /^[A-Za-z_][A-Za-z0-9_]{0,127}$/;
 
 export const VARIABLES: ValueType<Readonly<Record<string, string>>> = {
-  name: `map of up to ${limits.MAX_ENV_VARIABLES} variables, each up to ${grouped(limits.MAX_ENV_CHARS)} characters`,
+  name: `map of up to ${MAX_ENV_VARIABLES} variables, each up to ${grouped(MAX_ENV_CHARS)} characters`,
   schema: {
     type: 'object',
-    maxProperties: limits.MAX_ENV_VARIABLES,
+    maxProperties: MAX_ENV_VARIABLES,
     propertyNames: { pattern: VARIABLE_NAME.source },
-    additionalProperties: { type: SCALAR, maxLength: limits.MAX_ENV_CHARS },
+    additionalProperties: { type: SCALAR, maxLength: MAX_ENV_CHARS },
   },
   form: { kind: 'variables' },
   read({ key, keyAt: at, value }, problems) {
@@ -365,8 +375,8 @@ export const VARIABLES: ValueType<Readonly<Record<string, string>>> = {
       return reject({ at }, message, problems);
     }
     const { size } = value.entries;
-    if (size > limits.MAX_ENV_VARIABLES) {
-      problems.push({ at, message: `\`${key}\` has ${size} variables, the maximum is ${limits.MAX_ENV_VARIABLES}` });
+    if (size > MAX_ENV_VARIABLES) {
+      problems.push({ at, message: `\`${key}\` has ${size} variables, the maximum is ${MAX_ENV_VARIABLES}` });
     }
     const variables = whileFew(problems, value.entries.values());
     return Object.fromEntries(Array.from(variables, (variable) => [variable.key, readVariable(variable, problems)]));
@@ -374,10 +384,10 @@ export const VARIABLES: ValueType<Readonly<Record<string, string>>> = {
 };
 
 export const VARIABLE_NAMES: ValueType<readonly string[]> = {
-  ...list('variable names', limits.MAX_ENV_VARIABLES, { type: ['string', 'boolean'], pattern: VARIABLE_NAME.source }),
+  ...list('variable names', MAX_ENV_VARIABLES, { type: ['string', 'boolean'], pattern: VARIABLE_NAME.source }),
   read(entry, problems, siblings) {
     const env = siblings.get('env')?.value;
-    return readNames(entry, { max: limits.MAX_ENV_VARIABLES }, problems).map((name) => {
+    return readNames(entry, { max: MAX_ENV_VARIABLES }, problems).map((name) => {
       checkVariableName(name, problems);
       if (env?.kind === 'map' && env.entries.has(name.text)) {
         const message = `${quoted(name.text)} is in both \`env\` and \`${entry.key}\`; remove it from one of them`;
@@ -395,7 +405,7 @@ function readVariable({ key, keyAt, value }: YamlEntry, problems: Problem[]): st
     problems.push({ at: keyAt, message });
     return '';
   }
-  checkText(value, { key, max: limits.MAX_ENV_CHARS }, problems);
+  checkText(value, { key, max: MAX_ENV_CHARS }, problems);
   return value.text;
 }
 

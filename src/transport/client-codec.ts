@@ -1,6 +1,6 @@
 import type { WebSocket } from 'ws';
 import { invariant, type Outcome, SwarmError } from '../protocol/errors.ts';
-import { MAX_FRAME_BYTES } from '../protocol/limits.ts';
+import { MAX_FRAME_BYTES } from '../protocol/limits/log.ts';
 import { type ByteReader, ByteWriter, readAll } from './bytes.ts';
 import { SEQUENCE_BYTES } from './sequence.ts';
 

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
 import { messageOf, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { HELLO_DEADLINE_MS } from '../protocol/limits.ts';
+import { HELLO_DEADLINE_MS } from '../protocol/limits/connections.ts';
 
 export interface JsonRequest {
   readonly path: string;

@@ -1,6 +1,6 @@
 import type { RawData } from 'ws';
 import { SwarmError } from '../protocol/errors.ts';
-import { MAX_LINK_BUFFERED_BYTES } from '../protocol/limits.ts';
+import { MAX_LINK_BUFFERED_BYTES } from '../protocol/limits/log.ts';
 import { NO_DATA } from '../protocol/state.ts';
 import { asBytes } from './bytes.ts';
 import {

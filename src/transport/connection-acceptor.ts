@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { type ErrorCode, type Outcome, SwarmError } from '../protocol/errors.ts';
 import type { NodeId } from '../protocol/ids.ts';
-import { MAX_CLIENT_LINKS, MAX_HELLO_BYTES } from '../protocol/limits.ts';
+import { MAX_CLIENT_LINKS, MAX_HELLO_BYTES } from '../protocol/limits/connections.ts';
 import type { Misconduct } from '../protocol/message.ts';
 import { remoteAddressOf } from './address.ts';
 import { type ClientConnectionOptions, serveClient } from './client-connection.ts';

@@ -12,7 +12,7 @@ import {
   MAX_REMEMBERED_ADDRESSES,
   MAX_REQUEST_BURST,
   MAX_REQUESTS_PER_SECOND,
-} from '../protocol/limits.ts';
+} from '../protocol/limits/connections.ts';
 import { isLoopback, type RemoteAddress, remoteAddressOf } from './address.ts';
 
 type RemoteEnd = Pick<Socket, 'remoteAddress' | 'remotePort'>;

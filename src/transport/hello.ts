@@ -1,7 +1,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { invariant, type Outcome, SwarmError } from '../protocol/errors.ts';
 import { type ClusterId, isId, type NodeId } from '../protocol/ids.ts';
-import { MAX_HELLO_BYTES } from '../protocol/limits.ts';
+import { MAX_HELLO_BYTES } from '../protocol/limits/connections.ts';
 import type { Message } from '../protocol/message.ts';
 import { present } from '../protocol/present.ts';
 import { parseJson } from '../protocol/stored-format.ts';

@@ -7,7 +7,7 @@ import {
   MAX_STALE_MESSAGES_PER_MINUTE,
   MAX_TERM_JUMP,
   MAX_TERM_RAISES_PER_MINUTE,
-} from '../protocol/limits.ts';
+} from '../protocol/limits/connections.ts';
 import type { Ballot, Message, Misconduct, MisconductKind } from '../protocol/message.ts';
 import { misconductOf } from './bytes.ts';
 import { decodeMessages } from './message-codec.ts';

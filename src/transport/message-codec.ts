@@ -1,6 +1,6 @@
 import { invariant, type Outcome } from '../protocol/errors.ts';
 import { type LogIndex, logIndex, type NodeId, type Term, term } from '../protocol/ids.ts';
-import { MAX_SNAPSHOT_CHUNK_BYTES } from '../protocol/limits.ts';
+import { MAX_SNAPSHOT_CHUNK_BYTES } from '../protocol/limits/log.ts';
 import type { AppendRequest, AppendResponse, Envelope, Message, SnapshotChunk } from '../protocol/message.ts';
 import type { Entry, EntryKind } from '../protocol/state.ts';
 import { type ByteReader, ByteWriter, readAll } from './bytes.ts';

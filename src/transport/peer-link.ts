@@ -1,7 +1,7 @@
 import type { WebSocket } from 'ws';
 import { type ErrorCode, type Outcome, SwarmError } from '../protocol/errors.ts';
 import type { NodeId } from '../protocol/ids.ts';
-import { MAX_FRAME_BYTES } from '../protocol/limits.ts';
+import { MAX_FRAME_BYTES } from '../protocol/limits/log.ts';
 import type { Message } from '../protocol/message.ts';
 import { closeWith } from './closing.ts';
 import { type DialledLink, type DialOptions, dial } from './handshake.ts';

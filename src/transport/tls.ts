@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { type SecureContextOptions, TLSSocket } from 'node:tls';
 import type { ClientOptions } from 'ws';
 import { SwarmError } from '../protocol/errors.ts';
-import { HELLO_DEADLINE_MS } from '../protocol/limits.ts';
+import { HELLO_DEADLINE_MS } from '../protocol/limits/connections.ts';
 import { isLoopback, remoteAddressOf } from './address.ts';
 import type { Hello } from './hello.ts';
 import { certifiedIdentity, type LinkCredentials, type LinkSecurity } from './port.ts';

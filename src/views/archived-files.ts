@@ -1,5 +1,5 @@
 /** The retention and description of the archive of an agent's ignored files. */
-import { ARCHIVE_DAYS, LARGE_ARCHIVE_BYTES, LARGE_ARCHIVE_DAYS } from '../protocol/limits.ts';
+import { ARCHIVE_DAYS, LARGE_ARCHIVE_BYTES, LARGE_ARCHIVE_DAYS } from '../protocol/limits/local.ts';
 import { asPath, counted, megabytes } from '../protocol/text.ts';
 import type { ArchivedFiles } from '../tasks/task/worktree.ts';
 

@@ -1,5 +1,5 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Running } from './session.ts';
 
@@ -26,8 +26,15 @@ export function buildRelease(commit: string, { repository, to }: Record<'reposit
   mkdirSync(to);
   const archive = execFileSync('git', ['archive', commit], { cwd: repository, maxBuffer: 2 ** 30 });
   execFileSync('tar', ['-x', '-C', to], { input: archive });
-  lowerLimits(join(to, 'src/protocol/limits.ts'));
+  lowerLimits(sourceOf(to, ['base/limits/log.ts', 'protocol/limits.ts']));
   execFileSync('npm', ['ci', '--no-audit', '--no-fund'], { cwd: to, stdio: 'inherit' });
+}
+
+/** A source file of the release in `folder`. `paths` are its places below `src/` in different releases. */
+export function sourceOf(folder: string, paths: readonly string[]): string {
+  const found = paths.map((path) => join(folder, 'src', path)).find(existsSync);
+  if (found === undefined) throw new Error(`${folder}/src has none of ${paths.join(', ')}`);
+  return found;
 }
 
 export async function openRelease({ folder, name }: Pick<Release, 'folder' | 'name'>): Promise<Release> {

@@ -7,7 +7,7 @@ import { type CommandTree, treeOf } from './command-tree.ts';
 import { placeIn } from './driver.ts';
 import { type ProjectRunsFacts, placeOfRun } from './project-runs.ts';
 import { unpack } from './recording.ts';
-import type { Release } from './release.ts';
+import { type Release, sourceOf } from './release.ts';
 import { holdRunsSession, RUN_LINES } from './runs-session.ts';
 import { type Answered, holdSession, LINES } from './session.ts';
 import { readTools, type ToolList } from './tool-schema.ts';
@@ -32,7 +32,7 @@ export interface SurfaceFacts {
 const VARIABLE = /\b(?:RAFT_MANAGER|CLAUDE|ANTHROPIC)_[A-Z_]*[A-Z]\b/g;
 
 export async function recordSurface(release: Release, folder: string): Promise<SurfaceFacts> {
-  const { createProgram } = await import(join(release.folder, 'src/cli/program.ts'));
+  const { createProgram } = await import(sourceOf(release.folder, ['surfaces/cli/program.ts', 'cli/program.ts']));
   const commands = treeOf(await createProgram());
   const tried = [...LINES, ...RUN_LINES, ...UNATTENDED_LINES].filter((line) => line.includes('--json'));
   const untried = printingJson(commands).filter((name) => !tried.some((line) => line.startsWith(`${name} `)));

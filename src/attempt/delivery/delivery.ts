@@ -6,7 +6,7 @@ import { firstLine } from '../../merge-queue/output.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
 import { ifCode } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { MAX_NOTE_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import { isGitRefusal } from '../../shell/git-errors.ts';

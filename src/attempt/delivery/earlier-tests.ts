@@ -13,7 +13,7 @@ import { gitIn, type Worktree } from '../../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
 import { outputTail } from '../../merge-queue/output.ts';
 import { checkCleanUnlessOutage } from '../../merge-queue/setup-outage.ts';
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip, listText } from '../../protocol/text.ts';
 import type { Failure } from '../../tasks/queue/merge-policy.ts';

@@ -1,7 +1,7 @@
 /** Decides whether a task's commit may enter the merge queue, or needs its agent or a user first. */
 
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { RequestedWork } from '../../tasks/commands/queue-command.ts';

@@ -4,7 +4,7 @@ import type { Described, Finding } from '../../checks/held/inspector.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
 import { commitOf } from '../../git/place.ts';
 import { MAX_FEEDBACK_CHARS } from '../../merge-queue/output.ts';
-import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { MAX_NOTE_CHARS } from '../../protocol/limits/tasks.ts';
 import { asBlock } from '../../protocol/quote.ts';
 import { clip, firstItems } from '../../protocol/text.ts';
 import { HELD_BACK } from '../../tasks/task/decision.ts';

@@ -1,5 +1,5 @@
 /** What an approval accepts, and how holds are described to a user. */
-import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { shortened } from '../../protocol/text.ts';
 import type { RequestedWork } from '../../tasks/commands/queue-command.ts';
 import {

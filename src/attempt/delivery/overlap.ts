@@ -1,7 +1,7 @@
 /** An attempt's part in repairing conflicts one at a time; see `tasks/queue/repair-turns.ts`. */
 import { Objects } from '../../git/objects.ts';
 import { isMergedInto, type RunPlace } from '../../git/place.ts';
-import { MAX_LINE_CHARS, MAX_REQUEST_FILES } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS, MAX_REQUEST_FILES } from '../../protocol/limits/tasks.ts';
 import { clip } from '../../protocol/text.ts';
 import type { Rejection, RequestedWork } from '../../tasks/commands/queue-command.ts';
 import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';

@@ -1,7 +1,7 @@
 /** Parks a task whose agent is blocked, has a question, or was denied a command that it needs. */
 import { isStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
-import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits/tasks.ts';
 import { shortened } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { grantableCommands } from '../../tasks/task/denial.ts';

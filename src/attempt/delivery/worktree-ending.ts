@@ -2,7 +2,7 @@
 import { concernsIn, isStop, joinedConcerns, readFinalMessage, unclosedStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
-import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { MAX_NOTE_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { shortened } from '../../protocol/text.ts';
 import type { Rejection, RequestedWork } from '../../tasks/commands/queue-command.ts';

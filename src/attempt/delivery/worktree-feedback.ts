@@ -1,5 +1,5 @@
 import { firstLine, outputTail } from '../../merge-queue/output.ts';
-import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { asBlock, withEscapes } from '../../protocol/quote.ts';
 import { asData, listText } from '../../protocol/text.ts';
 import type { Rejection } from '../../tasks/commands/queue-command.ts';

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { invariant } from '../../protocol/errors.ts';
-import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
+import { MAX_OUTPUT_CHARS } from '../../protocol/limits/tasks.ts';
 import { isTruncated } from '../../shell/output.ts';
 import { KEYS, type KeyOf, keysOf, type Written } from '../../task-file/fields.ts';
 import { quoted } from '../../task-file/problems.ts';

@@ -1,7 +1,7 @@
 /** What the planner of a running run is asked, and how its answer is read. */
 import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
-import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '../../protocol/limits.ts';
+import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '../../protocol/limits/tasks.ts';
 import { asBlock, BLOCK_NOTICE } from '../../protocol/quote.ts';
 import { asPath, oneLine, shortened } from '../../protocol/text.ts';
 import { withAcceptance } from '../../task-file/read-task.ts';

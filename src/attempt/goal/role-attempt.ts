@@ -5,7 +5,7 @@ import { withHistoryListener } from '../../executors/history.ts';
 import type { Checkpoint, Execution, Executor, SavedTurn } from '../../executors/port.ts';
 import { findNamedAgents, searchFor } from '../../executors/trust/named-agents.ts';
 import { gitIn } from '../../git/place.ts';
-import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { withEscapes } from '../../protocol/quote.ts';
 import { asData, shortened } from '../../protocol/text.ts';

@@ -1,7 +1,12 @@
 /** Turns the answer of a tester into the end of its attempt. */
 import * as z from 'zod';
 import type { ExecutionResult } from '../../executors/port.ts';
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '../../protocol/limits.ts';
+import {
+  MAX_EVIDENCE_ITEMS,
+  MAX_LINE_CHARS,
+  MAX_OUTPUT_CHARS,
+  MAX_STATEMENT_CHARS,
+} from '../../protocol/limits/tasks.ts';
 import { asData, firstItems, keptItems, shortened } from '../../protocol/text.ts';
 import { isTruncated } from '../../shell/output.ts';
 import type { Concern } from '../../tasks/goal/concerns.ts';

@@ -1,7 +1,7 @@
 /** What the tester is told, and when its `met` counts. */
 import { hasShell } from '../../executors/denials.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
-import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits/tasks.ts';
 import { asBlock, BLOCK_NOTICE } from '../../protocol/quote.ts';
 import { asData, asPath } from '../../protocol/text.ts';
 import { type SandboxPolicy, sandboxRules } from '../../sandbox/policy.ts';

@@ -1,5 +1,5 @@
 /** What the reviewer is told, and what the task's agent and the user are told about its verdict. */
-import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits/tasks.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE } from '../../protocol/quote.ts';
 import { asData, asPath } from '../../protocol/text.ts';
 import type { Review, ReviewComment } from '../../tasks/task/evidence.ts';

@@ -4,7 +4,7 @@ import type { Measure } from '../../merge-queue/measure.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 import { retry, tolerate } from '../../node/retry.ts';
 import { hasCode } from '../../protocol/errors.ts';
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { shortened } from '../../protocol/text.ts';
 import { isGitRefusal } from '../../shell/git-errors.ts';

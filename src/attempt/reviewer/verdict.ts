@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { joinedConcerns } from '../../agents/final-message.ts';
 import { MAX_VERDICT_CHARS, objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
-import { MAX_EVIDENCE_ITEMS, MAX_NOTE_CHARS, MAX_REVIEW_COMMENT_CHARS } from '../../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_NOTE_CHARS, MAX_REVIEW_COMMENT_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { keptItems, shortened } from '../../protocol/text.ts';
 import { isTruncated } from '../../shell/output.ts';

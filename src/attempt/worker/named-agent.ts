@@ -3,7 +3,7 @@ import { withMethod } from '../../agents/roles.ts';
 import { narrowed } from '../../executors/narrowing.ts';
 import { findNamedAgents, ownModelOf, searchFor } from '../../executors/trust/named-agents.ts';
 import { messageOf } from '../../protocol/errors.ts';
-import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { clip } from '../../protocol/text.ts';
 import { machineName } from '../../shell/machine-name.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';

@@ -2,7 +2,7 @@ import type { Checkpoint, SavedTurn } from '../../executors/port.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 import { tolerate } from '../../node/retry.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
-import { MAX_TURN_STATE_BYTES } from '../../protocol/limits.ts';
+import { MAX_TURN_STATE_BYTES } from '../../protocol/limits/tasks.ts';
 import type { BlobName, SaveTurnCommand, TaskFence } from '../../tasks/commands/command.ts';
 import { USAGE_LEVEL, usageAt } from '../../tasks/commands/level.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';

@@ -7,7 +7,7 @@ import { type HookContext, hookEnvironment, inheritedEnvironment, lackingVariabl
 import { type HookPhase, type HookReport, type HookRun, runHook } from '../../hooks/runner.ts';
 import { type Measure, unmeasured } from '../../merge-queue/measure.ts';
 import { hasCode, messageOf } from '../../protocol/errors.ts';
-import { DEFAULT_TASK_TIMEOUT_MS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { DEFAULT_TASK_TIMEOUT_MS, MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { outageOfError } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';

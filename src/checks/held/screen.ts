@@ -3,7 +3,7 @@ import { type Change, isFile, Objects } from '../../git/objects.ts';
 import { isOmitted, type OmittedPaths, omittedPaths, withoutChanged } from '../../git/omitted-paths.ts';
 import { commitOf } from '../../git/place.ts';
 import { findUnfiltered } from '../../git/unfiltered.ts';
-import { DEFAULT_MAX_FILE_BYTES } from '../../protocol/limits.ts';
+import { DEFAULT_MAX_FILE_BYTES } from '../../protocol/limits/tasks.ts';
 import { isDependencyPath, isInOneOf, markedFolders } from '../../worktree/commit/dependency-folders.ts';
 import { existsElsewhere } from '../../worktree/commit/local-commits.ts';
 import { type Commit, readAllCommits, squashCommits } from '../../worktree/commit/own-commits.ts';

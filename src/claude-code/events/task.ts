@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { isId } from '../../protocol/ids.ts';
-import { MAX_LINE_CHARS, MAX_WORK_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS, MAX_WORK_CHARS } from '../../protocol/limits/tasks.ts';
 import { asData } from '../../protocol/text.ts';
 import { awaitsMerge, completeEntry, submitEntry, type TaskListEntry } from '../../runs/act/task-list-entry.ts';
 import { hasPaused, offerOnce } from '../../swarm/data-dir/claude-session.ts';

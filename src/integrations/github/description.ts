@@ -1,6 +1,6 @@
 /** The description of a pull request, in which the words of users, agents and tests stay text. */
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_CRITERIA } from '../../protocol/limits.ts';
+import { MAX_CRITERIA } from '../../protocol/limits/tasks.ts';
 import type { GoalJson } from '../../tasks/goal/goal.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { summarizeEvidence } from '../../views/evidence-summary.ts';

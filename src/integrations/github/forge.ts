@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_PULL_REQUEST_ITEMS } from '../../protocol/limits.ts';
+import { MAX_PULL_REQUEST_ITEMS } from '../../protocol/limits/tasks.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import type { Mergeability } from '../../tasks/run/follow.ts';
 import type { Check, Comment, FailureReport, Forge, Poll, PullRequestState, Reply } from '../forge.ts';

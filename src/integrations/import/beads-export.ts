@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { MAX_BEADS_LINE_CHARS, MAX_IMPORT_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_BEADS_LINE_CHARS, MAX_IMPORT_ITEMS } from '../../protocol/limits/imports.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { type Problem, quoted, whileFew } from '../../task-file/problems.ts';
 

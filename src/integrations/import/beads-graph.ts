@@ -1,4 +1,5 @@
-import { MAX_DEPENDENCIES, MAX_IMPORT_DEPTH, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
+import { MAX_IMPORT_DEPTH } from '../../protocol/limits/imports.ts';
+import { MAX_DEPENDENCIES, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits/tasks.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { type Problem, quoted } from '../../task-file/problems.ts';
 import { namesText } from '../../views/evidence-text.ts';

@@ -1,4 +1,4 @@
-import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { clip, oneLine } from '../../protocol/text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { type Problem, quoted } from '../../task-file/problems.ts';

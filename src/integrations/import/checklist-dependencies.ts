@@ -1,4 +1,4 @@
-import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits/tasks.ts';
 import { type Problem, quoted } from '../../task-file/problems.ts';
 import { type Box, type Checklist, flatten, isClosed } from './checklist.ts';
 import { type Order, type OrderOptions, orderOf, predecessorsOf } from './checklist-order.ts';

@@ -1,5 +1,5 @@
 import { basename, dirname, extname } from 'node:path';
-import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits/tasks.ts';
 import { type Problem, quoted } from '../../task-file/problems.ts';
 import { LIST_INSTRUCTIONS } from '../../tasks/task/task-list.ts';
 import { namesText } from '../../views/evidence-text.ts';

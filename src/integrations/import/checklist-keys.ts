@@ -1,4 +1,4 @@
-import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { clip } from '../../protocol/text.ts';
 import { type Problem, quoted } from '../../task-file/problems.ts';
 import { type Box, type Checklist, isClosed, type ReadOptions, readChecklist } from './checklist.ts';

@@ -3,7 +3,7 @@ import {
   MAX_CHECKLIST_INDENT,
   MAX_CHECKLIST_LINES,
   MAX_CHECKLIST_NESTING,
-} from '../../protocol/limits.ts';
+} from '../../protocol/limits/imports.ts';
 import { type Problem, quoted } from '../../task-file/problems.ts';
 import {
   BOX,

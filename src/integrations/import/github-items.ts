@@ -1,6 +1,6 @@
 /** Turns GitHub issues into work items, and reports what is left out. */
 import * as z from 'zod';
-import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { clip } from '../../protocol/text.ts';
 import { namesText } from '../../views/evidence-text.ts';
 import { SUBTASKS_NOTE } from './checklist-items.ts';

@@ -1,7 +1,7 @@
 /** Reads issues from GitHub with `gh`. */
 import * as z from 'zod';
 import { externalError, SwarmError } from '../../protocol/errors.ts';
-import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits/tasks.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { ghErrorOf, runGh, tryGh } from './gh.ts';
 import { type Access, classifyIssues, type Issue, issueSchema } from './github-items.ts';

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { withoutCrLineEnds } from '../../agents/line-ends.ts';
 import { ifSwarmError, orElse } from '../../protocol/errors.ts';
-import { MAX_TASK_FILE_BYTES } from '../../protocol/limits.ts';
+import { MAX_TASK_FILE_BYTES } from '../../protocol/limits/task-files.ts';
 import { git } from '../../shell/git.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import { hasSchemaComment, type SchemaTarget, withSchemaComment } from '../../swarm/data-dir/schema-comment.ts';

@@ -1,4 +1,4 @@
-import { MAX_IMPORT_JSON_DEPTH, MAX_IMPORT_JSON_VALUES } from '../../protocol/limits.ts';
+import { MAX_IMPORT_JSON_DEPTH, MAX_IMPORT_JSON_VALUES } from '../../protocol/limits/imports.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import type { Problem } from '../../task-file/problems.ts';
 

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { placesIn } from '../../agents/diagnostic.ts';
 import { isCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { isId } from '../../protocol/ids.ts';
-import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits/tasks.ts';
 import { sha256Of } from '../../shell/digest.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { Problem } from '../../task-file/problems.ts';

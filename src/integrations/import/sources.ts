@@ -1,7 +1,7 @@
 import { realpathSync, statSync } from 'node:fs';
 import { relative, resolve, sep } from 'node:path';
 import { ifMissing, orElse, SwarmError } from '../../protocol/errors.ts';
-import { MAX_CHECKLIST_BYTES, MAX_IMPORT_BYTES, MAX_TASK_MASTER_BYTES } from '../../protocol/limits.ts';
+import { MAX_CHECKLIST_BYTES, MAX_IMPORT_BYTES, MAX_TASK_MASTER_BYTES } from '../../protocol/limits/imports.ts';
 import { present } from '../../protocol/present.ts';
 import type { RetryOptions } from '../../shell/retry.ts';
 import type { Problem } from '../../task-file/problems.ts';

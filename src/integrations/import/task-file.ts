@@ -1,6 +1,6 @@
 import { Document, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml';
 import { invariant } from '../../protocol/errors.ts';
-import { MAX_TASK_FILE_BYTES } from '../../protocol/limits.ts';
+import { MAX_TASK_FILE_BYTES } from '../../protocol/limits/task-files.ts';
 import { present } from '../../protocol/present.ts';
 import type { TaskFile } from '../../task-file/admit.ts';
 import { withCommentGaps } from '../../task-file/cut-text.ts';

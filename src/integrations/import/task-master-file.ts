@@ -1,4 +1,5 @@
-import { MAX_IMPORT_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_IMPORT_ITEMS } from '../../protocol/limits/imports.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { clip } from '../../protocol/text.ts';
 import { type Problem, quoted, suggestion, whileFew } from '../../task-file/problems.ts';
 import { type JsonNode, memberOf, parseJsonTree } from './json-tree.ts';

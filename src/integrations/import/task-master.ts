@@ -1,6 +1,6 @@
 import { placesIn } from '../../agents/diagnostic.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_DEPENDENCIES, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_DEPENDENCIES, MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { shortened } from '../../protocol/text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { type Problem, quoted, whileFew } from '../../task-file/problems.ts';

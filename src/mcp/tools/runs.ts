@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_LOCAL_INSTANCES } from '../../protocol/limits.ts';
+import { MAX_LOCAL_INSTANCES } from '../../protocol/limits/local.ts';
 import { present } from '../../protocol/present.ts';
 import { asData } from '../../protocol/text.ts';
 import type { Project } from '../../runs/project.ts';

@@ -18,7 +18,7 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import { outputTail } from '../../merge-queue/output.ts';
 import { tolerate } from '../../node/retry.ts';
 import { hasCode, invariant, messageOf, SwarmError } from '../../protocol/errors.ts';
-import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import { plainLines } from '../../shell/plain-text.ts';

@@ -1,6 +1,6 @@
 /** Builds the task that follows up a finished one. */
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_WORK_CHARS } from '../../protocol/limits.ts';
+import { MAX_WORK_CHARS } from '../../protocol/limits/tasks.ts';
 import { clip, withoutMiddle } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';

@@ -1,6 +1,6 @@
 /** Sends a user's message to the agent of a task, and says when the agent receives it. */
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { MAX_NOTE_CHARS } from '../../protocol/limits/tasks.ts';
 import { withBareIds } from '../../swarm/client/run-view.ts';
 import { recordOf } from '../../swarm/client/task-requests.ts';
 import type { CommandOf } from '../../tasks/commands/command.ts';

@@ -1,6 +1,6 @@
 /** Condenses a reading of a pull request into what the log keeps and the surfaces show. Pure. */
 import type { Comment, PullRequestState } from '../../integrations/forge.ts';
-import { MAX_FOLLOW_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_FOLLOW_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { shortened } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
 import {

@@ -1,7 +1,7 @@
 /** What happens to the directory of a run when its host stops. */
 import { existsSync } from 'node:fs';
 import { messageOf } from '../../protocol/errors.ts';
-import { MAX_ENDED_RUNS } from '../../protocol/limits.ts';
+import { MAX_ENDED_RUNS } from '../../protocol/limits/tasks.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
 import { runFolders } from '../../swarm/data-dir/discovery.ts';

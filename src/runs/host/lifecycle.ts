@@ -18,7 +18,7 @@ import {
   reworded,
   type SwarmError,
 } from '../../protocol/errors.ts';
-import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import { rmSync } from '../../shell/files.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ifCode, orElse, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { DEFAULT_LEASE_MS } from '../../protocol/limits.ts';
+import { DEFAULT_LEASE_MS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { members } from '../../protocol/state.ts';
 import { renameSync, rmSync } from '../../shell/files.ts';

@@ -3,7 +3,7 @@
 import { join, resolve } from 'node:path';
 import { loadCoders } from '../../executors/trust/role-trust.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { DEFAULT_INSTANCES } from '../../protocol/limits.ts';
+import { DEFAULT_INSTANCES } from '../../protocol/limits/local.ts';
 import { present } from '../../protocol/present.ts';
 import { workingTreesAround } from '../../shell/state-layout.ts';
 import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';

@@ -7,7 +7,7 @@ import { lineOf } from '../../merge-queue/output.ts';
 import { OutageWait } from '../../node/outage-wait.ts';
 import { hasCode, ifSwarmError, invariant, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { MAX_NOTE_CHARS } from '../../protocol/limits/tasks.ts';
 import { type Outage, outageOfError } from '../../protocol/outage.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';

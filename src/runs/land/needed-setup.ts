@@ -1,7 +1,7 @@
 /** Finds out whether a landing has outdated the packages in the user's checkout. */
 
 import { gitAt } from '../../git/place.ts';
-import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
+import { MAX_OUTPUT_CHARS } from '../../protocol/limits/tasks.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { DEPENDENCY_PATHSPECS } from '../../worktree/setup/manifests.ts';
 import type { RunStore } from './run-store.ts';

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { addAbortSignal } from 'node:stream';
 import { decode } from '../../integrations/import/source.ts';
 import { isCode, messageOf, SwarmError } from '../../protocol/errors.ts';
-import { MAX_GOAL_CHARS } from '../../protocol/limits.ts';
+import { MAX_GOAL_CHARS } from '../../protocol/limits/tasks.ts';
 import { clip, shortened } from '../../protocol/text.ts';
 import type { GoalRequest } from './goal-plan.ts';
 import type { Reply } from './messages.ts';

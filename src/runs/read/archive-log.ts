@@ -1,4 +1,4 @@
-import { MAX_QUEUE_NOTICES } from '../../protocol/limits.ts';
+import { MAX_QUEUE_NOTICES } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { type RunArchive, readArchive, saveArchive } from '../../swarm/data-dir/run-folder.ts';

@@ -7,7 +7,7 @@ import { readUserSecrets } from '../../checks/held/user-secrets.ts';
 import { Workspace } from '../../executors/anthropic-api/tools/workspace.ts';
 import { decode } from '../../integrations/import/source.ts';
 import { ifBadInput, isCode, messageOf, SwarmError } from '../../protocol/errors.ts';
-import { MAX_ATTACHMENT_BYTES } from '../../protocol/limits.ts';
+import { MAX_ATTACHMENT_BYTES } from '../../protocol/limits/tasks.ts';
 import { asBlock, BLOCK_NOTICE } from '../../protocol/quote.ts';
 import { asData } from '../../protocol/text.ts';
 import type { InlineTask } from '../../task-file/inline-tasks.ts';

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { MAX_BLACKBOARD_NOTES, MAX_INSTANCES, MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { MAX_BLACKBOARD_NOTES } from '../../protocol/limits/documents.ts';
+import { MAX_INSTANCES, MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits/tasks.ts';
 import type { DocumentStore } from './document-store.ts';
 import type { BlackboardJson, ClientRequest, Json, NoteJson, Operation } from './operation.ts';
 import { MAX_WORKING, type PresenceJson } from './peers.ts';

@@ -4,14 +4,14 @@ import type { Clock } from '../../node/clock.ts';
 import { invariant, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import {
-  BUSY_RETRY_AFTER_MS,
   MAX_CRDT_CHECKPOINT_BYTES,
   MAX_CRDT_DOCUMENT_BYTES,
   MAX_CRDT_DOCUMENTS,
   MAX_CRDT_MERGED_BYTES,
   MAX_CRDT_MERGED_DOCUMENTS,
   MAX_CRDT_WATCHERS,
-} from '../../protocol/limits.ts';
+} from '../../protocol/limits/documents.ts';
+import { BUSY_RETRY_AFTER_MS } from '../../protocol/limits/log.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import { type Origin, type Reading, SharedDocument } from './document.ts';
 import { DATA_TYPES, type Operation, parsePath, typeMadeBy } from './operation.ts';

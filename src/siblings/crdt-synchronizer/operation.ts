@@ -9,9 +9,8 @@ import {
   MAX_CRDT_TEXT_CHARS,
   MAX_CRDT_VALUE_CHARS,
   MAX_CRDT_VALUE_DEPTH,
-  MAX_LINE_CHARS,
-  MAX_NOTE_CHARS,
-} from '../../protocol/limits.ts';
+} from '../../protocol/limits/documents.ts';
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits/tasks.ts';
 import type { PresenceJson } from './peers.ts';
 
 /** By precedence: if two instances give one path different types at the same time, the type listed first is read. */

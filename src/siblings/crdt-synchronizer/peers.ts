@@ -3,7 +3,8 @@ import type { Clock } from '../../node/clock.ts';
 import { checked } from '../../protocol/checked.ts';
 import { type ErrorCode, type Outcome, SwarmError } from '../../protocol/errors.ts';
 import { ID_PATTERN, type Millis, type NodeId } from '../../protocol/ids.ts';
-import { MAX_CRDT_MERGED_DOCUMENTS, MAX_INSTANCES } from '../../protocol/limits.ts';
+import { MAX_CRDT_MERGED_DOCUMENTS } from '../../protocol/limits/documents.ts';
+import { MAX_INSTANCES } from '../../protocol/limits/tasks.ts';
 import { pack, unpack } from '../../swarm/client/wire.ts';
 import { isStateVector } from './update-format.ts';
 

@@ -5,7 +5,7 @@ import { loadAgentFile } from '../../agents/load.ts';
 import { PACKAGE_AGENTS } from '../../agents/places.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { DEFAULT_LEASE_MS } from '../../protocol/limits.ts';
+import { DEFAULT_LEASE_MS } from '../../protocol/limits/tasks.ts';
 import { rmSync } from '../../shell/files.ts';
 import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { type ClientOptions, ClusterClient } from '../../swarm/client/client.ts';

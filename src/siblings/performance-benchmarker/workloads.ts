@@ -1,6 +1,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { hasCode } from '../../protocol/errors.ts';
-import { MAX_CRDT_VALUE_CHARS, MAX_OUTPUT_CHARS, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
+import { MAX_CRDT_VALUE_CHARS } from '../../protocol/limits/documents.ts';
+import { MAX_OUTPUT_CHARS, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits/tasks.ts';
 import { pack, REQUEST } from '../../swarm/client/wire.ts';
 import type { Swarm } from '../../swarm/port.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';

@@ -2,7 +2,7 @@ import { pause, wallTimeOf } from '../../node/clock.ts';
 import { isRefusedForNow } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { MAX_VOTERS } from '../../protocol/limits.ts';
+import { MAX_VOTERS } from '../../protocol/limits/tasks.ts';
 import { type Configuration, isJoint } from '../../protocol/state.ts';
 import type { MembershipChange } from '../../swarm/members/membership.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';

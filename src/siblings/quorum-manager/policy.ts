@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { tolerate } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
-import { MAX_VOTERS } from '../../protocol/limits.ts';
+import { MAX_VOTERS } from '../../protocol/limits/tasks.ts';
 import type { Configuration } from '../../protocol/state.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';

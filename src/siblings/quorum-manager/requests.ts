@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import * as z from 'zod';
 import { checked } from '../../protocol/checked.ts';
 import { isId, type NodeId } from '../../protocol/ids.ts';
-import { MAX_INSTANCES } from '../../protocol/limits.ts';
+import { MAX_INSTANCES } from '../../protocol/limits/tasks.ts';
 import { pack, unpack } from '../../swarm/client/wire.ts';
 import type { MembershipChange } from '../../swarm/members/membership.ts';
 import { type Adjustment, MAX_WEIGHT, MIN_WEIGHT, type Policy, STRATEGIES } from './policy.ts';

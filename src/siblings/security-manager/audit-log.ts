@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
-import { MAX_AUDIT_BATCH, MAX_AUDIT_RECORDS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_AUDIT_BATCH, MAX_AUDIT_RECORDS } from '../../protocol/limits/security.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { sha256Of } from '../../shell/digest.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import type { Swarm } from '../../swarm/port.ts';

@@ -11,7 +11,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { DEFAULT_CERTIFICATE_DAYS } from '../../protocol/limits.ts';
+import { DEFAULT_CERTIFICATE_DAYS } from '../../protocol/limits/security.ts';
 import { sha256Of } from '../../shell/digest.ts';
 import { renameSync, rmSync } from '../../shell/files.ts';
 import type { SwarmFolder } from '../../shell/state-layout.ts';

@@ -2,7 +2,7 @@ import { every, wallTimeOf } from '../../node/clock.ts';
 import { tolerate } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { AUDIT_WINDOW_MS, BALLOT_COMPARISON_MS, MAX_AUDIT_TALLIES } from '../../protocol/limits.ts';
+import { AUDIT_WINDOW_MS, BALLOT_COMPARISON_MS, MAX_AUDIT_TALLIES } from '../../protocol/limits/security.ts';
 import type { Ballot, Misconduct } from '../../protocol/message.ts';
 import { members } from '../../protocol/state.ts';
 import { REQUEST } from '../../swarm/client/wire.ts';

@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { MAX_FORMER_CERTIFICATES, MAX_RECORD_WRITES, MAX_SPENT_TOKENS } from '../../protocol/limits.ts';
+import { MAX_FORMER_CERTIFICATES, MAX_SPENT_TOKENS } from '../../protocol/limits/security.ts';
+import { MAX_RECORD_WRITES } from '../../protocol/limits/tasks.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import type { Swarm } from '../../swarm/port.ts';
 import type { RecordWrite } from '../../tasks/commands/command.ts';

@@ -1,5 +1,5 @@
 import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { MAX_RECORD_WRITES } from '../../protocol/limits.ts';
+import { MAX_RECORD_WRITES } from '../../protocol/limits/tasks.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
 import { type LocalInstance, removeMembers } from '../../swarm/members/membership.ts';
 import { querySecurityRecords, recordWrite } from './records.ts';

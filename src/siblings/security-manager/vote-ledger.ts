@@ -1,7 +1,8 @@
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
 import { isId, type NodeId, type Term } from '../../protocol/ids.ts';
-import { MAX_BALLOT_TERMS, MAX_INSTANCES } from '../../protocol/limits.ts';
+import { MAX_BALLOT_TERMS } from '../../protocol/limits/security.ts';
+import { MAX_INSTANCES } from '../../protocol/limits/tasks.ts';
 import type { Ballot } from '../../protocol/message.ts';
 import { pack, unpack } from '../../swarm/client/wire.ts';
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { tolerate } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_COMMAND_BYTES } from '../../protocol/limits.ts';
+import { MAX_COMMAND_BYTES } from '../../protocol/limits/log.ts';
 import { encodeEnvelope } from '../../tasks/commands/codec.ts';
 import type { ResultValues, SubmitCommand, TaskCommand, TaskSpec } from '../../tasks/commands/command.ts';
 import { ABANDONED, OUTLINE_TITLE } from '../../tasks/task/submission.ts';

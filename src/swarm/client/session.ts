@@ -3,7 +3,7 @@ import type { Clock } from '../../node/clock.ts';
 import { systemClock, wallTimeOf } from '../../node/clock.ts';
 import { isRefusedForNow, isRetriable, retry } from '../../node/retry.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
-import { MAX_SESSION_RESULTS } from '../../protocol/limits.ts';
+import { MAX_SESSION_RESULTS } from '../../protocol/limits/tasks.ts';
 import { encodeEnvelope } from '../../tasks/commands/codec.ts';
 import type { ResultValues, SessionOpenCommand, TaskCommand, TaskResult } from '../../tasks/commands/command.ts';
 import type { ExecuteOptions } from '../port.ts';

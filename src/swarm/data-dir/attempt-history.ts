@@ -4,7 +4,7 @@ import type { RecordedAttempt } from '../../attempt/worker/attempt-options.ts';
 import type { TaskHistory } from '../../executors/history.ts';
 import type { Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { ifMissing, messageOf, orElse, SwarmError } from '../../protocol/errors.ts';
-import { MAX_BLOB_BYTES } from '../../protocol/limits.ts';
+import { MAX_BLOB_BYTES } from '../../protocol/limits/tasks.ts';
 import { rmSync, writeFileSync } from '../../shell/files.ts';
 import type { TaskRecord } from '../../tasks/task/task.ts';
 import type { UntimedEntry } from './transcript-file.ts';

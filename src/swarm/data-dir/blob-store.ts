@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { MAX_BLOB_BYTES, MAX_STORED_BLOB_BYTES } from '../../protocol/limits.ts';
+import { MAX_BLOB_BYTES, MAX_STORED_BLOB_BYTES } from '../../protocol/limits/tasks.ts';
 import { mkdirSync, open, rename, rm, rmSync, syncFolder } from '../../shell/files.ts';
 import type { BlobName } from '../../tasks/commands/command.ts';
 import { isMissing } from './files.ts';

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ifMissing, invariant, orElse, SwarmError } from '../../protocol/errors.ts';
 import { type ClusterId, logIndex, type NodeId } from '../../protocol/ids.ts';
-import { MAX_RECORD_WRITES } from '../../protocol/limits.ts';
+import { MAX_RECORD_WRITES } from '../../protocol/limits/tasks.ts';
 import {
   type Configuration,
   haveMajority,

@@ -10,7 +10,7 @@ import {
   MAX_TASK_TRANSCRIPT_BYTES,
   MAX_TRANSCRIPT_FILES,
   TRANSCRIPT_PRUNE_INTERVAL_MS,
-} from '../../protocol/limits.ts';
+} from '../../protocol/limits/local.ts';
 import { rm, rmdir, rmSync, writeFile } from '../../shell/files.ts';
 import { TIMELINE_FILE } from '../../shell/timeline.ts';
 import { bareId } from '../../tasks/task/task-id.ts';

@@ -9,7 +9,7 @@ import { engineIn } from '../../etcd/engine.ts';
 import { checkExecutor, createWorkforce, type Workforce } from '../../executors/registry.ts';
 import { decideHooks } from '../../executors/trust/hook-policy.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import { DEFAULT_INSTANCES } from '../../protocol/limits.ts';
+import { DEFAULT_INSTANCES } from '../../protocol/limits/local.ts';
 import { present } from '../../protocol/present.ts';
 import { hardBudgetError } from '../../tasks/task/usage.ts';
 import type { CompactOptions } from '../data-dir/etcd-retention.ts';

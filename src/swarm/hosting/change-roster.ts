@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../protocol/errors.ts';
-import { DEFAULT_VERIFY_MS } from '../../protocol/limits.ts';
+import { DEFAULT_VERIFY_MS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { executorOf, type Roster, type RosterNode } from '../data-dir/roster.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';

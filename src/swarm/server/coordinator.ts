@@ -1,7 +1,7 @@
 import type { Clock } from '../../node/clock.ts';
 import { systemClock, wallTimeOf } from '../../node/clock.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { DEFAULT_LEASE_MS } from '../../protocol/limits.ts';
+import { DEFAULT_LEASE_MS } from '../../protocol/limits/tasks.ts';
 import type { TaskCommand } from '../../tasks/commands/command.ts';
 import { LATEST_LEVEL, USAGE_LEVEL } from '../../tasks/commands/level.ts';
 import type { TaskEvent } from '../../tasks/machine/change.ts';

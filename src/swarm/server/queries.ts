@@ -8,7 +8,7 @@ import { settled } from '../../node/retry.ts';
 import { checked } from '../../protocol/checked.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { LogIndex } from '../../protocol/ids.ts';
-import { MAX_CAPABILITIES } from '../../protocol/limits.ts';
+import { MAX_CAPABILITIES } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import type { Entry, SnapshotMeta } from '../../protocol/state.ts';
 import type { SnapshotStore } from '../../storage/port.ts';

@@ -15,7 +15,7 @@ import {
   MAX_STATEMENT_CHARS,
   MAX_TASK_FILES,
   MAX_WORK_CHARS,
-} from '../../protocol/limits.ts';
+} from '../../protocol/limits/tasks.ts';
 import { clip } from '../../protocol/text.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
 import { normalisePattern } from '../machine/glob.ts';

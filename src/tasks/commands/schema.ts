@@ -1,7 +1,42 @@
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
 import { ID_PATTERN } from '../../protocol/ids.ts';
-import * as limits from '../../protocol/limits.ts';
+import { MAX_ARCHIVED_PATHS } from '../../protocol/limits/local.ts';
+import {
+  MAX_ATTEMPTS,
+  MAX_BATCH,
+  MAX_BLOB_BYTES,
+  MAX_CAPABILITIES,
+  MAX_CAPACITY,
+  MAX_DEPENDENCIES,
+  MAX_ENV_CHARS,
+  MAX_ENV_VARIABLES,
+  MAX_EVIDENCE_ITEMS,
+  MAX_GOAL_CHARS,
+  MAX_HOOK_RECORDS,
+  MAX_LEASE_MS,
+  MAX_LINE_CHARS,
+  MAX_LIVE_TASKS,
+  MAX_MERGE_BATCH,
+  MAX_NOTE_CHARS,
+  MAX_OUTPUT_CHARS,
+  MAX_PATTERNS,
+  MAX_PROGRESS_CHARS,
+  MAX_RECORD_CHARS,
+  MAX_RECORD_WRITES,
+  MAX_REQUEST_FILES,
+  MAX_REWRITES,
+  MAX_RUN_SETTINGS_CHARS,
+  MAX_TASK_FILES,
+  MAX_TASKS_PER_SUBMISSION,
+  MAX_TIMEOUT_MS,
+  MAX_TURN_STATE_BYTES,
+  MAX_TURNS,
+  MAX_UNFINISHED_RUNS,
+  MAX_USAGE,
+  MAX_WORK_CHARS,
+  MIN_LEASE_MS,
+} from '../../protocol/limits/tasks.ts';
 import { clip } from '../../protocol/text.ts';
 import { GRANT_SCOPES, MAX_DENIALS, MAX_GRANTED_CHARS } from '../task/denial.ts';
 import { isDirectoryPath } from '../task/directory.ts';
@@ -32,11 +67,11 @@ const id = z.string().regex(ID_PATTERN, ID_RULE);
 const taskId = z.string().regex(TASK_ID_PATTERN, ID_RULE);
 
 /** A single printable line: capabilities, reasons, titles. */
-const line = z.string().max(limits.MAX_LINE_CHARS);
+const line = z.string().max(MAX_LINE_CHARS);
 const key = z.string().min(1).max(128);
 const index = z.int().positive();
 const count = z.int().min(0);
-const amount = count.max(limits.MAX_USAGE);
+const amount = count.max(MAX_USAGE);
 export const usageSchema = z.strictObject({
   turns: amount,
   inputTokens: amount,
@@ -49,27 +84,27 @@ export const usageSchema = z.strictObject({
 });
 const blob = z.strictObject({
   sha256: z.string().regex(/^[0-9a-f]{64}$/, 'expected 64 lowercase hexadecimal digits'),
-  bytes: z.int().positive().max(limits.MAX_BLOB_BYTES),
+  bytes: z.int().positive().max(MAX_BLOB_BYTES),
 });
-const turnState = z.instanceof(Uint8Array).refine((bytes) => bytes.length <= limits.MAX_TURN_STATE_BYTES, {
-  error: `expected at most ${limits.MAX_TURN_STATE_BYTES} bytes; store larger state in a blob`,
+const turnState = z.instanceof(Uint8Array).refine((bytes) => bytes.length <= MAX_TURN_STATE_BYTES, {
+  error: `expected at most ${MAX_TURN_STATE_BYTES} bytes; store larger state in a blob`,
 });
-const leaseMs = z.int().min(limits.MIN_LEASE_MS).max(limits.MAX_LEASE_MS);
-const capabilities = z.array(key).max(limits.MAX_CAPABILITIES);
+const leaseMs = z.int().min(MIN_LEASE_MS).max(MAX_LEASE_MS);
+const capabilities = z.array(key).max(MAX_CAPABILITIES);
 const envValue = z
   .string()
-  .max(limits.MAX_ENV_CHARS)
+  .max(MAX_ENV_CHARS)
   .refine((text) => !text.includes('\0'), 'environment values must not contain NUL characters');
 const variableName = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,127}$/, 'expected an environment variable name');
-const env = z.record(variableName, envValue).refine((map) => Object.keys(map).length <= limits.MAX_ENV_VARIABLES, {
-  error: `expected at most ${limits.MAX_ENV_VARIABLES} variables`,
+const env = z.record(variableName, envValue).refine((map) => Object.keys(map).length <= MAX_ENV_VARIABLES, {
+  error: `expected at most ${MAX_ENV_VARIABLES} variables`,
 });
-const work = z.string().min(1).max(limits.MAX_WORK_CHARS);
+const work = z.string().min(1).max(MAX_WORK_CHARS);
 /** Not an option of git, nor an address with a password. */
 const remoteName = z
   .string()
   .regex(/^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$/, 'expected the name of a git remote, such as origin');
-const output = z.string().transform((text) => clip(text, limits.MAX_OUTPUT_CHARS));
+const output = z.string().transform((text) => clip(text, MAX_OUTPUT_CHARS));
 
 const taskSpec = z
   .strictObject({
@@ -80,26 +115,26 @@ const taskSpec = z
     run: work.exactOptional(),
     requires: capabilities.default([]),
     priority: z.enum(PRIORITIES).default('normal'),
-    dependsOn: z.array(taskId).max(limits.MAX_DEPENDENCIES).default([]),
+    dependsOn: z.array(taskId).max(MAX_DEPENDENCIES).default([]),
     timeoutMs: z.int().positive().exactOptional(),
-    stallMs: z.int().nonnegative().max(limits.MAX_TIMEOUT_MS).exactOptional(),
+    stallMs: z.int().nonnegative().max(MAX_TIMEOUT_MS).exactOptional(),
     retries: z
       .int()
       .min(0)
-      .max(limits.MAX_ATTEMPTS - 1)
+      .max(MAX_ATTEMPTS - 1)
       .exactOptional(),
     env: env.default({}),
-    envFrom: z.array(variableName).max(limits.MAX_ENV_VARIABLES).exactOptional(),
+    envFrom: z.array(variableName).max(MAX_ENV_VARIABLES).exactOptional(),
     gate: line.min(1).exactOptional(),
     continues: line.min(1).exactOptional(),
     role: taskRole.exactOptional(),
     agentName: key.exactOptional(),
-    goal: z.string().min(1).max(limits.MAX_GOAL_CHARS).exactOptional(),
-    files: z.array(pattern).max(limits.MAX_TASK_FILES).exactOptional(),
+    goal: z.string().min(1).max(MAX_GOAL_CHARS).exactOptional(),
+    files: z.array(pattern).max(MAX_TASK_FILES).exactOptional(),
     sandbox: z.enum(SANDBOX_MODES).exactOptional(),
     sandboxHosts: z.array(z.string().refine(isSandboxHost, SANDBOX_HOST_RULE)).max(MAX_SANDBOX_HOSTS).exactOptional(),
     model: key.exactOptional(),
-    maxTurns: z.int().positive().max(limits.MAX_TURNS).exactOptional(),
+    maxTurns: z.int().positive().max(MAX_TURNS).exactOptional(),
     maxTokens: amount.positive().exactOptional(),
     maxCostMicros: amount.positive().exactOptional(),
     worktree: z
@@ -111,12 +146,12 @@ const taskSpec = z
           .refine(isDirectoryPath, 'expected a relative path inside the repository, such as packages/web')
           .exactOptional(),
         setup: work.exactOptional(),
-        setupInputs: z.union([z.array(pattern).min(1).max(limits.MAX_TASK_FILES), z.literal(false)]).exactOptional(),
+        setupInputs: z.union([z.array(pattern).min(1).max(MAX_TASK_FILES), z.literal(false)]).exactOptional(),
         verify: work.exactOptional(),
         remote: remoteName.exactOptional(),
         history: z.enum(['linear', 'merge']).exactOptional(),
         maxFileBytes: z.int().positive().exactOptional(),
-        batch: z.int().positive().max(limits.MAX_MERGE_BATCH).exactOptional(),
+        batch: z.int().positive().max(MAX_MERGE_BATCH).exactOptional(),
         reverts: commitId.exactOptional(),
         testChanges: z.literal('allow').exactOptional(),
         checkChanges: z.literal('allow').exactOptional(),
@@ -145,14 +180,14 @@ const worktreeResult = z.strictObject({
   verified: z.boolean(),
   diffstat: z.strictObject({ files: count, insertions: count, deletions: count }).exactOptional(),
   archived: z
-    .strictObject({ location: line, files: count, bytes: count, paths: z.array(line).max(limits.MAX_ARCHIVED_PATHS) })
+    .strictObject({ location: line, files: count, bytes: count, paths: z.array(line).max(MAX_ARCHIVED_PATHS) })
     .exactOptional(),
   checks: checks.exactOptional(),
 });
 const attemptResult = {
   exitCode: z.int().exactOptional(),
   output: output.default(''),
-  hooks: z.array(hookRecord).max(limits.MAX_HOOK_RECORDS).default([]).transform(shareRoom),
+  hooks: z.array(hookRecord).max(MAX_HOOK_RECORDS).default([]).transform(shareRoom),
   usage: usageSchema.exactOptional(),
   work: worktreeResult.exactOptional(),
   result: agentResult.exactOptional(),
@@ -172,7 +207,7 @@ const memberUrl = line.regex(/^wss?:\/\/[^\s/]+:\d{1,5}$/, 'expected an address 
 const recordWrite = z.strictObject({
   namespace: z.string().regex(/^[a-z-]{1,32}$/, 'expected 1 to 32 characters from a-z -'),
   key: z.string().regex(/^[A-Za-z0-9._:@-]{1,128}$/, 'expected 1 to 128 characters from A-Z a-z 0-9 . _ : @ -'),
-  value: z.string().max(limits.MAX_RECORD_CHARS).exactOptional(),
+  value: z.string().max(MAX_RECORD_CHARS).exactOptional(),
   expect: count.exactOptional(),
 });
 
@@ -191,7 +226,7 @@ const runPlan = z.strictObject({
   goal: runGoal.exactOptional(),
   attachments: work.exactOptional(),
   sharing: z.strictObject({ host: line.min(1), helpers: z.enum(['joined', 'all']) }).exactOptional(),
-  settings: z.string().max(limits.MAX_RUN_SETTINGS_CHARS),
+  settings: z.string().max(MAX_RUN_SETTINGS_CHARS),
 });
 const runResult = z.strictObject({
   into: line.exactOptional(),
@@ -228,8 +263,8 @@ const queueCommands = [
       reviewed: commitId.exactOptional(),
       tests: z.enum(['may-rename', 'may-lose']).exactOptional(),
       obsoleteTests: z.int().positive().exactOptional(),
-      addedTests: z.array(line).min(1).max(limits.MAX_EVIDENCE_ITEMS).exactOptional(),
-      files: z.array(line).max(limits.MAX_REQUEST_FILES).exactOptional(),
+      addedTests: z.array(line).min(1).max(MAX_EVIDENCE_ITEMS).exactOptional(),
+      files: z.array(line).max(MAX_REQUEST_FILES).exactOptional(),
     }),
     commentsUpTo: count,
   }),
@@ -260,11 +295,11 @@ const queueCommands = [
   z.strictObject({
     kind: z.literal('report-queue'),
     ...fencedQueue,
-    verifying: z.array(taskId).max(limits.MAX_LIVE_TASKS).exactOptional(),
+    verifying: z.array(taskId).max(MAX_LIVE_TASKS).exactOptional(),
     waitsFor: line.exactOptional(),
     verifyTime: z.strictObject({ taskId, durationMs: z.int().min(0) }).exactOptional(),
     base: z.strictObject({ commit: commitId, failure: line.exactOptional() }).exactOptional(),
-    output: z.string().min(1).max(limits.MAX_PROGRESS_CHARS).exactOptional(),
+    output: z.string().min(1).max(MAX_PROGRESS_CHARS).exactOptional(),
   }),
   z.strictObject({ kind: z.literal('release-queue'), ...fencedQueue }),
   z.strictObject({ kind: z.literal('expire-queue'), ...fencedQueue, renewedAt: index }),
@@ -272,8 +307,8 @@ const queueCommands = [
     kind: z.literal('decide-merge'),
     ...fencedQueue,
     ...rewrite,
-    tasks: z.array(z.strictObject({ taskId, index, commit: commitId })).max(limits.MAX_MERGE_BATCH),
-    rewritten: z.array(z.strictObject(rewrite)).max(limits.MAX_REWRITES),
+    tasks: z.array(z.strictObject({ taskId, index, commit: commitId })).max(MAX_MERGE_BATCH),
+    rewritten: z.array(z.strictObject(rewrite)).max(MAX_REWRITES),
     verified: z.boolean(),
     output: output.exactOptional(),
     flaky: line.exactOptional(),
@@ -294,7 +329,7 @@ const queueCommands = [
       reason: line,
       output,
       head: commitId,
-      ignored: z.array(line).max(limits.MAX_BATCH).exactOptional(),
+      ignored: z.array(line).max(MAX_BATCH).exactOptional(),
       isBaseRed: z.literal(true).exactOptional(),
       isUnchecked: z.literal(true).exactOptional(),
     }),
@@ -306,11 +341,11 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('submit'),
     key,
-    tasks: z.array(taskSpec).min(1).max(limits.MAX_TASKS_PER_SUBMISSION),
+    tasks: z.array(taskSpec).min(1).max(MAX_TASKS_PER_SUBMISSION),
   }),
   z.strictObject({
     kind: z.literal('assign'),
-    assignments: z.array(z.strictObject({ taskId, instanceId: id })).max(limits.MAX_BATCH),
+    assignments: z.array(z.strictObject({ taskId, instanceId: id })).max(MAX_BATCH),
   }),
   z.strictObject({
     kind: z.literal('claim'),
@@ -323,14 +358,14 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('start'), ...fenced }),
   z.strictObject({
     kind: z.literal('renew'),
-    tasks: z.array(z.strictObject(fenced)).max(limits.MAX_BATCH).default([]),
-    reservations: z.array(z.strictObject(fencedReservation)).max(limits.MAX_BATCH).default([]),
+    tasks: z.array(z.strictObject(fenced)).max(MAX_BATCH).default([]),
+    reservations: z.array(z.strictObject(fencedReservation)).max(MAX_BATCH).default([]),
   }),
-  z.strictObject({ kind: z.literal('note'), ...fenced, text: z.string().min(1).max(limits.MAX_NOTE_CHARS) }),
+  z.strictObject({ kind: z.literal('note'), ...fenced, text: z.string().min(1).max(MAX_NOTE_CHARS) }),
   z.strictObject({
     kind: z.literal('save-turn'),
     ...fenced,
-    turn: z.int().positive().max(limits.MAX_TURNS),
+    turn: z.int().positive().max(MAX_TURNS),
     usage: usageSchema,
     state: turnState.exactOptional(),
     blob: blob.exactOptional(),
@@ -338,7 +373,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('progress'),
     ...fenced,
-    text: z.string().min(1).max(limits.MAX_PROGRESS_CHARS),
+    text: z.string().min(1).max(MAX_PROGRESS_CHARS),
   }),
   z.strictObject({
     kind: z.literal('complete'),
@@ -370,7 +405,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     kind: z.literal('retry'),
     taskId,
     pausedUntil: count.exactOptional(),
-    answer: z.strictObject({ by: line.min(1), text: z.string().min(1).max(limits.MAX_NOTE_CHARS) }).exactOptional(),
+    answer: z.strictObject({ by: line.min(1), text: z.string().min(1).max(MAX_NOTE_CHARS) }).exactOptional(),
   }),
   z.strictObject({ kind: z.literal('revise'), task: taskSpec }),
   z.strictObject({ kind: z.literal('prioritize'), taskId, priority: z.enum(PRIORITIES) }),
@@ -378,7 +413,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     kind: z.literal('comment'),
     taskId,
     by: line.min(1),
-    text: z.string().min(1).max(limits.MAX_NOTE_CHARS),
+    text: z.string().min(1).max(MAX_NOTE_CHARS),
     interrupt: z.literal(true).exactOptional(),
   }),
   z.strictObject({ kind: z.literal('record-delivery'), ...fenced, commentsUpTo: count }),
@@ -396,14 +431,14 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     instanceId: id,
     agent: line.min(1),
     capabilities,
-    capacity: z.int().min(0).max(limits.MAX_CAPACITY),
+    capacity: z.int().min(0).max(MAX_CAPACITY),
     life: key,
     account: key.exactOptional(),
     steering: z.literal(true).exactOptional(),
     runKey: id.exactOptional(),
     machine: line.min(1).exactOptional(),
     isJoined: z.literal(true).exactOptional(),
-    declined: z.array(index).max(limits.MAX_UNFINISHED_RUNS).exactOptional(),
+    declined: z.array(index).max(MAX_UNFINISHED_RUNS).exactOptional(),
   }),
   z.strictObject({
     kind: z.literal('unregister'),
@@ -415,8 +450,8 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('resume'), runId: id.exactOptional() }),
   z.strictObject({
     kind: z.literal('configure'),
-    maxActive: z.int().positive().max(limits.MAX_LIVE_TASKS).exactOptional(),
-    attempts: z.int().positive().max(limits.MAX_ATTEMPTS).exactOptional(),
+    maxActive: z.int().positive().max(MAX_LIVE_TASKS).exactOptional(),
+    attempts: z.int().positive().max(MAX_ATTEMPTS).exactOptional(),
     leaseMs: leaseMs.exactOptional(),
     runId: id.exactOptional(),
     ...budget,
@@ -425,7 +460,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     kind: z.literal('reserve'),
     reservationId: id,
     holder: id,
-    paths: z.array(pattern).min(1).max(limits.MAX_PATTERNS),
+    paths: z.array(pattern).min(1).max(MAX_PATTERNS),
     mode: z.enum(['exclusive', 'shared']).default('exclusive'),
     task: z.strictObject(fenced).exactOptional(),
     leaseMs: leaseMs.exactOptional(),
@@ -440,7 +475,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('raise-level'), level: index.max(LATEST_LEVEL) }),
   z.strictObject({
     kind: z.literal('record'),
-    writes: z.array(recordWrite).min(1).max(limits.MAX_RECORD_WRITES),
+    writes: z.array(recordWrite).min(1).max(MAX_RECORD_WRITES),
   }),
   z.strictObject({ kind: z.literal('checkpoint'), full: z.boolean().default(false) }),
   z.strictObject({
@@ -493,6 +528,6 @@ function pathText(path: readonly PropertyKey[]): string {
  * characters, which fit `MAX_COMMAND_BYTES` in any script, so that an attempt can always be reported.
  */
 function shareRoom(hooks: readonly HookRecord[]): HookRecord[] {
-  const room = Math.min(limits.MAX_OUTPUT_CHARS, Math.floor((2 * limits.MAX_OUTPUT_CHARS) / hooks.length));
+  const room = Math.min(MAX_OUTPUT_CHARS, Math.floor((2 * MAX_OUTPUT_CHARS) / hooks.length));
   return hooks.map((hook) => ({ ...hook, stdout: clip(hook.stdout, room), stderr: clip(hook.stderr, room) }));
 }

@@ -1,5 +1,5 @@
 /** Sends a task that cannot continue to the planner instead of to a user, and applies the answer. */
-import { MAX_GOAL_ROUNDS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_GOAL_ROUNDS, MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
 import { clip, listText, oneLine } from '../../protocol/text.ts';
 import type { CommandOf, TaskSpec } from '../commands/command.ts';
 import { extendChains } from '../machine/chain.ts';

@@ -1,5 +1,10 @@
 import type { ErrorCode } from '../../protocol/errors.ts';
-import { MAX_FINISHED_TASKS, MAX_HISTORY_CHARS, MAX_NOTE_CHARS, MAX_QUEUE_NOTICES } from '../../protocol/limits.ts';
+import {
+  MAX_FINISHED_TASKS,
+  MAX_HISTORY_CHARS,
+  MAX_NOTE_CHARS,
+  MAX_QUEUE_NOTICES,
+} from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { AccountHold, Refusal, TaskFence } from '../commands/command.ts';

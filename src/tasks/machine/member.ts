@@ -1,4 +1,4 @@
-import { MAX_INSTANCES } from '../../protocol/limits.ts';
+import { MAX_INSTANCES } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import type { CommandOf, TaskResult } from '../commands/command.ts';
 import { releaseQueuesOf } from '../queue/queue-lease.ts';

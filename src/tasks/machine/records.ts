@@ -1,4 +1,5 @@
-import { MAX_ALL_RECORD_CHARS, MAX_AUDIT_RECORDS, MAX_RECORDS } from '../../protocol/limits.ts';
+import { MAX_AUDIT_RECORDS } from '../../protocol/limits/security.ts';
+import { MAX_ALL_RECORD_CHARS, MAX_RECORDS } from '../../protocol/limits/tasks.ts';
 import type { CommandOf, RecordWrite, TaskResult } from '../commands/command.ts';
 import { accept, type Change, refuse } from './change.ts';
 import type { MachineState, StoredRecord } from './state.ts';

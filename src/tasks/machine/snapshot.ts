@@ -1,6 +1,6 @@
 import { Packr } from 'msgpackr/pack';
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_SNAPSHOT_PIECE_BYTES } from '../../protocol/limits.ts';
+import { MAX_SNAPSHOT_PIECE_BYTES } from '../../protocol/limits/log.ts';
 import { present } from '../../protocol/present.ts';
 import { checkFormat } from '../../protocol/stored-format.ts';
 import { isWellFormed } from '../commands/codec.ts';

@@ -1,5 +1,5 @@
 import { invariant } from '../../protocol/errors.ts';
-import { MAX_CHAIN_LENGTH } from '../../protocol/limits.ts';
+import { MAX_CHAIN_LENGTH } from '../../protocol/limits/tasks.ts';
 import type { Priority } from '../commands/command.ts';
 import { MergeIndex } from '../queue/merge-index.ts';
 import { isInQueue } from '../queue/queue-record.ts';

@@ -1,5 +1,5 @@
 /** The commands with which the holder of a merge queue decides: merge, reject and land. */
-import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { MAX_NOTE_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';

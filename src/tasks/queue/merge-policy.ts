@@ -1,7 +1,7 @@
 /** Chooses what the holder of a merge queue verifies or rejects next. */
 
 import type { Millis } from '../../protocol/ids.ts';
-import { MAX_MERGE_BATCH } from '../../protocol/limits.ts';
+import { MAX_MERGE_BATCH } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { hasHeldPort } from '../../protocol/reasons.ts';
 import type { Rejection } from '../commands/queue-command.ts';

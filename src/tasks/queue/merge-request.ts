@@ -1,5 +1,5 @@
 /** The commands with which an attempt enters and leaves the merge queue, and the return of rejected work. */
-import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
+import { MAX_OUTPUT_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';

@@ -1,5 +1,5 @@
 /** The commands that create a merge queue and give it a holder. */
-import { MAX_PROGRESS_CHARS, MAX_QUEUE_LEASE_MS } from '../../protocol/limits.ts';
+import { MAX_PROGRESS_CHARS, MAX_QUEUE_LEASE_MS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';

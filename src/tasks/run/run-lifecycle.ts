@@ -5,7 +5,7 @@ import {
   MAX_ENDED_RUN_TASKS,
   MAX_ENDED_RUNS,
   MAX_UNFINISHED_RUNS,
-} from '../../protocol/limits.ts';
+} from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { isOutageReason } from '../../protocol/reasons.ts';
 import type { CommandOf, Refusal, RunFence, TaskResult } from '../commands/command.ts';

@@ -1,4 +1,4 @@
-import { MAX_LOSSES, MAX_OUTPUT_CHARS, RETRY_BASE_MS, RETRY_CAP_MS } from '../../protocol/limits.ts';
+import { MAX_LOSSES, MAX_OUTPUT_CHARS, RETRY_BASE_MS, RETRY_CAP_MS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { AccountHold, AttemptResult, CommandOf, TaskResult } from '../commands/command.ts';

@@ -3,7 +3,7 @@ import {
   MAX_KEPT_STATE_BYTES,
   MAX_NAMED_BLOB_BYTES,
   MAX_PROGRESS_CHARS,
-} from '../../protocol/limits.ts';
+} from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { CommandOf, Refusal, TaskFence, TaskResult } from '../commands/command.ts';

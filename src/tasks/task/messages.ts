@@ -1,5 +1,5 @@
 /** The commands with which a user sends a message to the agent of a task, and its attempt records the delivery. */
-import { MAX_UNDELIVERED_CHARS, MAX_UNDELIVERED_MESSAGES } from '../../protocol/limits.ts';
+import { MAX_UNDELIVERED_CHARS, MAX_UNDELIVERED_MESSAGES } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from '../machine/change.ts';

@@ -1,5 +1,5 @@
 /** Records reviews, and keeps work that needs one out of the merge queue until it is approved. */
-import { MAX_EVIDENCE_ITEMS, MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_OUTPUT_CHARS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
 import type { CommandOf, Refusal, TaskResult, TaskSpec } from '../commands/command.ts';

@@ -1,4 +1,4 @@
-import { MAX_LIVE_TASKS } from '../../protocol/limits.ts';
+import { MAX_LIVE_TASKS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import type { CommandOf, Refusal, TaskResult, TaskSpec } from '../commands/command.ts';
 import { extendChains } from '../machine/chain.ts';

@@ -1,4 +1,4 @@
-import { MAX_EARLIER_ATTEMPTS } from '../../protocol/limits.ts';
+import { MAX_EARLIER_ATTEMPTS } from '../../protocol/limits/tasks.ts';
 import { present } from '../../protocol/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from '../commands/command.ts';
 import type { GoalMarks, TaskRole } from '../goal/goal.ts';

@@ -9,7 +9,7 @@ import { omittedPaths } from '../../git/omitted-paths.ts';
 import { commitOf, gitAt, type RunPlace } from '../../git/place.ts';
 import { signingNote } from '../../git/signing.ts';
 import { ifSwarmError, isSystemError, SwarmError } from '../../protocol/errors.ts';
-import { DISK_RESERVE_BYTES } from '../../protocol/limits.ts';
+import { DISK_RESERVE_BYTES } from '../../protocol/limits/log.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { isWithin } from '../../shell/files.ts';
 import { type GitAnswer, gitSettings, isGitFolder, runGit } from '../../shell/git.ts';

@@ -1,6 +1,6 @@
 import { type RunPlace, refName } from '../../git/place.ts';
 import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
-import { MAX_REWRITES } from '../../protocol/limits.ts';
+import { MAX_REWRITES } from '../../protocol/limits/tasks.ts';
 import type { Rewrite } from '../../tasks/commands/queue-command.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** Copies the work of a result onto another commit, without the commits that it builds on. */
 import type { RunPlace } from '../../git/place.ts';
 import { type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
-import { MAX_REWRITES } from '../../protocol/limits.ts';
+import { MAX_REWRITES } from '../../protocol/limits/tasks.ts';
 import type { Rewrite } from '../../tasks/commands/queue-command.ts';
 import { openCheckout } from '../open/merge-checkout.ts';
 import { type Division, isTaskMerge } from './base-commits.ts';

@@ -1,5 +1,5 @@
 import { type Millis, type NodeId, nodeId } from '../../../src/protocol/ids.ts';
-import { MAX_APPLIED_AT_ONCE } from '../../../src/protocol/limits.ts';
+import { MAX_APPLIED_AT_ONCE } from '../../../src/protocol/limits/log.ts';
 import { type Configuration, configuration, majority, type Standing } from '../../../src/protocol/state.ts';
 import { type RaftConfig, raftConfig } from '../../../src/raft/config.ts';
 import type { ObserverOptions } from '../../../src/siblings/quorum-manager/observer.ts';

@@ -1,5 +1,12 @@
 import { readYaml } from '../../../src/agents/yaml.ts';
-import * as limits from '../../../src/protocol/limits.ts';
+import {
+  MAX_AGENT_FILE_BYTES,
+  MAX_FRONTMATTER_BLANK_LINES,
+  MAX_FRONTMATTER_CHARS,
+  MAX_FRONTMATTER_DEPTH,
+  MAX_FRONTMATTER_KEYS,
+  MAX_FRONTMATTER_TOKENS,
+} from '../../../src/protocol/limits/agent-files.ts';
 
 /** Files that cost as much to read as the limits allow, by what makes them slow. */
 type Costly = Readonly<Record<string, string>>;
@@ -7,7 +14,7 @@ type Costly = Readonly<Record<string, string>>;
 const HEAD = 'name: costly\ndescription: d\n';
 const agent = (frontmatter: string, body = ''): string => `---\n${HEAD}${frontmatter}\n---\n${body}`;
 
-const tokensOf = (text: string): number => readYaml(text, { depth: limits.MAX_FRONTMATTER_DEPTH }).tokens;
+const tokensOf = (text: string): number => readYaml(text, { depth: MAX_FRONTMATTER_DEPTH }).tokens;
 
 /** As many copies of `line` as frontmatter may hold, with `#` replaced by a number; `share` reduces that. */
 function lines(line: string, share = 1): string {
@@ -15,14 +22,14 @@ function lines(line: string, share = 1): string {
   const numbered = (count: number): string =>
     Array.from({ length: count }, (_, at) => line.replaceAll('#', String(at))).join('\n');
   const each = tokensOf(numbered(sample)) / sample;
-  const byTokens = Math.floor(((limits.MAX_FRONTMATTER_TOKENS - 100) * share) / each);
+  const byTokens = Math.floor(((MAX_FRONTMATTER_TOKENS - 100) * share) / each);
   const keys = line.split(': ').length - 1;
-  return numbered(Math.min(byTokens, Math.floor((limits.MAX_FRONTMATTER_KEYS - 10) / Math.max(1, keys))));
+  return numbered(Math.min(byTokens, Math.floor((MAX_FRONTMATTER_KEYS - 10) / Math.max(1, keys))));
 }
 
 /** One token over several lines, as long as frontmatter may be. */
 const longScalar = (line: string): string =>
-  `${line}\n`.repeat(Math.floor((limits.MAX_FRONTMATTER_CHARS - 2_000) / (line.length + 1)));
+  `${line}\n`.repeat(Math.floor((MAX_FRONTMATTER_CHARS - 2_000) / (line.length + 1)));
 
 const paleLines = (count: number): string => `${' '.repeat(600)}\n`.repeat(count);
 
@@ -47,11 +54,11 @@ export const COSTLY_AGENTS: Costly = {
   'tabs in a script': agent(`a:\n\t- b\nhooks:\n  pre: |\n${longScalar('\t\tx')}`),
   'a long quoted value with much behind it': agent(`a: '\n${longScalar('  x')}' ${'@ '.repeat(500)}\n- @`),
   'a long value that is mended': agent(`a: b\n${longScalar("  '")}\n  c: d: e\n${lines('k#: a: b', 0.2)}`),
-  'comments and lines of spaces': agent(`a: b\n${paleLines(limits.MAX_FRONTMATTER_BLANK_LINES)}`),
-  'blank lines above it': '\n'.repeat(limits.MAX_AGENT_FILE_BYTES - 200) + agent(''),
-  'blanks above it': ' '.repeat(limits.MAX_AGENT_FILE_BYTES - 200) + agent(''),
-  'a long body of short lines': agent('', '\n'.repeat(limits.MAX_AGENT_FILE_BYTES - 200)),
-  'a long body that is indented': ` ---\n name: a\n ---\n${' \n'.repeat(limits.MAX_AGENT_FILE_BYTES / 2 - 20)}`,
+  'comments and lines of spaces': agent(`a: b\n${paleLines(MAX_FRONTMATTER_BLANK_LINES)}`),
+  'blank lines above it': '\n'.repeat(MAX_AGENT_FILE_BYTES - 200) + agent(''),
+  'blanks above it': ' '.repeat(MAX_AGENT_FILE_BYTES - 200) + agent(''),
+  'a long body of short lines': agent('', '\n'.repeat(MAX_AGENT_FILE_BYTES - 200)),
+  'a long body that is indented': ` ---\n name: a\n ---\n${' \n'.repeat(MAX_AGENT_FILE_BYTES / 2 - 20)}`,
   'a second frontmatter with a long name': agent('', `---\nname: a${' '.repeat(4_000)}b\n---\n`),
 };
 

@@ -5,7 +5,14 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { lintAgent } from '../../../src/agents/load.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import { isId } from '../../../src/protocol/ids.ts';
-import * as limits from '../../../src/protocol/limits.ts';
+import { MAX_AGENT_FILE_BYTES } from '../../../src/protocol/limits/agent-files.ts';
+import { MAX_HELLO_BYTES } from '../../../src/protocol/limits/connections.ts';
+import {
+  MAX_DEPENDENCIES,
+  MAX_LINE_CHARS,
+  MAX_RECORD_CHARS,
+  MAX_WORK_CHARS,
+} from '../../../src/protocol/limits/tasks.ts';
 import { pack, unpack } from '../../../src/swarm/client/wire.ts';
 import { BlobStore } from '../../../src/swarm/data-dir/blob-store.ts';
 import { decodeBackup } from '../../../src/swarm/recovery/backup-file.ts';
@@ -122,16 +129,16 @@ describe('keys that are part of every object', () => {
 
 describe('what is larger than it may be', () => {
   test('is refused as a hello', () => {
-    const words = Buffer.from(JSON.stringify({ protocol: 1, pad: 'x'.repeat(limits.MAX_HELLO_BYTES) }));
+    const words = Buffer.from(JSON.stringify({ protocol: 1, pad: 'x'.repeat(MAX_HELLO_BYTES) }));
     expect(decodeHello(words)).toMatchObject({ ok: false, error: { code: 'MALFORMED' } });
   });
 
   test.each([
-    { why: 'a prompt', fields: `    prompt: ${'x'.repeat(limits.MAX_WORK_CHARS + 1)}\n` },
-    { why: 'a title', fields: `    title: ${'x'.repeat(limits.MAX_LINE_CHARS + 1)}\n` },
+    { why: 'a prompt', fields: `    prompt: ${'x'.repeat(MAX_WORK_CHARS + 1)}\n` },
+    { why: 'a title', fields: `    title: ${'x'.repeat(MAX_LINE_CHARS + 1)}\n` },
     {
       why: 'a list of dependencies',
-      fields: `    dependsOn: [${'a,'.repeat(limits.MAX_DEPENDENCIES + 1)}]\n`,
+      fields: `    dependsOn: [${'a,'.repeat(MAX_DEPENDENCIES + 1)}]\n`,
     },
     { why: 'nesting', fields: `    env: ${'{a: '.repeat(5_000)}` },
   ])('is refused in a task file: $why', ({ fields }) => {
@@ -139,7 +146,7 @@ describe('what is larger than it may be', () => {
   });
 
   test.each([
-    { why: 'a value', write: { value: 'x'.repeat(limits.MAX_RECORD_CHARS + 1) } },
+    { why: 'a value', write: { value: 'x'.repeat(MAX_RECORD_CHARS + 1) } },
     { why: 'a key', write: { key: 'x'.repeat(129), value: '' } },
   ])('is refused as $why of a record', ({ write }) => {
     const log = new Log();
@@ -150,7 +157,7 @@ describe('what is larger than it may be', () => {
   });
 
   test('is refused as an agent file', () => {
-    const text = `---\nname: a\n---\n${'x'.repeat(limits.MAX_AGENT_FILE_BYTES)}`;
+    const text = `---\nname: a\n---\n${'x'.repeat(MAX_AGENT_FILE_BYTES)}`;
     const { definition, diagnostics } = lintAgent({ path: 'a.md', text, sha256: 'x' });
     expect([definition, diagnostics[0]?.code]).toEqual([undefined, 'too-large']);
   });

@@ -4,7 +4,7 @@ import type { AppendCondition, ReplicatedLog } from '../../../src/node/replicate
 import { settled } from '../../../src/node/retry.ts';
 import type { Outcome } from '../../../src/protocol/errors.ts';
 import { type LogIndex, type NodeId, nodeId } from '../../../src/protocol/ids.ts';
-import { MAX_COMMAND_BYTES } from '../../../src/protocol/limits.ts';
+import { MAX_COMMAND_BYTES } from '../../../src/protocol/limits/log.ts';
 import { configuration, type Entry } from '../../../src/protocol/state.ts';
 
 /** What a member of the log under test is made of. */

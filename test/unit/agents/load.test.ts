@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { lintAgentFile, loadAgentFile } from '../../../src/agents/load.ts';
-import { MAX_AGENT_FILE_BYTES } from '../../../src/protocol/limits.ts';
+import { MAX_AGENT_FILE_BYTES } from '../../../src/protocol/limits/agent-files.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'raft-manager-load-'));
 afterAll(() => rmSync(folder, { recursive: true }));

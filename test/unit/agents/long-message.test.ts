@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concernsIn, joinedConcerns, readFinalMessage, unclosedStop } from '../../../src/agents/final-message.ts';
 import { keptMessage, LongMessage } from '../../../src/agents/long-message.ts';
-import { MAX_OUTPUT_CHARS } from '../../../src/protocol/limits.ts';
+import { MAX_OUTPUT_CHARS } from '../../../src/protocol/limits/tasks.ts';
 import { proposedMessage } from '../../../src/worktree/commit/commit-message.ts';
 
 const LOG = `connection refused ${'.'.repeat(480)}\n`.repeat(300);

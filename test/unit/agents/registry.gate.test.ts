@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { standardPlaces } from '../../../src/agents/places.ts';
 import { scanAgents } from '../../../src/agents/registry.ts';
-import { MAX_AGENT_FILES, MAX_SCAN_DEPTH } from '../../../src/protocol/limits.ts';
+import { MAX_AGENT_FILES, MAX_SCAN_DEPTH } from '../../../src/protocol/limits/agent-files.ts';
 
 let root = '';
 beforeEach(() => {

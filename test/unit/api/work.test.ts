@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { runWork, type Work } from '../../../src/api/work.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
-import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../../../src/protocol/limits.ts';
+import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../../../src/protocol/limits/tasks.ts';
 import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 
 const ABOUT = {

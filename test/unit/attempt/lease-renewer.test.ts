@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { type HeldLease, LeaseRenewer } from '../../../src/attempt/lease-renewer.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
-import { MAX_BATCH } from '../../../src/protocol/limits.ts';
+import { MAX_BATCH } from '../../../src/protocol/limits/tasks.ts';
 import type { RenewCommand } from '../../../src/tasks/commands/command.ts';
 import { ManualClock } from '../../support/swarm/manual-clock.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { commandExecutor } from '../../../src/executors/command.ts';
 import type { Execution, ExecutionResult } from '../../../src/executors/port.ts';
-import { MAX_OUTPUT_CHARS } from '../../../src/protocol/limits.ts';
+import { MAX_OUTPUT_CHARS } from '../../../src/protocol/limits/tasks.ts';
 import { executionOf } from '../../support/executors/execution.ts';
 import { hearing, ownFolder, PATH } from '../../support/shell/playground.ts';
 

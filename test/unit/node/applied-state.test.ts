@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { AppliedState } from '../../../src/node/state-machine.ts';
 import { logIndex, term } from '../../../src/protocol/ids.ts';
-import { MAX_APPLIED_AT_ONCE } from '../../../src/protocol/limits.ts';
+import { MAX_APPLIED_AT_ONCE } from '../../../src/protocol/limits/log.ts';
 import { type Entry, NO_DATA } from '../../../src/protocol/state.ts';
 import { settled, voters } from './lab.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { ReadBarriers } from '../../../src/node/reads.ts';
 import { logIndex } from '../../../src/protocol/ids.ts';
-import { MAX_PENDING_PROPOSAL_BYTES, MAX_UNCOMMITTED_BYTES } from '../../../src/protocol/limits.ts';
+import { MAX_PENDING_PROPOSAL_BYTES, MAX_UNCOMMITTED_BYTES } from '../../../src/protocol/limits/log.ts';
 import { settled } from './lab.ts';
 
 const MIB = 1024 * 1024;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Node } from '../../../src/node/node.ts';
 import type { Outcome } from '../../../src/protocol/errors.ts';
 import { nodeId } from '../../../src/protocol/ids.ts';
-import { MAX_APPLIED_AT_ONCE } from '../../../src/protocol/limits.ts';
+import { MAX_APPLIED_AT_ONCE } from '../../../src/protocol/limits/log.ts';
 import { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import { Lab, voters } from './lab.ts';
 

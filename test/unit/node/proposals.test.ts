@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/protocol/ids.ts';
-import { MAX_COMMAND_BYTES } from '../../../src/protocol/limits.ts';
+import { MAX_COMMAND_BYTES } from '../../../src/protocol/limits/log.ts';
 import { Lab, settled, voters } from './lab.ts';
 
 describe('a command', () => {

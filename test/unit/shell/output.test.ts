@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { MAX_OUTPUT_CHARS, MAX_PROGRESS_CHARS } from '../../../src/protocol/limits.ts';
+import { MAX_OUTPUT_CHARS, MAX_PROGRESS_CHARS } from '../../../src/protocol/limits/tasks.ts';
 import { OutputTail, PendingOutput } from '../../../src/shell/output.ts';
 
 /** The number of dropped characters in the notice, and the text after it. */

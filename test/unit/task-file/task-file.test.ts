@@ -3,7 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { commandExecutor } from '../../../src/executors/command.ts';
-import * as limits from '../../../src/protocol/limits.ts';
+import {
+  MAX_ATTEMPTS,
+  MAX_ENV_CHARS,
+  MAX_LINE_CHARS,
+  MAX_TURNS,
+  MAX_USAGE,
+  MAX_WORK_CHARS,
+} from '../../../src/protocol/limits/tasks.ts';
 import { checkCapabilities, checkWork, parseTaskFile, readTaskFile } from '../../../src/task-file/task-file.ts';
 import { parseCommand } from '../../../src/tasks/commands/schema.ts';
 import { chain, faults, refusal, taskA } from './task-files.ts';
@@ -59,16 +66,16 @@ describe('a sound task file', () => {
 
   test('may go as far as the log allows', () => {
     const text = taskA(
-      `title: ${'x'.repeat(limits.MAX_LINE_CHARS)}`,
-      `prompt: ${'x'.repeat(limits.MAX_WORK_CHARS)}`,
+      `title: ${'x'.repeat(MAX_LINE_CHARS)}`,
+      `prompt: ${'x'.repeat(MAX_WORK_CHARS)}`,
       `requires: [${'x'.repeat(128)}]`,
       'timeout: 168h',
-      `retries: ${limits.MAX_ATTEMPTS - 1}`,
-      `env: {${'X'.repeat(128)}: ${'x'.repeat(limits.MAX_ENV_CHARS)}}`,
+      `retries: ${MAX_ATTEMPTS - 1}`,
+      `env: {${'X'.repeat(128)}: ${'x'.repeat(MAX_ENV_CHARS)}}`,
       `model: ${'x'.repeat(128)}`,
-      `maxTurns: ${limits.MAX_TURNS}`,
-      `maxTokens: ${limits.MAX_USAGE}`,
-      `maxCostUsd: ${limits.MAX_USAGE / 1e6}`,
+      `maxTurns: ${MAX_TURNS}`,
+      `maxTokens: ${MAX_USAGE}`,
+      `maxCostUsd: ${MAX_USAGE / 1e6}`,
     );
     const { tasks } = parseTaskFile('t.yaml', text);
     expect(parseCommand({ kind: 'submit', key: 'k', tasks })).toMatchObject({ tasks });

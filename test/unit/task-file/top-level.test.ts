@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MAX_ENV_VARIABLES } from '../../../src/protocol/limits.ts';
+import { MAX_ENV_VARIABLES } from '../../../src/protocol/limits/tasks.ts';
 import { parseTaskFile } from '../../../src/task-file/task-file.ts';
 import { faults, refusal } from './task-files.ts';
 

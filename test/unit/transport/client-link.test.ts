@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { SwarmError } from '../../../src/protocol/errors.ts';
 import { clusterId, nodeId } from '../../../src/protocol/ids.ts';
-import { MAX_FRAME_BYTES } from '../../../src/protocol/limits.ts';
+import { MAX_FRAME_BYTES } from '../../../src/protocol/limits/log.ts';
 import {
   type ClientRequest,
   decodeResponses,

@@ -3,8 +3,12 @@ import { connect, Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { nodeId } from '../../../src/protocol/ids.ts';
-import * as limits from '../../../src/protocol/limits.ts';
-import { MAX_LOOPBACK_REQUEST_BURST } from '../../../src/protocol/limits.ts';
+import {
+  MAX_LOOPBACK_REQUEST_BURST,
+  MAX_LOOPBACK_REQUESTS_PER_SECOND,
+  MAX_REQUEST_BURST,
+  MAX_REQUESTS_PER_SECOND,
+} from '../../../src/protocol/limits/connections.ts';
 import { remoteAddressOf } from '../../../src/transport/address.ts';
 import { createAddressLimits, createConnectionGate } from '../../../src/transport/connection-limits.ts';
 import { authority, certify } from '../../support/siblings/security-manager/pki.ts';
@@ -46,14 +50,14 @@ describe('the allowance of an address', () => {
     {
       why: 'of another machine',
       from: elsewhere,
-      burst: limits.MAX_REQUEST_BURST,
-      rate: limits.MAX_REQUESTS_PER_SECOND,
+      burst: MAX_REQUEST_BURST,
+      rate: MAX_REQUESTS_PER_SECOND,
     },
     {
       why: 'of loopback, which all processes of this machine share',
       from: loopback,
-      burst: limits.MAX_LOOPBACK_REQUEST_BURST,
-      rate: limits.MAX_LOOPBACK_REQUESTS_PER_SECOND,
+      burst: MAX_LOOPBACK_REQUEST_BURST,
+      rate: MAX_LOOPBACK_REQUESTS_PER_SECOND,
     },
   ])('$why is used up, reported, and refilled', ({ from, burst, rate }) => {
     const one = lab();

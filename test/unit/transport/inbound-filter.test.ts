@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { logIndex, nodeId, term } from '../../../src/protocol/ids.ts';
-import * as limits from '../../../src/protocol/limits.ts';
+import {
+  BAN_FORGOTTEN_AFTER_MS,
+  MAX_STALE_MESSAGES_PER_MINUTE,
+  MAX_TERM_RAISES_PER_MINUTE,
+} from '../../../src/protocol/limits/connections.ts';
 import type { Ballot, Message } from '../../../src/protocol/message.ts';
 import { createBans, createPeerMonitor } from '../../../src/transport/inbound-filter.ts';
 import { heartbeat } from '../../support/transport/messages.ts';
@@ -20,7 +24,7 @@ describe('a member that sends invalid messages', () => {
     });
     expect(lengths).toEqual([0, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000, 60_000]);
     expect(bans.remainingFor(B)).toBe(0);
-    time += limits.BAN_FORGOTTEN_AFTER_MS + 1;
+    time += BAN_FORGOTTEN_AFTER_MS + 1;
     bans.add(B);
     expect(bans.remainingFor(B)).toBe(0);
   });
@@ -42,7 +46,7 @@ describe('terms that members announce', () => {
 
   test('may rise as fast as elections can be held', () => {
     const { watch } = watching();
-    const most = limits.MAX_TERM_RAISES_PER_MINUTE;
+    const most = MAX_TERM_RAISES_PER_MINUTE;
     const verdicts = Array.from({ length: most + 1 }, (_, i) => watch.observe(B, [at(i + 1)]));
     expect(verdicts.slice(0, -1).every((verdict) => verdict === undefined)).toBe(true);
     expect(verdicts.at(-1)).toBe(`it raised the term ${most + 1} times within a minute`);
@@ -50,7 +54,7 @@ describe('terms that members announce', () => {
 
   test('are counted per minute', () => {
     const lab = watching();
-    for (let i = 1; i <= 3 * limits.MAX_TERM_RAISES_PER_MINUTE; i++) {
+    for (let i = 1; i <= 3 * MAX_TERM_RAISES_PER_MINUTE; i++) {
       lab.time += 500;
       expect(lab.watch.observe(B, [at(i)])).toBeUndefined();
     }
@@ -66,7 +70,7 @@ describe('terms that members announce', () => {
   test('may be blocked for a while, but not for ever', () => {
     const { watch } = watching();
     watch.observe(nodeId('c'), [at(9)]);
-    const backlog = Array.from({ length: limits.MAX_STALE_MESSAGES_PER_MINUTE }, () => at(8));
+    const backlog = Array.from({ length: MAX_STALE_MESSAGES_PER_MINUTE }, () => at(8));
     expect(watch.observe(B, backlog)).toBeUndefined();
     expect(watch.observe(B, [at(8)])).toContain('messages with stale terms');
   });

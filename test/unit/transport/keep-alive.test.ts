@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { nodeId } from '../../../src/protocol/ids.ts';
-import { KEEP_ALIVE_INTERVAL_MS } from '../../../src/protocol/limits.ts';
+import { KEEP_ALIVE_INTERVAL_MS } from '../../../src/protocol/limits/connections.ts';
 import { encodeRequests } from '../../../src/transport/client-codec.ts';
 import type { ClientConnection, ClientHandlers } from '../../../src/transport/client-connection.ts';
 import { encodeHello } from '../../../src/transport/hello.ts';

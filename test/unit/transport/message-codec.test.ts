@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { logIndex, nodeId, term } from '../../../src/protocol/ids.ts';
-import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
+import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../src/protocol/limits/log.ts';
 import type { Message } from '../../../src/protocol/message.ts';
 import { decodeMessages, encodeMessages } from '../../../src/transport/message-codec.ts';
 import { anyMessage, append, FROM, heartbeat, TO, verdict } from '../../support/transport/messages.ts';

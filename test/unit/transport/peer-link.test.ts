@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import { logIndex, nodeId, term } from '../../../src/protocol/ids.ts';
-import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
+import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../src/protocol/limits/log.ts';
 import type { Message } from '../../../src/protocol/message.ts';
 import { closeWith } from '../../../src/transport/closing.ts';
 import { encodeHello } from '../../../src/transport/hello.ts';

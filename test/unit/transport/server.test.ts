@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import { nodeId } from '../../../src/protocol/ids.ts';
-import { MAX_FRAME_BYTES } from '../../../src/protocol/limits.ts';
+import { MAX_FRAME_BYTES } from '../../../src/protocol/limits/log.ts';
 import { SEQUENCE_BYTES } from '../../../src/transport/sequence.ts';
 import { throttleErrors } from '../../../src/transport/server.ts';
 import { TransportRecorder } from '../../support/transport/recorder.ts';

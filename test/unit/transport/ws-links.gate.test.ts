@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import { clusterId, type NodeId, nodeId } from '../../../src/protocol/ids.ts';
-import { HELLO_DEADLINE_MS, MAX_PENDING_CONNECTIONS } from '../../../src/protocol/limits.ts';
+import { HELLO_DEADLINE_MS, MAX_PENDING_CONNECTIONS } from '../../../src/protocol/limits/connections.ts';
 import { closeWith } from '../../../src/transport/closing.ts';
 import { encodeHello } from '../../../src/transport/hello.ts';
 import { encodeMessages } from '../../../src/transport/message-codec.ts';

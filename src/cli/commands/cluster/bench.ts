@@ -1,7 +1,7 @@
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SwarmError } from '../../../protocol/errors.ts';
-import { MAX_VOTERS, MAX_WORK_CHARS } from '../../../protocol/limits.ts';
+import { MAX_VOTERS, MAX_WORK_CHARS } from '../../../protocol/limits/tasks.ts';
 import { present } from '../../../protocol/present.ts';
 import { stateAround } from '../../../shell/user-folder.ts';
 import {

@@ -1,7 +1,7 @@
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { durationText } from '../../../protocol/duration.ts';
 import { SwarmError } from '../../../protocol/errors.ts';
-import { MAX_VOTERS } from '../../../protocol/limits.ts';
+import { MAX_VOTERS } from '../../../protocol/limits/tasks.ts';
 import { present } from '../../../protocol/present.ts';
 import { counted } from '../../../protocol/text.ts';
 import { type QuorumManager, quorumManager } from '../../../siblings/quorum-manager/client.ts';

@@ -1,7 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { SwarmError } from '../../../protocol/errors.ts';
-import { DEFAULT_CERTIFICATE_DAYS, MAX_CERTIFICATE_DAYS, MIN_CERTIFICATE_DAYS } from '../../../protocol/limits.ts';
+import {
+  DEFAULT_CERTIFICATE_DAYS,
+  MAX_CERTIFICATE_DAYS,
+  MIN_CERTIFICATE_DAYS,
+} from '../../../protocol/limits/security.ts';
 import { DAY_MS } from '../../../siblings/security-manager/authority.ts';
 import { initAuthority } from '../../../siblings/security-manager/init-authority.ts';
 import { beginRotation } from '../../../siblings/security-manager/manager.ts';

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod';
 import { SwarmError } from '../../../protocol/errors.ts';
 import { ID_PATTERN } from '../../../protocol/ids.ts';
-import { MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_PATTERNS, MAX_WORK_CHARS } from '../../../protocol/limits.ts';
+import { MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_PATTERNS, MAX_WORK_CHARS } from '../../../protocol/limits/tasks.ts';
 import { present } from '../../../protocol/present.ts';
 import { asData } from '../../../protocol/text.ts';
 import { PRIORITIES } from '../../../tasks/commands/command.ts';

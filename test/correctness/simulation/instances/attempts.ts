@@ -4,7 +4,7 @@ import type { Clock } from '../../../../src/node/clock.ts';
 import { pause } from '../../../../src/node/clock.ts';
 import { hasCode } from '../../../../src/protocol/errors.ts';
 import type { Millis } from '../../../../src/protocol/ids.ts';
-import { MAX_TURN_STATE_BYTES } from '../../../../src/protocol/limits.ts';
+import { MAX_TURN_STATE_BYTES } from '../../../../src/protocol/limits/tasks.ts';
 import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import type { Count } from '../clients.ts';
 import { mentionsOutage, type Outages, type Waiter } from '../outages.ts';

@@ -1,5 +1,5 @@
 /** The host of a run with a goal, and its user. The host keeps no state, and tries to land whatever the log lets it. */
-import { MAX_GOAL_ROUNDS } from '../../../../src/protocol/limits.ts';
+import { MAX_GOAL_ROUNDS } from '../../../../src/protocol/limits/tasks.ts';
 import { dueCheck } from '../../../../src/tasks/goal/status.ts';
 import { hasEnded } from '../../../../src/tasks/run/run.ts';
 import { waitsForPerson } from '../../../../src/tasks/task/decision.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { acceptedKinds, holdReason, testsAllowance } from '../../../../src/attempt/delivery/holds.ts';
-import { MAX_LINE_CHARS } from '../../../../src/protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../../../src/protocol/limits/tasks.ts';
 import { HOLD_KINDS } from '../../../../src/tasks/task/evidence.ts';
 
 const approvals = [

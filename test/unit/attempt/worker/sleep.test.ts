@@ -4,7 +4,7 @@ import { Worker } from '../../../../src/attempt/worker/worker.ts';
 import type { Clock } from '../../../../src/node/clock.ts';
 import { createClock } from '../../../../src/node/clock.ts';
 import { type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
-import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits.ts';
+import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits/tasks.ts';
 import { Coordinator } from '../../../../src/swarm/server/coordinator.ts';
 import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
 import type { TaskCommand } from '../../../../src/tasks/commands/command.ts';

@@ -5,7 +5,7 @@ import { Worker } from '../../../../src/attempt/worker/worker.ts';
 import type { Clock } from '../../../../src/node/clock.ts';
 import { systemClock } from '../../../../src/node/clock.ts';
 import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
-import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits.ts';
+import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits/tasks.ts';
 import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
 import type { TaskCommand } from '../../../../src/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';

@@ -11,7 +11,8 @@ import { planImport } from '../../../../src/integrations/import/plan.ts';
 import { emptySource } from '../../../../src/integrations/import/source.ts';
 import { beadsSource, markdownSource } from '../../../../src/integrations/import/sources.ts';
 import { messageOf } from '../../../../src/protocol/errors.ts';
-import { MAX_CHECKLIST_BYTES, MAX_WORK_CHARS } from '../../../../src/protocol/limits.ts';
+import { MAX_CHECKLIST_BYTES } from '../../../../src/protocol/limits/imports.ts';
+import { MAX_WORK_CHARS } from '../../../../src/protocol/limits/tasks.ts';
 import { machineClient } from './machine-client.ts';
 
 function enterFolder(): string {

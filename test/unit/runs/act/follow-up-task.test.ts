@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MAX_WORK_CHARS } from '../../../../src/protocol/limits.ts';
+import { MAX_WORK_CHARS } from '../../../../src/protocol/limits/tasks.ts';
 import { followUpId, followUpSpec } from '../../../../src/runs/act/follow-up-task.ts';
 import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { MAX_NOTE_CHARS } from '../../../../src/protocol/limits.ts';
+import { MAX_NOTE_CHARS } from '../../../../src/protocol/limits/tasks.ts';
 import { tellTask } from '../../../../src/runs/act/tell.ts';
 import { Project } from '../../../../src/runs/project.ts';
 import { execute, recordOf } from '../../../../src/swarm/client/task-requests.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_WORK_CHARS } from '../../../../src/protocol/limits.ts';
+import { MAX_WORK_CHARS } from '../../../../src/protocol/limits/tasks.ts';
 import { splitBlocks } from '../../../../src/protocol/quote.ts';
 import { outcomeOf, type Repaired } from '../../../../src/runs/follow/outcome.ts';
 import {

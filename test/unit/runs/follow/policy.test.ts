@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Author, Comment, PullRequestState } from '../../../../src/integrations/forge.ts';
-import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '../../../../src/protocol/limits.ts';
+import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '../../../../src/protocol/limits/tasks.ts';
 import { encodeJournal, type Journal, journalOf, NO_TRIES } from '../../../../src/runs/follow/journal.ts';
 import {
   assess,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MAX_GOAL_CHARS } from '../../../../src/protocol/limits.ts';
+import { MAX_GOAL_CHARS } from '../../../../src/protocol/limits/tasks.ts';
 import { readGoalAnswer } from '../../../../src/runs/planning/answer.ts';
 import { coderAbilities } from '../../../../src/runs/planning/coder-abilities.ts';
 import { choosePlanner, draftPlan } from '../../../../src/runs/planning/draft.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { MAX_AUDIT_RECORDS } from '../../../../src/protocol/limits.ts';
+import { MAX_AUDIT_RECORDS } from '../../../../src/protocol/limits/security.ts';
 import {
   type AuditEvent,
   type AuditStore,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { SwarmError } from '../../../../src/protocol/errors.ts';
 import { clusterId, nodeId, term } from '../../../../src/protocol/ids.ts';
-import { AUDIT_WINDOW_MS, MAX_AUDIT_TALLIES } from '../../../../src/protocol/limits.ts';
+import { AUDIT_WINDOW_MS, MAX_AUDIT_TALLIES } from '../../../../src/protocol/limits/security.ts';
 import {
   type AuditRecord,
   readAuditRecords,

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { MAX_COMMAND_BYTES } from '../../../../src/protocol/limits.ts';
+import { MAX_COMMAND_BYTES } from '../../../../src/protocol/limits/log.ts';
 import type { Swarm } from '../../../../src/swarm/port.ts';
 import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
 import type { SubmitCommand } from '../../../../src/tasks/commands/command.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { logIndex, term } from '../../../../src/protocol/ids.ts';
-import { MAX_SESSION_RESULTS } from '../../../../src/protocol/limits.ts';
+import { MAX_SESSION_RESULTS } from '../../../../src/protocol/limits/tasks.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
 import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
 import type { TaskCommand, TaskResult } from '../../../../src/tasks/commands/command.ts';

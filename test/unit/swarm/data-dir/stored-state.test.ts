@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startInstance } from '../../../../src/compose.ts';
 import { type ClusterId, logIndex, type NodeId, term } from '../../../../src/protocol/ids.ts';
-import { MAX_APPLIED_AT_ONCE } from '../../../../src/protocol/limits.ts';
+import { MAX_APPLIED_AT_ONCE } from '../../../../src/protocol/limits/log.ts';
 import { configuration, type SnapshotMeta } from '../../../../src/protocol/state.ts';
 import { weightWrite } from '../../../../src/siblings/quorum-manager/policy.ts';
 import { openWal } from '../../../../src/storage/wal.ts';

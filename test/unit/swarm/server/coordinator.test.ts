@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits.ts';
+import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits/tasks.ts';
 import { submitLarge } from '../../../../src/swarm/client/large-submission.ts';
 import { Coordinator } from '../../../../src/swarm/server/coordinator.ts';
 import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';

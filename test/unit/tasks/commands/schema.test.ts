@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { MAX_COMMAND_BYTES } from '../../../../src/protocol/limits.ts';
+import { MAX_COMMAND_BYTES } from '../../../../src/protocol/limits/log.ts';
 import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
 import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
 

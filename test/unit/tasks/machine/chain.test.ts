@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { MAX_CHAIN_LENGTH, MAX_TASKS_PER_SUBMISSION } from '../../../../src/protocol/limits.ts';
+import { MAX_CHAIN_LENGTH, MAX_TASKS_PER_SUBMISSION } from '../../../../src/protocol/limits/tasks.ts';
 import { ABANDONED } from '../../../../src/tasks/task/submission.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../support/tasks/log.ts';
 import { RunLog } from '../../../support/tasks/run-log.ts';

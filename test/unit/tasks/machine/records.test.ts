@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_RECORD_CHARS, MAX_RECORDS } from '../../../../src/protocol/limits.ts';
+import { MAX_RECORD_CHARS, MAX_RECORDS } from '../../../../src/protocol/limits/tasks.ts';
 import type { RecordWrite } from '../../../../src/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../support/tasks/log.ts';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { MAX_REMEMBERED, MAX_SESSION_RESULTS, MAX_SESSIONS } from '../../../../src/protocol/limits.ts';
+import { MAX_REMEMBERED, MAX_SESSION_RESULTS, MAX_SESSIONS } from '../../../../src/protocol/limits/tasks.ts';
 import { EXACTLY_ONCE_LEVEL } from '../../../../src/tasks/machine/session.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../support/tasks/log.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { MAX_SNAPSHOT_PIECE_BYTES } from '../../../../src/protocol/limits.ts';
+import { MAX_SNAPSHOT_PIECE_BYTES } from '../../../../src/protocol/limits/log.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import { bytesOf, iterated, Log, restored } from '../../../support/tasks/log.ts';

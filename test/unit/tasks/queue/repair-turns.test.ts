@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { REPAIR_TURN_MS } from '../../../../src/protocol/limits.ts';
+import { REPAIR_TURN_MS } from '../../../../src/protocol/limits/tasks.ts';
 import { levelOf } from '../../../../src/tasks/commands/level.ts';
 import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
 import { toJson } from '../../../../src/tasks/task/task.ts';

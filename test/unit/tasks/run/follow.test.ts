@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MAX_ENDED_RUNS } from '../../../../src/protocol/limits.ts';
+import { MAX_ENDED_RUNS } from '../../../../src/protocol/limits/tasks.ts';
 import { levelOf } from '../../../../src/tasks/commands/level.ts';
 import type { FollowStatus } from '../../../../src/tasks/run/follow.ts';
 import { publicRun } from '../../../../src/tasks/run/run.ts';

@@ -6,7 +6,7 @@ import {
   MAX_OUTPUT_CHARS,
   MAX_TASKS_PER_SUBMISSION,
   MAX_UNFINISHED_RUNS,
-} from '../../../../src/protocol/limits.ts';
+} from '../../../../src/protocol/limits/tasks.ts';
 import type { RunFence } from '../../../../src/tasks/commands/command.ts';
 import { RUN_LEVEL, type RunState } from '../../../../src/tasks/run/run.ts';
 import type { RunPhase } from '../../../../src/tasks/run/run-record.ts';

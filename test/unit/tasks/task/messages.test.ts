@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MAX_NOTE_CHARS, MAX_NOTES, MAX_UNDELIVERED_MESSAGES } from '../../../../src/protocol/limits.ts';
+import { MAX_NOTE_CHARS, MAX_NOTES, MAX_UNDELIVERED_MESSAGES } from '../../../../src/protocol/limits/tasks.ts';
 import { PROMPT_WORK, toJson } from '../../../../src/tasks/task/task.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../support/tasks/log.ts';
 import { MergeLog } from '../../../support/tasks/merge-log.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { SwarmTools, TaskDraft } from '../../../../../src/executors/port.ts';
 import { SwarmError } from '../../../../../src/protocol/errors.ts';
-import { MAX_TASKS_PER_SUBMISSION } from '../../../../../src/protocol/limits.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '../../../../../src/protocol/limits/tasks.ts';
 import { NO_USAGE } from '../../../../../src/tasks/task/usage.ts';
 import { openBench } from '../../../../support/executors/anthropic-api/tools-of.ts';
 import { emptySwarm } from '../../../../support/executors/execution.ts';
