@@ -36,7 +36,8 @@ const filesOf = (name: string): string[] => all.filter(({ project }) => project 
 const thorough = all
   .map(({ path }) => path)
   .filter(
-    (path) => path.startsWith('test/unit/storage/') && readFileSync(path, 'utf8').includes('RAFT_MANAGER_THOROUGH'),
+    (path) =>
+      path.startsWith('test/unit/consensus/storage/') && readFileSync(path, 'utf8').includes('RAFT_MANAGER_THOROUGH'),
   );
 
 const projects: Record<ProjectName, Options> = {

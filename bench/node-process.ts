@@ -1,16 +1,16 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { systemClock } from '../src/node/clock.ts';
-import { createNode, type Node } from '../src/node/node.ts';
-import type { NodeStatus, Restoration } from '../src/node/port.ts';
-import { clusterId, nodeId } from '../src/protocol/ids.ts';
-import { configuration } from '../src/protocol/state.ts';
-import { raftConfig } from '../src/raft/config.ts';
-import { swarmFolder } from '../src/shell/state-layout.ts';
-import { openWal } from '../src/storage/wal.ts';
+import { configuration } from '../src/base/protocol/state.ts';
+import { swarmFolder } from '../src/base/state/state-layout.ts';
+import { systemClock } from '../src/base/time/clock.ts';
+import { clusterId, nodeId } from '../src/base/values/ids.ts';
+import { createNode, type Node } from '../src/consensus/node/node.ts';
+import type { NodeStatus, Restoration } from '../src/consensus/node/port.ts';
+import { raftConfig } from '../src/consensus/raft/config.ts';
+import { openWal } from '../src/consensus/storage/wal.ts';
+import { STATUS_ERROR, STATUS_OK } from '../src/consensus/transport/client-codec.ts';
+import { openTransportServer } from '../src/consensus/transport/server.ts';
 import { findEndpoint, publishEndpoint } from '../src/swarm/data-dir/endpoints.ts';
-import { STATUS_ERROR, STATUS_OK } from '../src/transport/client-codec.ts';
-import { openTransportServer } from '../src/transport/server.ts';
 import { endWithParent } from './children.ts';
 
 /**

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { swarmFolder } from '../src/shell/state-layout.ts';
+import { swarmFolder } from '../src/base/state/state-layout.ts';
 import { withClient } from '../src/swarm/client/client.ts';
 import { addPastRuns } from './runs/past-runs.ts';
 

@@ -2,16 +2,16 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { watchCheckout } from '../src/git/changes.ts';
-import type { RunPlace } from '../src/git/place.ts';
-import { closeWorktree, sizesOf } from '../src/worktree/cleanup/clean-up.ts';
-import { commitTask } from '../src/worktree/commit/commit.ts';
-import { checkRepository } from '../src/worktree/open/check.ts';
-import { makeClean } from '../src/worktree/open/clean-checkout.ts';
-import { openCheckout } from '../src/worktree/open/merge-checkout.ts';
-import { followHead, followTasks, readResultTip } from '../src/worktree/result/result-branch.ts';
-import { stackWork, type Work } from '../src/worktree/result/stack.ts';
-import { openWorktree, type TaskWorktree } from '../src/worktree/worktree.ts';
+import { watchCheckout } from '../src/work/git/changes.ts';
+import type { RunPlace } from '../src/work/git/place.ts';
+import { closeWorktree, sizesOf } from '../src/work/worktree/cleanup/clean-up.ts';
+import { commitTask } from '../src/work/worktree/commit/commit.ts';
+import { checkRepository } from '../src/work/worktree/open/check.ts';
+import { makeClean } from '../src/work/worktree/open/clean-checkout.ts';
+import { openCheckout } from '../src/work/worktree/open/merge-checkout.ts';
+import { followHead, followTasks, readResultTip } from '../src/work/worktree/result/result-branch.ts';
+import { stackWork, type Work } from '../src/work/worktree/result/stack.ts';
+import { openWorktree, type TaskWorktree } from '../src/work/worktree/worktree.ts';
 import { cpuMs } from './cpu-time.ts';
 
 /**

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { build } from 'esbuild';
 import { root } from './root.js';
 
-const source = join(root, 'src/board/page');
+const source = join(root, 'src/surfaces/board/page');
 const TYPES = {
   html: 'text/html; charset=utf-8',
   css: 'text/css; charset=utf-8',

@@ -67,11 +67,13 @@ export async function bundleProgram() {
       },
     ),
     // Separate bundles have fewer chunks, and contain only the code that their entry can reach.
-    commands: await bundleChunks({ commands: 'src/cli/entries/commands.ts' }, [initializeOnFirstCall('string-width')]),
-    hook: await bundleChunks({ hook: 'src/cli/entries/hook.ts' }),
-    instance: await bundleChunks({ instance: 'src/cli/entries/instance.ts' }),
-    launcher: await bundleChunks({ launcher: 'src/cli/entries/sandbox.ts' }, [locateSandboxHelpers()]),
-    dispatch: await bundleChunks({ dispatch: 'src/cli/main.ts' }, [separateEntries()]),
+    commands: await bundleChunks({ commands: 'src/surfaces/cli/entries/commands.ts' }, [
+      initializeOnFirstCall('string-width'),
+    ]),
+    hook: await bundleChunks({ hook: 'src/surfaces/cli/entries/hook.ts' }),
+    instance: await bundleChunks({ instance: 'src/surfaces/cli/entries/instance.ts' }),
+    launcher: await bundleChunks({ launcher: 'src/surfaces/cli/entries/sandbox.ts' }, [locateSandboxHelpers()]),
+    dispatch: await bundleChunks({ dispatch: 'src/surfaces/cli/main.ts' }, [separateEntries()]),
     sandboxStarter: await bundleStarter({ file: 'sandbox.js', chunk: 'launcher.js' }),
     mainStarter: await bundleStarter({ file: 'main.js', chunk: 'dispatch.js' }),
   };
@@ -145,7 +147,7 @@ function initializeOnFirstCall(name) {
   };
 }
 
-/** Makes src/cli/main.ts import the other bundles instead of containing them. */
+/** Makes src/surfaces/cli/main.ts import the other bundles instead of containing them. */
 function separateEntries() {
   return {
     name: 'separate-entries',

@@ -3,54 +3,38 @@
  * one as a client. Everything else is available through the command line.
  */
 
-export { planGoal } from './api/plan-goal.ts';
-export { listRuns, openRun, runPlan } from './api/run-plan.ts';
+export { planGoal } from './surfaces/api/plan-goal.ts';
+export { listRuns, openRun, runPlan } from './surfaces/api/run-plan.ts';
 
 // The rest, by module.
 
-export type { AgentDefinition } from './agents/definition.ts';
-export type { Diagnostic } from './agents/diagnostic.ts';
-export type { LintResult } from './agents/load.ts';
-export { lintAgentFile, loadAgentFile, loadAgentFile as loadAgent } from './agents/load.ts';
+export { type ErrorCode, type ErrorKind, SwarmError } from './base/errors/errors.ts';
+export type { ResultValues, TaskCommand, TaskSpec } from './consensus/tasks/commands/command.ts';
+export type { Concern } from './consensus/tasks/goal/concerns.ts';
+export type { AgentChoice, CriterionVerdict, GoalCheck, GoalJson, ProposedTask } from './consensus/tasks/goal/goal.ts';
+export type { TaskEvent } from './consensus/tasks/machine/change.ts';
+export type { QueueJson, QueueView } from './consensus/tasks/queue/queue-view.ts';
+export type { FollowStatus } from './consensus/tasks/run/follow.ts';
+export type { RunState } from './consensus/tasks/run/run.ts';
 export type {
-  Claim,
-  ClientOptions,
-  Ending,
-  Failure,
-  NewTask,
-  Reservation,
-  ReserveOptions,
-  SubmitOptions,
-  SwarmStatus,
-  WorkOutcome,
-} from './api/client-port.ts';
-export { type ConnectOptions, connectSwarm } from './api/connect.ts';
-export { type CreateSwarmOptions, createSwarm, type InProcessSwarm } from './api/create-swarm.ts';
-export type { ExecutorChoice, WorkOptions } from './api/executor.ts';
-export type { PlanGoalOptions, PlannedGoal, PlanningProgress } from './api/goal-port.ts';
-export type { SwarmInstance } from './api/instance.ts';
-export { type JoinedInstance, type JoinSwarmOptions, joinSwarm } from './api/join-swarm.ts';
-export type { SwarmEvent } from './api/notices.ts';
-export type {
-  OpenRunOptions,
-  ProjectOptions,
-  Run,
-  RunBudget,
-  RunLanding,
-  RunOutcome,
-  RunPlanOptions,
-  RunProgress,
-  RunRevert,
-  RunStatus,
-  RunSummary,
-  TellOptions,
-} from './api/run-port.ts';
-export { SwarmClient } from './api/swarm-client.ts';
-export type { PlanTask, TaskPlan } from './api/task-plan.ts';
-export type { Assignment, Work, WorkResult } from './api/work.ts';
-export { type HookOccasion, runHooks } from './executors/trust/hook-policy.ts';
-export type { HookReport } from './hooks/runner.ts';
-export { type ErrorCode, type ErrorKind, SwarmError } from './protocol/errors.ts';
+  AgentResult,
+  Approval,
+  EarlierTests,
+  Evidence,
+  Hold,
+  Review,
+  ReviewComment,
+  ReviewSpec,
+  TestCounts,
+  Verification,
+} from './consensus/tasks/task/evidence.ts';
+export type { TaskDetail, TaskJson, TaskState, WorkPhase } from './consensus/tasks/task/task.ts';
+export type { Usage } from './consensus/tasks/task/usage.ts';
+export type { AgentDefinition } from './definitions/agents/definition.ts';
+export type { Diagnostic } from './definitions/agents/diagnostic.ts';
+export type { LintResult } from './definitions/agents/load.ts';
+export { lintAgentFile, loadAgentFile, loadAgentFile as loadAgent } from './definitions/agents/load.ts';
+export type { HookReport } from './definitions/hooks/runner.ts';
 export type { AssignedWorktree } from './runs/act/claim.ts';
 export type { Told } from './runs/act/tell.ts';
 export type { GoalPlan } from './runs/planning/goal-plan.ts';
@@ -95,6 +79,42 @@ export {
   securityManager,
 } from './siblings/security-manager/manager.ts';
 export type {
+  Claim,
+  ClientOptions,
+  Ending,
+  Failure,
+  NewTask,
+  Reservation,
+  ReserveOptions,
+  SubmitOptions,
+  SwarmStatus,
+  WorkOutcome,
+} from './surfaces/api/client-port.ts';
+export { type ConnectOptions, connectSwarm } from './surfaces/api/connect.ts';
+export { type CreateSwarmOptions, createSwarm, type InProcessSwarm } from './surfaces/api/create-swarm.ts';
+export type { ExecutorChoice, WorkOptions } from './surfaces/api/executor.ts';
+export type { PlanGoalOptions, PlannedGoal, PlanningProgress } from './surfaces/api/goal-port.ts';
+export type { SwarmInstance } from './surfaces/api/instance.ts';
+export { type JoinedInstance, type JoinSwarmOptions, joinSwarm } from './surfaces/api/join-swarm.ts';
+export type { SwarmEvent } from './surfaces/api/notices.ts';
+export type {
+  OpenRunOptions,
+  ProjectOptions,
+  Run,
+  RunBudget,
+  RunLanding,
+  RunOutcome,
+  RunPlanOptions,
+  RunProgress,
+  RunRevert,
+  RunStatus,
+  RunSummary,
+  TellOptions,
+} from './surfaces/api/run-port.ts';
+export { SwarmClient } from './surfaces/api/swarm-client.ts';
+export type { PlanTask, TaskPlan } from './surfaces/api/task-plan.ts';
+export type { Assignment, Work, WorkResult } from './surfaces/api/work.ts';
+export type {
   Answers,
   ExecuteOptions,
   LogLine,
@@ -104,25 +124,5 @@ export type {
   ReservationJson,
   Swarm,
 } from './swarm/port.ts';
-export type { ResultValues, TaskCommand, TaskSpec } from './tasks/commands/command.ts';
-export type { Concern } from './tasks/goal/concerns.ts';
-export type { AgentChoice, CriterionVerdict, GoalCheck, GoalJson, ProposedTask } from './tasks/goal/goal.ts';
-export type { TaskEvent } from './tasks/machine/change.ts';
-export type { QueueJson, QueueView } from './tasks/queue/queue-view.ts';
-export type { FollowStatus } from './tasks/run/follow.ts';
-export type { RunState } from './tasks/run/run.ts';
-export type {
-  AgentResult,
-  Approval,
-  EarlierTests,
-  Evidence,
-  Hold,
-  Review,
-  ReviewComment,
-  ReviewSpec,
-  TestCounts,
-  Verification,
-} from './tasks/task/evidence.ts';
-export type { TaskDetail, TaskJson, TaskState, WorkPhase } from './tasks/task/task.ts';
-export type { Usage } from './tasks/task/usage.ts';
 export type { RunTiming } from './views/timing.ts';
+export { type HookOccasion, runHooks } from './work/executors/trust/hook-policy.ts';

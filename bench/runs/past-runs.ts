@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { swarmFolder } from '../../src/shell/state-layout.ts';
+import { swarmFolder } from '../../src/base/state/state-layout.ts';
+import type { TaskSpec } from '../../src/consensus/tasks/commands/command.ts';
+import { NO_USAGE } from '../../src/consensus/tasks/task/usage.ts';
 import type { ClusterClient } from '../../src/swarm/client/client.ts';
 import { saveRunCosts } from '../../src/swarm/data-dir/run-costs.ts';
 import { historyName, TranscriptFolder } from '../../src/swarm/data-dir/transcript-folder.ts';
 import { TranscriptWriter } from '../../src/swarm/data-dir/transcript-writer.ts';
-import type { TaskSpec } from '../../src/tasks/commands/command.ts';
-import { NO_USAGE } from '../../src/tasks/task/usage.ts';
 
 const TASKS = ['api', 'docs', 'tests'];
 const PROMPT = 'Implement the change that the issue describes. '.repeat(10);

@@ -22,7 +22,7 @@ export function cliPage(program: Command): string {
     options: new Map(),
     notes: new Set(),
   };
-  return page('src/cli', [
+  return page('src/surfaces/cli', [
     '# Command line',
     INTRODUCTION,
     overview(program),

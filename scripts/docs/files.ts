@@ -1,5 +1,5 @@
-import { createProgram } from '../../src/cli/program.ts';
-import { SCHEMA_NAME, schemaText } from '../../src/task-file/json-schema.ts';
+import { SCHEMA_NAME, schemaText } from '../../src/definitions/task-file/json-schema.ts';
+import { createProgram } from '../../src/surfaces/cli/program.ts';
 import { cliPage } from './cli-page.ts';
 import { taskFilePage } from './task-file-page.ts';
 

@@ -2,12 +2,19 @@
  * Describes how the work of one task was checked, for every surface. The texts contain the words of agents and tests, so a
  * surface must escape them.
  */
-import { listText } from '../protocol/text.ts';
-import { concernsOf } from '../tasks/goal/concerns.ts';
-import { whyUngrantable } from '../tasks/task/denial.ts';
-import type { Approval, EarlierTests, Hold, Review, TestCounts, Verification } from '../tasks/task/evidence.ts';
-import type { TaskJson } from '../tasks/task/task.ts';
-import { visibleCommand } from '../tasks/task/visible-command.ts';
+import { listText } from '../base/values/text.ts';
+import { concernsOf } from '../consensus/tasks/goal/concerns.ts';
+import { whyUngrantable } from '../consensus/tasks/task/denial.ts';
+import type {
+  Approval,
+  EarlierTests,
+  Hold,
+  Review,
+  TestCounts,
+  Verification,
+} from '../consensus/tasks/task/evidence.ts';
+import type { TaskJson } from '../consensus/tasks/task/task.ts';
+import { visibleCommand } from '../consensus/tasks/task/visible-command.ts';
 
 export interface EvidenceLine {
   /** Fixed wording in lower case, such as `tests`. Several lines may have the same label. */

@@ -1,5 +1,5 @@
 /** Where the time of a run went. */
-import { elapsed } from '../protocol/duration.ts';
+import { elapsed } from '../base/values/duration.ts';
 
 const WORK = {
   agent: 'agent',

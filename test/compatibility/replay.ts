@@ -1,8 +1,8 @@
+import { findOfflineLog, ownerOf, readOfflineState, readSnapshot } from '../../src/consensus/storage/offline-log.ts';
+import { decodeEnvelope } from '../../src/consensus/tasks/commands/codec.ts';
+import { TaskMachine } from '../../src/consensus/tasks/machine/machine.ts';
 import type { Answers } from '../../src/index.ts';
-import { findOfflineLog, ownerOf, readOfflineState, readSnapshot } from '../../src/storage/offline-log.ts';
 import { findDetail } from '../../src/swarm/server/queries.ts';
-import { decodeEnvelope } from '../../src/tasks/commands/codec.ts';
-import { TaskMachine } from '../../src/tasks/machine/machine.ts';
 
 interface Replay {
   readonly machine: TaskMachine;

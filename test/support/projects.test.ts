@@ -57,7 +57,7 @@ const FAKES_TIME = ['vi', 'useFakeTimers()'].join('.');
 
 test.each([
   { why: 'of a module is in npm test', file: 'unit/new/a', tier: 'quick', project: 'unit' },
-  { why: 'of etcd needs no server outside e2e/', file: 'unit/etcd/a', tier: 'quick', project: 'unit' },
+  { why: 'of etcd needs no server outside e2e/', file: 'unit/consensus/etcd/a', tier: 'quick', project: 'unit' },
   { why: 'is isolated if it replaces clocks', file: 'unit/a', text: FAKES_TIME, tier: 'quick', project: 'isolated' },
   { why: 'moves to the gate by its name', file: 'unit/a.linux.gate', tier: 'gate', project: 'slow' },
   { why: 'stays isolated later', file: 'unit/a.full', text: FAKES_TIME, tier: 'full', project: 'slow-isolated' },

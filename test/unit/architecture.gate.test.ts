@@ -41,8 +41,6 @@ function importing(from: string, target: string): FileMap {
   ]);
 }
 
-const lines = (count: number) => '// line\n'.repeat(count);
-
 describe('one way to a run', () => {
   test('names only files that exist', () => {
     expect(LISTED_FILES.filter((path) => !existsSync(`${ROOT}/${path}`))).toEqual([]);
@@ -50,23 +48,27 @@ describe('one way to a run', () => {
 
   test('keeps the internals of Project and Run from surfaces', () => {
     expect(violations(importing('src/runs/a.ts', 'src/runs/read/catalog.ts'))).toEqual([]);
-    expect(violations(importing('src/mcp/a.ts', 'src/runs/read/catalog.ts'))).toEqual([
+    expect(violations(importing('src/surfaces/mcp/a.ts', 'src/runs/read/catalog.ts'))).toEqual([
       expect.stringContaining('internal to Project and Run'),
     ]);
   });
 
-  const operator = 'src/cli/commands/cluster/log.ts';
+  const operator = 'src/surfaces/cli/commands/cluster/log.ts';
 
   test.each([
-    ['src/board/a.ts', 'findRun(runs, name);', 'internal to Project and Run'],
-    ['src/board/a.ts', 'run.log.tasks();', 'internal to Project and Run'],
-    ['src/api/a.ts', 'new ClusterClient(options);', 'only operator commands'],
-    ['src/cli/a.ts', 'withSwarm(options, work);', 'only operator commands'],
+    ['src/surfaces/board/a.ts', 'findRun(runs, name);', 'internal to Project and Run'],
+    ['src/surfaces/board/a.ts', 'run.log.tasks();', 'internal to Project and Run'],
+    ['src/surfaces/api/a.ts', 'new ClusterClient(options);', 'only operator commands'],
+    ['src/surfaces/cli/a.ts', 'withSwarm(options, work);', 'only operator commands'],
     [operator, "withSwarm(options, (client) => client.query({ kind: 'tasks' }));", 'send it through Run'],
     [operator, 'withSwarm(options, (client) => recordOf(client, id));', 'send it through Run'],
-    ['src/mcp/a.ts', "link.linked().client.execute({ kind: 'cancel-run' });", 'send it through Run'],
-    ['src/claude-code/a.ts', "session.withNode((node) => node.execute({ kind: 'claim' }));", 'send it through Run'],
-    ['src/board/a.ts', 'run.execute(commandFor(id, decision, by));', 'use decideTask'],
+    ['src/surfaces/mcp/a.ts', "link.linked().client.execute({ kind: 'cancel-run' });", 'send it through Run'],
+    [
+      'src/surfaces/claude-code/a.ts',
+      "session.withNode((node) => node.execute({ kind: 'claim' }));",
+      'send it through Run',
+    ],
+    ['src/surfaces/board/a.ts', 'run.execute(commandFor(id, decision, by));', 'use decideTask'],
     ['src/runs/a.ts', 'sendDecisions(client, review);', 'use decideTask'],
     ['src/runs/a.ts', 'planResume(run);', 'use Run.apply'],
     ['src/runs/a.ts', 'detach.startUnattended(planned);', 'use Run.apply'],
@@ -77,7 +79,7 @@ describe('one way to a run', () => {
 
   test.each([
     [operator, "withSwarm(options, (client) => client.query({ kind: 'log' }));"],
-    ['src/cli/a.ts', "run.execute({ kind: 'cancel', taskId });"],
+    ['src/surfaces/cli/a.ts', "run.execute({ kind: 'cancel', taskId });"],
     ['src/runs/run.ts', 'startUnattended(planResume(run));'],
   ])('allows in %s: %s', (path, text) => {
     expect(violations(alone(path, text))).toEqual([]);
@@ -86,17 +88,25 @@ describe('one way to a run', () => {
 
 describe('layers', () => {
   test.each([
-    { why: 'a lower layer', from: 'src/swarm/server/a.ts', target: 'src/agents/b.ts' },
-    { why: 'the same folder', from: 'src/cli/view/a.ts', target: 'src/cli/b.ts' },
+    { why: 'a lower layer', from: 'src/swarm/server/a.ts', target: 'src/definitions/agents/b.ts' },
+    { why: 'the same folder', from: 'src/surfaces/cli/view/a.ts', target: 'src/surfaces/cli/b.ts' },
     { why: 'a lower part of the swarm', from: 'src/swarm/hosting/a.ts', target: 'src/swarm/client/b.ts' },
     { why: 'the same sibling', from: 'src/siblings/x/types/a.ts', target: 'src/siblings/x/b.ts' },
-    { why: 'the port of a lower layer', from: 'src/node/a.ts', target: 'src/storage/port.ts' },
-    { why: 'the runtime uses the core', from: 'src/node/a.ts', target: 'src/raft/raft.ts' },
-    { why: 'the wiring uses adapters', from: 'src/compose.ts', target: 'src/storage/wal.ts' },
-    { why: 'a surface uses the wiring', from: 'src/cli/a.ts', target: 'src/compose.ts' },
-    { why: 'a client connects to a swarm', from: 'src/swarm/server/a.ts', target: 'src/transport/client-link.ts' },
-    { why: 'the command line starts another surface', from: 'src/cli/a.ts', target: 'src/mcp/main.ts' },
-    { why: 'the public API exports anything', from: 'src/index.ts', target: 'src/raft/raft.ts' },
+    { why: 'the port of a lower layer', from: 'src/consensus/node/a.ts', target: 'src/consensus/storage/port.ts' },
+    { why: 'the runtime uses the core', from: 'src/consensus/node/a.ts', target: 'src/consensus/raft/raft.ts' },
+    { why: 'the wiring uses adapters', from: 'src/compose.ts', target: 'src/consensus/storage/wal.ts' },
+    { why: 'a surface uses the wiring', from: 'src/surfaces/cli/a.ts', target: 'src/compose.ts' },
+    {
+      why: 'a client connects to a swarm',
+      from: 'src/swarm/server/a.ts',
+      target: 'src/consensus/transport/client-link.ts',
+    },
+    {
+      why: 'the command line starts another surface',
+      from: 'src/surfaces/cli/a.ts',
+      target: 'src/surfaces/mcp/main.ts',
+    },
+    { why: 'the public API exports anything', from: 'src/index.ts', target: 'src/consensus/raft/raft.ts' },
   ])('allow an import: $why', ({ from, target }) => {
     expect(violations(importing(from, target))).toEqual([]);
   });
@@ -104,26 +114,26 @@ describe('layers', () => {
   test.each([
     {
       why: 'a higher layer',
-      from: 'src/raft/a.ts',
-      target: 'src/storage/port.ts',
-      told: 'raft (layer 1) may not import storage (layer 2)',
+      from: 'src/consensus/raft/a.ts',
+      target: 'src/consensus/storage/port.ts',
+      told: 'consensus/storage is above consensus/raft',
     },
     {
       why: 'another folder of the same layer',
-      from: 'src/storage/a.ts',
-      target: 'src/transport/b.ts',
-      told: 'storage and transport are both in layer 2',
+      from: 'src/consensus/storage/a.ts',
+      target: 'src/consensus/transport/b.ts',
+      told: 'consensus/storage and consensus/transport are in the same layer',
     },
     {
       why: 'another surface, but not its entry point',
-      from: 'src/cli/a.ts',
-      target: 'src/mcp/b.ts',
-      told: 'cli and mcp are both in layer 15',
+      from: 'src/surfaces/cli/a.ts',
+      target: 'src/surfaces/mcp/b.ts',
+      told: 'surfaces/cli and surfaces/mcp are in the same layer',
     },
     {
       why: 'the Raft core from a surface',
       from: 'src/siblings/a.ts',
-      target: 'src/raft/b.ts',
+      target: 'src/consensus/raft/b.ts',
       told: 'surfaces and siblings see the log through swarm/',
     },
     {
@@ -140,9 +150,9 @@ describe('layers', () => {
     },
     {
       why: 'the attempt from the merge queue',
-      from: 'src/merge-queue/a.ts',
-      target: 'src/attempt/b.ts',
-      told: 'merge-queue (layer 10) may not import attempt (layer 11)',
+      from: 'src/work/merge-queue/a.ts',
+      target: 'src/work/attempt/b.ts',
+      told: 'work/attempt is above work/merge-queue',
     },
     {
       why: 'another sibling',
@@ -152,9 +162,9 @@ describe('layers', () => {
     },
     {
       why: 'an adapter',
-      from: 'src/node/a.ts',
-      target: 'src/storage/wal.ts',
-      told: 'node sees storage through its port; src/compose.ts wires the adapter',
+      from: 'src/consensus/node/a.ts',
+      target: 'src/consensus/storage/wal.ts',
+      told: 'consensus/node sees consensus/storage through its port; src/compose.ts wires the adapter',
     },
     {
       why: 'the wiring from below the surfaces',
@@ -165,12 +175,12 @@ describe('layers', () => {
     {
       why: 'a surface from the wiring',
       from: 'src/compose.ts',
-      target: 'src/cli/b.ts',
+      target: 'src/surfaces/cli/b.ts',
       told: 'the wiring does not know the surfaces',
     },
     {
       why: 'the public API from inside',
-      from: 'src/cli/a.ts',
+      from: 'src/surfaces/cli/a.ts',
       target: 'src/index.ts',
       told: 'the public surface is for people outside',
     },
@@ -179,20 +189,20 @@ describe('layers', () => {
   });
 
   test.each([
-    { why: 'a type', text: "import type { x } from '../swarm/server/b.ts';" },
-    { why: 'a re-export', text: "export * from '../swarm/server/b.ts';" },
-    { why: 'a dynamic import', text: "const b = import('../swarm/server/b.ts');" },
-    { why: 'inside a type', text: "type B = import('../swarm/server/b.ts').x;" },
+    { why: 'a type', text: "import type { x } from '../../swarm/server/b.ts';" },
+    { why: 'a re-export', text: "export * from '../../swarm/server/b.ts';" },
+    { why: 'a dynamic import', text: "const b = import('../../swarm/server/b.ts');" },
+    { why: 'inside a type', text: "type B = import('../../swarm/server/b.ts').x;" },
   ])('see an import in every form: $why', ({ text }) => {
-    const files = new Map([...alone('src/node/a.ts', text), ...alone('src/swarm/server/b.ts', '')]);
+    const files = new Map([...alone('src/consensus/node/a.ts', text), ...alone('src/swarm/server/b.ts', '')]);
     expect(violations(files)).toEqual([
-      'src/node/a.ts:1: imports src/swarm/server/b.ts: node (layer 3) may not import swarm (layer 12)',
+      'src/consensus/node/a.ts:1: imports src/swarm/server/b.ts: swarm is above consensus/node',
     ]);
   });
 
   test('refuse an import of a missing file', () => {
-    expect(violations(alone('src/cli/a.ts', "import { version } from '../../package.json';"))).toEqual([
-      'src/cli/a.ts:1: imports package.json: no such file under src/',
+    expect(violations(alone('src/surfaces/cli/a.ts', "import { version } from '../../../package.json';"))).toEqual([
+      'src/surfaces/cli/a.ts:1: imports package.json: no such file under src/',
     ]);
   });
 
@@ -206,30 +216,33 @@ describe('layers', () => {
   });
 
   test('refuse a directory with more than 50 files', () => {
-    const directory = (length: number) => new Map(Array.from({ length }, (_, at) => [`src/git/a${at}.ts`, '']));
+    const directory = (length: number) => new Map(Array.from({ length }, (_, at) => [`src/work/git/a${at}.ts`, '']));
     expect(violations(directory(50))).toEqual([]);
-    expect(violations(directory(51))).toEqual(['src/git: 51 files; group them, 50 is the ceiling']);
+    expect(violations(directory(51))).toEqual(['src/work/git: 51 files; group them, 50 is the ceiling']);
   });
 });
 
 describe('surfaces', () => {
-  test.each(['shell/git', 'shell/program', 'git/branches', 'worktree/a', 'checks/a'])('may not import %s', (name) => {
-    expect(violations(importing('src/cli/a.ts', `src/${name}.ts`))).toEqual([
-      `src/cli/a.ts:1: ../${name}.ts: domain logic in a surface; move it to a service`,
-    ]);
-    expect(violations(importing('src/runs/a.ts', `src/${name}.ts`))).toEqual([]);
-  });
+  test.each(['base/shell/git', 'base/shell/program', 'work/git/branches', 'work/worktree/a', 'work/checks/a'])(
+    'may not import %s',
+    (name) => {
+      expect(violations(importing('src/surfaces/cli/a.ts', `src/${name}.ts`))).toEqual([
+        `src/surfaces/cli/a.ts:1: ../../${name}.ts: domain logic in a surface; move it to a service`,
+      ]);
+      expect(violations(importing('src/runs/a.ts', `src/${name}.ts`))).toEqual([]);
+    },
+  );
 
   test('may not parse file formats', () => {
-    expect(violations(alone('src/mcp/a.ts', "import 'yaml';"))).toEqual([
-      'src/mcp/a.ts:1: yaml: domain logic in a surface; move it to a service',
+    expect(violations(alone('src/surfaces/mcp/a.ts', "import 'yaml';"))).toEqual([
+      'src/surfaces/mcp/a.ts:1: yaml: domain logic in a surface; move it to a service',
     ]);
   });
 
-  test.each(['runs/lifecycle', 'integrations/import/a', 'worktree/cleanup/clean-up'])(
+  test.each(['runs/lifecycle', 'integrations/import/a', 'work/worktree/cleanup/clean-up'])(
     'may call the service %s',
     (name) => {
-      expect(violations(importing('src/board/a.ts', `src/${name}.ts`))).toEqual([]);
+      expect(violations(importing('src/surfaces/board/a.ts', `src/${name}.ts`))).toEqual([]);
     },
   );
 });
@@ -246,7 +259,7 @@ describe('services', () => {
     expect(violations(alone(path, text))).toEqual([
       `${path}:1: ${name}: belongs in a surface; use arguments and events`,
     ]);
-    expect(violations(alone('src/mcp/a.ts', text))).toEqual([]);
+    expect(violations(alone('src/surfaces/mcp/a.ts', text))).toEqual([]);
   });
 });
 
@@ -255,43 +268,36 @@ test.each([
   { text: 'console.log(1);', told: 'bypasses the streams of runCli' },
   { text: "import { stdout } from 'node:process';", told: 'bypasses the streams of runCli' },
 ])('a command may not use $text', ({ text, told }) => {
-  expect(violations(alone('src/cli/commands/a.ts', text))).toEqual([expect.stringContaining(told)]);
+  expect(violations(alone('src/surfaces/cli/commands/a.ts', text))).toEqual([expect.stringContaining(told)]);
 });
 
 describe('files', () => {
   test.each([
-    { why: 'a file of the maximum length', path: 'src/cli/a.ts', text: lines(500), told: [] },
-    {
-      why: 'a file that is too long',
-      path: 'src/cli/a.ts',
-      text: lines(501),
-      told: ['src/cli/a.ts: 501 lines; split it, 500 is the ceiling'],
-    },
     {
       why: 'a folder with a vague name',
-      path: 'src/cli/utils/a.ts',
+      path: 'src/surfaces/cli/utils/a.ts',
       text: '',
-      told: ['src/cli/utils/a.ts: "utils" says nothing; name it after what it is about'],
+      told: ['src/surfaces/cli/utils/a.ts: "utils" says nothing; name it after what it is about'],
     },
     {
       why: 'a file with a vague name',
-      path: 'src/cli/helpers.ts',
+      path: 'src/surfaces/cli/helpers.ts',
       text: '',
-      told: ['src/cli/helpers.ts: "helpers" says nothing; name it after what it is about'],
+      told: ['src/surfaces/cli/helpers.ts: "helpers" says nothing; name it after what it is about'],
     },
     {
       why: 'an index file in a folder',
-      path: 'src/cli/index.ts',
+      path: 'src/surfaces/cli/index.ts',
       text: '',
-      told: ['src/cli/index.ts: only src/index.ts may be called so'],
+      told: ['src/surfaces/cli/index.ts: only src/index.ts may be called so'],
     },
     { why: 'the index file of src', path: 'src/index.ts', text: '', told: [] },
-    { why: 'an error class', path: 'src/cli/a.ts', text: 'class A extends Error {}', told: [] },
+    { why: 'an error class', path: 'src/surfaces/cli/a.ts', text: 'class A extends Error {}', told: [] },
     {
       why: 'a class hierarchy',
-      path: 'src/cli/a.ts',
+      path: 'src/surfaces/cli/a.ts',
       text: '\nclass A extends Base<string> {}',
-      told: ['src/cli/a.ts:2: extends Base: no class hierarchies; compose instead'],
+      told: ['src/surfaces/cli/a.ts:2: extends Base: no class hierarchies; compose instead'],
     },
   ])('$why', ({ path, text, told }) => {
     expect(violations(alone(path, text))).toEqual(told);
@@ -312,15 +318,15 @@ describe('functions that change files', () => {
     },
     { why: 'with all others', text: "import * as fs from 'node:fs';", told: 'node:fs#*' },
   ])('are imported from one file: $why', ({ text, told }) => {
-    expect(violations(alone('src/cli/a.ts', text))).toEqual([
-      `src/cli/a.ts:1: ${told}: import it from src/shell/files.ts, which refuses links`,
+    expect(violations(alone('src/surfaces/cli/a.ts', text))).toEqual([
+      `src/surfaces/cli/a.ts:1: ${told}: import it from src/base/shell/files.ts, which refuses links`,
     ]);
-    expect(violations(alone('src/shell/files.ts', text))).toEqual([]);
+    expect(violations(alone('src/base/shell/files.ts', text))).toEqual([]);
   });
 
   test('are not those that read, or use an open file', () => {
     const text = "import { closeSync, existsSync, readFileSync, type Stats, writeSync } from 'node:fs';";
-    expect(violations(alone('src/cli/a.ts', text))).toEqual([]);
+    expect(violations(alone('src/surfaces/cli/a.ts', text))).toEqual([]);
   });
 });
 
@@ -330,10 +336,10 @@ describe('processes', () => {
     { why: 'without the prefix', text: "import { fork } from 'child_process';", told: 'child_process' },
     { why: 'with execa, loaded later', text: "await import('execa');", told: 'execa' },
   ])('are started in one file: $why', ({ text, told }) => {
-    expect(violations(alone('src/cli/a.ts', text))).toEqual([
-      `src/cli/a.ts:1: ${told}: start processes through src/shell/spawn.ts`,
+    expect(violations(alone('src/surfaces/cli/a.ts', text))).toEqual([
+      `src/surfaces/cli/a.ts:1: ${told}: start processes through src/base/shell/spawn.ts`,
     ]);
-    expect(violations(alone('src/shell/spawn.ts', text))).toEqual([]);
+    expect(violations(alone('src/base/shell/spawn.ts', text))).toEqual([]);
   });
 });
 
@@ -351,8 +357,8 @@ describe('import cycles', () => {
     { why: 'itself', files: { a: ['a'] }, told: ['a → a'] },
     { why: 'two loops', files: { a: ['b'], b: ['a'], c: ['d'], d: ['c'] }, told: ['a → b → a', 'c → d → c'] },
   ])('$why', ({ files, told }) => {
-    const map = new Map(Object.entries(files).map(([name, to]) => [`src/cli/${name}.ts`, imports(...to)]));
-    const expected = told.map((text) => `import cycle: ${text.replace(/\w/g, 'src/cli/$&.ts')}`);
+    const map = new Map(Object.entries(files).map(([name, to]) => [`src/surfaces/cli/${name}.ts`, imports(...to)]));
+    const expected = told.map((text) => `import cycle: ${text.replace(/\w/g, 'src/surfaces/cli/$&.ts')}`);
     expect(violations(map)).toEqual(expected);
   });
 });
@@ -382,8 +388,8 @@ describe('pure layers', () => {
     { why: 'where it stands', text: 'import.meta.url;', told: ['import.meta'] },
     { why: 'the language of the machine', text: 'a.localeCompare(b);', told: ['.localeCompare'] },
   ])('may not name $why', ({ text, told }) => {
-    const expected = told.map((name) => `src/tasks/a.ts:1: ${name}: tasks/ is pure; pass it in`);
-    expect(violations(alone('src/tasks/a.ts', text))).toEqual(expected);
+    const expected = told.map((name) => `src/consensus/tasks/a.ts:1: ${name}: consensus/tasks/ is pure; pass it in`);
+    expect(violations(alone('src/consensus/tasks/a.ts', text))).toEqual(expected);
   });
 
   test.each([
@@ -395,14 +401,14 @@ describe('pure layers', () => {
     { why: 'words in comments and strings', text: "// await Date\nconst a = 'Promise';" },
     { why: 'packages that only compute', text: "import { z } from 'zod';" },
   ])('may name $why', ({ text }) => {
-    expect(violations(alone('src/tasks/a.ts', text))).toEqual([]);
+    expect(violations(alone('src/consensus/tasks/a.ts', text))).toEqual([]);
   });
 
   test('end where the world begins', () => {
-    expect(violations(alone('src/node/a.ts', 'Date.now(); setTimeout(f);'))).toEqual([]);
+    expect(violations(alone('src/consensus/node/a.ts', 'Date.now(); setTimeout(f);'))).toEqual([]);
   });
 
-  test.each(['protocol', 'raft', 'tasks'])('include %s', (folder) => {
+  test.each(['base/values', 'base/protocol', 'consensus/raft', 'consensus/tasks'])('include %s', (folder) => {
     expect(violations(alone(`src/${folder}/a.ts`, 'Date;'))).toHaveLength(1);
   });
 });

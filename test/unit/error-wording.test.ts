@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { violations } from '../support/architecture/rules.ts';
 
-const check = (text: string, path = 'src/shell/a.ts') => violations(new Map([[path, text]]));
+const check = (text: string, path = 'src/base/shell/a.ts') => violations(new Map([[path, text]]));
 
 test.each([
   '/already exists/.test(error.message)',
@@ -18,7 +18,7 @@ test.each([
   { why: 'layout', text: "error.message.split('\\n')" },
   { why: "a program's output", text: '/already exists/.test(stderr)' },
   { why: 'a member of a union', text: "reason === 'stale'" },
-  { why: 'the module that writes the text', text: "reason.includes('failed')", path: 'src/protocol/reasons.ts' },
+  { why: 'the module that writes the text', text: "reason.includes('failed')", path: 'src/base/errors/reasons.ts' },
 ])('accepts $why', ({ path, text }) => {
   expect(check(text, path)).toEqual([]);
 });

@@ -1,8 +1,8 @@
 /** The description of a pull request, in which the words of users, agents and tests stay text. */
-import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_CRITERIA } from '../../protocol/limits/tasks.ts';
-import type { GoalJson } from '../../tasks/goal/goal.ts';
-import type { TaskJson } from '../../tasks/task/task.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { MAX_CRITERIA } from '../../base/limits/tasks.ts';
+import type { GoalJson } from '../../consensus/tasks/goal/goal.ts';
+import type { TaskJson } from '../../consensus/tasks/task/task.ts';
 import { summarizeEvidence } from '../../views/evidence-summary.ts';
 import { type EvidenceLine, evidenceLines, namesText, verifyText } from '../../views/evidence-text.ts';
 import { goalHeadline, goalSections, goalTitle } from '../../views/goal-report.ts';

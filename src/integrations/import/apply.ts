@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { taskBranch } from '../../git/place.ts';
-import { tolerate } from '../../node/retry.ts';
-import { hasCode, type SwarmError } from '../../protocol/errors.ts';
+import { hasCode, type SwarmError } from '../../base/errors/errors.ts';
+import { tolerate } from '../../base/time/request-retry.ts';
+import { ABANDONED } from '../../consensus/tasks/task/submission.ts';
+import { isFinished, type TaskDetail, type TaskJson } from '../../consensus/tasks/task/task.ts';
+import { bareId } from '../../consensus/tasks/task/task-id.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
 import { execute, recordOf } from '../../swarm/client/task-requests.ts';
-import { ABANDONED } from '../../tasks/task/submission.ts';
-import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task/task.ts';
-import { bareId } from '../../tasks/task/task-id.ts';
+import { taskBranch } from '../../work/git/place.ts';
 import { ownTasks } from './own-tasks.ts';
 import { type ImportPlan, type Placement, planImport } from './plan.ts';
 import type { ParsedSource } from './source.ts';

@@ -1,8 +1,8 @@
-import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
-import { clip, oneLine } from '../../protocol/text.ts';
-import { shellWord } from '../../shell/processes.ts';
-import { type Problem, quoted } from '../../task-file/problems.ts';
-import type { Priority } from '../../tasks/commands/command.ts';
+import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
+import { shellWord } from '../../base/shell/processes.ts';
+import { clip, oneLine } from '../../base/values/text.ts';
+import type { Priority } from '../../consensus/tasks/commands/command.ts';
+import { type Problem, quoted } from '../../definitions/task-file/problems.ts';
 import { type Issue, readExport } from './beads-export.ts';
 import { BeadsGraph } from './beads-graph.ts';
 import type { CustomStatuses } from './beads-statuses.ts';

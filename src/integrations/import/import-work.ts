@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { withoutCrLineEnds } from '../../agents/line-ends.ts';
-import { ifSwarmError, orElse } from '../../protocol/errors.ts';
-import { MAX_TASK_FILE_BYTES } from '../../protocol/limits/task-files.ts';
-import { git } from '../../shell/git.ts';
+import { ifSwarmError, orElse } from '../../base/errors/errors.ts';
+import { MAX_TASK_FILE_BYTES } from '../../base/limits/task-files.ts';
+import { git } from '../../base/shell/git.ts';
+import { withoutCrLineEnds } from '../../definitions/agents/line-ends.ts';
+import type { ProjectKeys } from '../../definitions/task-file/project-keys.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import { hasSchemaComment, type SchemaTarget, withSchemaComment } from '../../swarm/data-dir/schema-comment.ts';
-import type { ProjectKeys } from '../../task-file/project-keys.ts';
 import { secretWarning } from '../../views/secrets.ts';
 import type { PruneResult } from './apply.ts';
 import type { ImportPlan } from './plan.ts';

@@ -1,11 +1,11 @@
-import { placesIn } from '../../agents/diagnostic.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_DEPENDENCIES, MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
-import { shortened } from '../../protocol/text.ts';
-import { shellWord } from '../../shell/processes.ts';
-import { type Problem, quoted, whileFew } from '../../task-file/problems.ts';
-import type { Priority } from '../../tasks/commands/command.ts';
-import { LIST_INSTRUCTIONS } from '../../tasks/task/task-list.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { MAX_DEPENDENCIES, MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
+import { shellWord } from '../../base/shell/processes.ts';
+import { shortened } from '../../base/values/text.ts';
+import type { Priority } from '../../consensus/tasks/commands/command.ts';
+import { LIST_INSTRUCTIONS } from '../../consensus/tasks/task/task-list.ts';
+import { placesIn } from '../../definitions/agents/diagnostic.ts';
+import { type Problem, quoted, whileFew } from '../../definitions/task-file/problems.ts';
 import { SUBTASKS_NOTE } from './checklist-items.ts';
 import { type JsonNode, memberOf } from './json-tree.ts';
 import {

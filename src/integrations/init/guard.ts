@@ -1,4 +1,5 @@
 import { basename, dirname, join, resolve } from 'node:path';
+import { mayMean } from '../../consensus/tasks/machine/glob.ts';
 import type { ReservationNotice } from '../../swarm/brief.ts';
 import { type ClientIdentity, expectRunning, withClient } from '../../swarm/client/client.ts';
 import { askForReservations, reservationsIn } from '../../swarm/client/reservations.ts';
@@ -11,7 +12,6 @@ import {
   surroundingsOf,
 } from '../../swarm/data-dir/discovery.ts';
 import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
-import { mayMean } from '../../tasks/machine/glob.ts';
 import { repositoryRoot } from './repository.ts';
 
 export interface GuardRequest {

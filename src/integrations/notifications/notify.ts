@@ -1,9 +1,9 @@
-import { messageOf } from '../../protocol/errors.ts';
-import { ShutdownDeadline } from '../../shell/retry.ts';
-import type { AccountHold } from '../../tasks/commands/command.ts';
-import type { FollowStatus } from '../../tasks/run/follow.ts';
-import { waitsForPerson } from '../../tasks/task/decision.ts';
-import type { TaskJson } from '../../tasks/task/task.ts';
+import { messageOf } from '../../base/errors/errors.ts';
+import { ShutdownDeadline } from '../../base/time/service-retry.ts';
+import type { AccountHold } from '../../consensus/tasks/commands/command.ts';
+import type { FollowStatus } from '../../consensus/tasks/run/follow.ts';
+import { waitsForPerson } from '../../consensus/tasks/task/decision.ts';
+import type { TaskJson } from '../../consensus/tasks/task/task.ts';
 import { followSummary, isFollowSettled } from '../../views/follow.ts';
 import { messageFor, type Notification, type RunEnd } from './message.ts';
 import { type Send, senderTo } from './senders.ts';

@@ -1,12 +1,19 @@
 /** Applies a user's decision to a task, wherever its run is. */
-import type { Environment } from '../../hooks/environment.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import { parseCommand } from '../../tasks/commands/schema.ts';
-import { hasEnded } from '../../tasks/run/run.ts';
-import { type Choice, choicesOf, commandFor, type Decision, waitsForPerson } from '../../tasks/task/decision.ts';
-import { whyUngrantable } from '../../tasks/task/denial.ts';
-import type { TaskDetail, TaskJson } from '../../tasks/task/task.ts';
-import { visibleCommand } from '../../tasks/task/visible-command.ts';
+
+import { SwarmError } from '../../base/errors/errors.ts';
+import { parseCommand } from '../../consensus/tasks/commands/schema.ts';
+import { hasEnded } from '../../consensus/tasks/run/run.ts';
+import {
+  type Choice,
+  choicesOf,
+  commandFor,
+  type Decision,
+  waitsForPerson,
+} from '../../consensus/tasks/task/decision.ts';
+import { whyUngrantable } from '../../consensus/tasks/task/denial.ts';
+import type { TaskDetail, TaskJson } from '../../consensus/tasks/task/task.ts';
+import { visibleCommand } from '../../consensus/tasks/task/visible-command.ts';
+import type { Environment } from '../../definitions/hooks/environment.ts';
 import type { Review } from '../host/start.ts';
 import { sendDecisions } from '../host/start.ts';
 import type { FoundTask } from '../project.ts';

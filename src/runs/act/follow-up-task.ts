@@ -1,12 +1,12 @@
 /** Builds the task that follows up a finished one. */
-import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_WORK_CHARS } from '../../protocol/limits/tasks.ts';
-import { clip, withoutMiddle } from '../../protocol/text.ts';
-import { plain } from '../../shell/plain-text.ts';
-import type { TaskSpec } from '../../tasks/commands/command.ts';
-import { isFinished, isPrompt, type TaskJson } from '../../tasks/task/task.ts';
-import { bareId } from '../../tasks/task/task-id.ts';
-import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { MAX_WORK_CHARS } from '../../base/limits/tasks.ts';
+import { plain } from '../../base/shell/plain-text.ts';
+import { clip, withoutMiddle } from '../../base/values/text.ts';
+import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
+import { isFinished, isPrompt, type TaskJson } from '../../consensus/tasks/task/task.ts';
+import { bareId } from '../../consensus/tasks/task/task-id.ts';
+import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
 
 /** Of the earlier prompt and result, each. It also bounds the prompt in a chain of follow-ups. */
 const MAX_QUOTED_CHARS = 16 * 1024;

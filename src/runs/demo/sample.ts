@@ -2,10 +2,10 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { PACKAGE_AGENTS } from '../../agents/places.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import { mkdirSync, mkdtemp, processFolder, symlink, writeFileSync } from '../../shell/files.ts';
-import { runGit } from '../../shell/git.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { mkdirSync, mkdtemp, processFolder, symlink, writeFileSync } from '../../base/shell/files.ts';
+import { runGit } from '../../base/shell/git.ts';
+import { PACKAGE_AGENTS } from '../../definitions/agents/places.ts';
 
 const SOURCE = join(dirname(PACKAGE_AGENTS), 'examples', 'demo');
 

@@ -1,8 +1,10 @@
 /** What happens to the directory of a run when its host stops. */
 import { existsSync } from 'node:fs';
-import { messageOf } from '../../protocol/errors.ts';
-import { MAX_ENDED_RUNS } from '../../protocol/limits/tasks.ts';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { messageOf } from '../../base/errors/errors.ts';
+import { MAX_ENDED_RUNS } from '../../base/limits/tasks.ts';
+import type { SwarmFolder } from '../../base/state/state-layout.ts';
+import type { RunJson } from '../../consensus/tasks/run/run.ts';
+import { qualifiedId } from '../../consensus/tasks/task/task-id.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
 import { runFolders } from '../../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
@@ -15,8 +17,6 @@ import {
   removeRun,
   saveArchive,
 } from '../../swarm/data-dir/run-folder.ts';
-import type { RunJson } from '../../tasks/run/run.ts';
-import { qualifiedId } from '../../tasks/task/task-id.ts';
 import type { RunContext } from '../context.ts';
 
 /** Copies a run from its private log, if it has one, so that it can still be read without that log. */

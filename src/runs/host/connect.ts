@@ -1,5 +1,5 @@
 /** Connects to the log of a run in order to change it. */
-import { SwarmError } from '../../protocol/errors.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
 import { type ClusterClient, withClient } from '../../swarm/client/client.ts';
 import { outlineOf } from '../../swarm/data-dir/discovery.ts';
 import { upgradeReleasedRun } from '../../swarm/data-dir/run-folder.ts';

@@ -2,12 +2,6 @@
 
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
-import { isExecutorName } from '../../agents/executor-name.ts';
-import type { RunEnd } from '../../integrations/notifications/message.ts';
-import { type Notifier, openNotifier } from '../../integrations/notifications/notify.ts';
-import { systemClock } from '../../node/clock.ts';
-import { waitOutOutage } from '../../node/outage-wait.ts';
-import { isRetriable } from '../../node/retry.ts';
 import {
   hasCode,
   hasKind,
@@ -17,14 +11,26 @@ import {
   messageOf,
   reworded,
   type SwarmError,
-} from '../../protocol/errors.ts';
-import { MAX_LINE_CHARS } from '../../protocol/limits/tasks.ts';
-import { present } from '../../protocol/present.ts';
-import { clip } from '../../protocol/text.ts';
-import { rmSync } from '../../shell/files.ts';
-import { whenAborted } from '../../shell/retry.ts';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
-import { createTimeline, timelinePath } from '../../shell/timeline.ts';
+} from '../../base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
+import { rmSync } from '../../base/shell/files.ts';
+import type { SwarmFolder } from '../../base/state/state-layout.ts';
+import { createTimeline, timelinePath } from '../../base/state/timeline.ts';
+import { systemClock } from '../../base/time/clock.ts';
+import { waitOutOutage } from '../../base/time/outage-wait.ts';
+import { isRetriable } from '../../base/time/request-retry.ts';
+import { whenAborted } from '../../base/time/service-retry.ts';
+import { present } from '../../base/values/present.ts';
+import { clip } from '../../base/values/text.ts';
+import type { RunFence, TaskSpec } from '../../consensus/tasks/commands/command.ts';
+import { hasEnded } from '../../consensus/tasks/run/run.ts';
+import { spendingOf } from '../../consensus/tasks/run/spending.ts';
+import { isPrompt, type TaskJson } from '../../consensus/tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '../../consensus/tasks/task/unattended-level.ts';
+import type { UsageLimits } from '../../consensus/tasks/task/usage.ts';
+import { isExecutorName } from '../../definitions/agents/executor-name.ts';
+import type { RunEnd } from '../../integrations/notifications/message.ts';
+import { type Notifier, openNotifier } from '../../integrations/notifications/notify.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import { saveRunCosts } from '../../swarm/data-dir/run-costs.ts';
@@ -34,13 +40,7 @@ import { type Host, openHost } from '../../swarm/hosting/host.ts';
 import { supervisorOf } from '../../swarm/hosting/launch.ts';
 import { withStartLock } from '../../swarm/hosting/start-lock.ts';
 import { withoutRepeatedWarnings } from '../../swarm/hosting/supervisor.ts';
-import type { RunFence, TaskSpec } from '../../tasks/commands/command.ts';
-import { hasEnded } from '../../tasks/run/run.ts';
-import { spendingOf } from '../../tasks/run/spending.ts';
-import { isPrompt, type TaskJson } from '../../tasks/task/task.ts';
-import { UNATTENDED_LEVEL } from '../../tasks/task/unattended-level.ts';
-import type { UsageLimits } from '../../tasks/task/usage.ts';
-import { repairSharedState } from '../../worktree/shared-state/guard.ts';
+import { repairSharedState } from '../../work/worktree/shared-state/guard.ts';
 import type { RunContext } from '../context.ts';
 import { renewCheck, startDueCheck } from '../goal/checker.ts';
 import { Lander } from '../land/landing.ts';
@@ -50,9 +50,9 @@ import { subscribe } from '../read/watch.ts';
 import { budgetWarnings } from '../submit/budget-warnings.ts';
 import { archiveRun, releaseRun } from './clean-up.ts';
 import type { RunListener } from './events.ts';
-import { RunFollower } from './follow.ts';
 import { hostWaitOptions } from './host-wait.ts';
 import { takeRunLock } from './lock.ts';
+import { RunMonitor } from './monitor.ts';
 import { OutageWatch } from './outage-watch.ts';
 import { placeRun } from './placement.ts';
 import type { PlannedRun } from './plan.ts';
@@ -176,7 +176,7 @@ const LAST_COMMAND = { timeoutMs: 2_000 } as const;
 /** The connections and processes of a run, from its start in the log to its stop. */
 interface Session {
   readonly client: ClusterClient;
-  readonly follower: RunFollower;
+  readonly monitor: RunMonitor;
   readonly host: Host;
   readonly swarm: SwarmFolder;
   readonly held: RunFence;
@@ -264,10 +264,10 @@ class HostedRun {
   }
 
   /** A replaced host must change nothing more. */
-  #onReplaced(follower: RunFollower): void {
+  #onReplaced(monitor: RunMonitor): void {
     if (this.#endLease === undefined || this.#parts.held === undefined) return;
     this.#replacement = replacedError(this.#parts.held);
-    follower.fail(this.#replacement);
+    monitor.fail(this.#replacement);
     this.#stopping.abort();
   }
 
@@ -298,14 +298,14 @@ class HostedRun {
     const startsSwarm = !isMember && supervisorOf(swarm) === undefined;
     const taken = await takenNames(run, swarm.root, context);
     const client: ClusterClient = subscribe({ ...context.identity, folder: swarm }, (change) =>
-      change.type === 'resync' ? follower.onReconnected() : follower.onNotice(change),
+      change.type === 'resync' ? monitor.onReconnected() : monitor.onNotice(change),
     );
     const beforeClose = (settled: AbortSignal): Promise<void> => {
       this.#preparing = this.#prepareLanding(client, settled);
       return this.#preparing;
     };
-    const onReplaced = (): void => this.#onReplaced(follower);
-    const follower = new RunFollower({ ...this.#execution, beforeClose, client, key: run.key, onReplaced });
+    const onReplaced = (): void => this.#onReplaced(monitor);
+    const monitor = new RunMonitor({ ...this.#execution, beforeClose, client, key: run.key, onReplaced });
     const assignment = { runKey: run.key, workers: run.settings.roster, ...present({ staleFence: run.staleFence }) };
     const host = await openHost({
       folder: swarm,
@@ -315,7 +315,7 @@ class HostedRun {
       environment: context.environment,
       embedWorkers: context.embedWorkers,
       onEvent: withoutRepeatedWarnings((event) => onEvent({ type: 'supervisor', event })),
-      onFailed: (error) => follower.fail(error),
+      onFailed: (error) => monitor.fail(error),
     }).catch((error: unknown) => {
       // The next start must not be bound to options that cannot work.
       if (isCreated && hasUsageCode(error)) rmSync(swarm.root, { recursive: true, force: true });
@@ -339,20 +339,20 @@ class HostedRun {
       return held;
     };
     const opening = open();
-    const held = await Promise.race([opening, follower.settled.then(() => opening)]);
+    const held = await Promise.race([opening, monitor.settled.then(() => opening)]);
     this.#parts = { client, host, held, swarm };
     const timeline = timelinePath(context.project.state, run.key);
     if (run.resumedIn === undefined) createTimeline(timeline);
     this.#recordWaits = recordWaits(timeline);
-    return { client, follower, held, host, swarm };
+    return { client, monitor, held, host, swarm };
   }
 
   /** Resolves when the run's tasks are settled, or have had their grace period after an interrupt. */
-  async #work({ client, follower, held, swarm }: Session): Promise<void> {
+  async #work({ client, monitor, held, swarm }: Session): Promise<void> {
     const { context, onEvent, review, signal } = this.#execution;
     const { runId } = held;
     const start = async (): Promise<void> => {
-      await follower.begin(held);
+      await monitor.begin(held);
       this.#lander = await this.#openLander(client, held);
       await this.#warnAboutBudget(client, runId);
       await startResult(this.#run, runId);
@@ -372,11 +372,11 @@ class HostedRun {
       if (changed.length > 0 || (resumedIn === undefined && runId !== name))
         this.#saveOrder(tasksInRun(this.#run, runId));
       onEvent({ type: 'started', runId, folder: swarm });
-      await follower.follow();
+      await monitor.follow();
     };
     const starting = start();
-    await Promise.race([starting, follower.settled.then(() => starting)]);
-    await Promise.race([follower.settled, whenAborted(signal).then(() => follower.drain())]);
+    await Promise.race([starting, monitor.settled.then(() => starting)]);
+    await Promise.race([monitor.settled, whenAborted(signal).then(() => monitor.drain())]);
   }
 
   /** Reads the budget from the log, because a resumed run keeps its limits. */
@@ -417,14 +417,14 @@ class HostedRun {
     return startDueCheck({ client, store: logStore(client, this.#parts.held?.runId ?? '') }, this.#run);
   }
 
-  async #conclude({ client, follower, held, host }: Session): Promise<RunReport> {
+  async #conclude({ client, monitor, held, host }: Session): Promise<RunReport> {
     const { context, onEvent, signal, withPatches } = this.#execution;
     const store = logStore(client, held.runId);
     await this.#preparing;
     if (this.#replacement !== undefined) throw this.#replacement;
     await this.#recordReason(this.#stopReason);
     const isLanding = await closeOrStop(client, held);
-    const { coordinator = null, elections, term } = follower.leadership;
+    const { coordinator = null, elections, term } = monitor.leadership;
     const durationMs = Date.now() - this.#startedAt;
     // Draining releases the tasks that are still running.
     const stopped = await store.tasks();
@@ -433,7 +433,7 @@ class HostedRun {
     const lander = await this.#currentLander(client, held);
     // Workers remove their worktrees after they have reported a task.
     if (lander !== undefined) await host.drain();
-    const isHalted = signal.aborted || isHaltedElsewhere(closed, follower);
+    const isHalted = signal.aborted || isHaltedElsewhere(closed, monitor);
     const delivery = isLanding ? 'all' : isHalted ? 'none' : 'pull-request';
     const landed = await lander?.land(delivery);
     const tasks = lander === undefined ? stopped : withMerged(stopped, await store.tasks());

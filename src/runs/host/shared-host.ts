@@ -1,16 +1,17 @@
 /** What the host of a run does about the other machines of its swarm. */
-import { every, systemClock } from '../../node/clock.ts';
-import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
-import type { NodeId } from '../../protocol/ids.ts';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
+
+import { ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
+import type { SwarmFolder } from '../../base/state/state-layout.ts';
+import { every, systemClock } from '../../base/time/clock.ts';
+import type { NodeId } from '../../base/values/ids.ts';
+import type { RunFence } from '../../consensus/tasks/commands/command.ts';
+import type { RunJson } from '../../consensus/tasks/run/run.ts';
+import { hostLeaseMs } from '../../consensus/tasks/run/sharing.ts';
 import { type ClientIdentity, withClient } from '../../swarm/client/client.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
 import { isSecured } from '../../swarm/data-dir/security-folder.ts';
-import type { RunFence } from '../../tasks/commands/command.ts';
-import type { RunJson } from '../../tasks/run/run.ts';
-import { hostLeaseMs } from '../../tasks/run/sharing.ts';
 import type { RunStore } from '../land/run-store.ts';
-import type { RunFollower } from './follow.ts';
+import type { RunMonitor } from './monitor.ts';
 
 const RENEWALS_PER_LEASE = 3;
 
@@ -41,9 +42,9 @@ export function fencedStore(store: RunStore, { fence }: RunFence): RunStore {
 /** Only a shared run is stopped through the log; for others that means that their workers have gone. */
 export function isHaltedElsewhere(
   { sharing, state }: RunJson,
-  follower: Pick<RunFollower, 'isStoppedByOther'>,
+  monitor: Pick<RunMonitor, 'isStoppedByOther'>,
 ): boolean {
-  return state === 'cancelled' || (sharing !== undefined && follower.isStoppedByOther);
+  return state === 'cancelled' || (sharing !== undefined && monitor.isStoppedByOther);
 }
 
 /** As `forgetRunWorkers`, for a run that has ended. Does nothing in a swarm without TLS. */

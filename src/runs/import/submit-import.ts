@@ -1,7 +1,23 @@
 /** Imports the items of a source into the default run or a run. */
 
 import { dirname } from 'node:path';
-import { resultBranch } from '../../git/place.ts';
+import { hasCode, ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
+import { present } from '../../base/values/present.ts';
+import { hasEnded } from '../../consensus/tasks/run/run.ts';
+import { TOP_DIRECTORY, worktreeSpec } from '../../consensus/tasks/task/directory.ts';
+import { isFinished, type TaskJson } from '../../consensus/tasks/task/task.ts';
+import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
+import { checkSpecOf, overlay, replaceKeys, withChecks, worktreeStepsOf } from '../../definitions/task-file/checks.ts';
+import {
+  CHECK_KEYS,
+  EXECUTION_KEYS,
+  mergeOptionsOf,
+  pickFields,
+  STEP_KEYS,
+  type TaskDefaults,
+  taskDefaults,
+} from '../../definitions/task-file/fields.ts';
+import type { ProjectKeys } from '../../definitions/task-file/project-keys.ts';
 import { applyImport, planForSwarm, pruneTasks } from '../../integrations/import/apply.ts';
 import {
   type FileImport,
@@ -14,24 +30,8 @@ import { tasksFrom } from '../../integrations/import/own-tasks.ts';
 import { importedFieldsOf, type Placement, planImport } from '../../integrations/import/plan.ts';
 import type { Source } from '../../integrations/import/sources.ts';
 import type { WorkspaceChoice } from '../../integrations/import/task-file.ts';
-import { hasCode, ifSwarmError, SwarmError } from '../../protocol/errors.ts';
-import { present } from '../../protocol/present.ts';
-import { checkSpecOf, overlay, replaceKeys, withChecks, worktreeStepsOf } from '../../task-file/checks.ts';
-import {
-  CHECK_KEYS,
-  EXECUTION_KEYS,
-  mergeOptionsOf,
-  pickFields,
-  STEP_KEYS,
-  type TaskDefaults,
-  taskDefaults,
-} from '../../task-file/fields.ts';
-import type { ProjectKeys } from '../../task-file/project-keys.ts';
-import { hasEnded } from '../../tasks/run/run.ts';
-import { TOP_DIRECTORY, worktreeSpec } from '../../tasks/task/directory.ts';
-import { isFinished, type TaskJson } from '../../tasks/task/task.ts';
-import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { secretWarning } from '../../views/secrets.ts';
+import { resultBranch } from '../../work/git/place.ts';
 import type { RunContext } from '../context.ts';
 import { checkNoWorktrees } from '../host/worktree-plan.ts';
 import { Project } from '../project.ts';

@@ -1,14 +1,15 @@
 /** Tries the commands of a project file, as a run checks its base. */
-import { lackingVariable } from '../../hooks/environment.ts';
-import { firstLine, verifyHeading } from '../../merge-queue/output.ts';
-import { invariant, SwarmError } from '../../protocol/errors.ts';
-import { networkErrorIn } from '../../shell/network-errors.ts';
-import { OutputTail } from '../../shell/output.ts';
-import type { TaskFile } from '../../task-file/admit.ts';
-import { PROJECT_FILE_NAME, type ProjectKeys } from '../../task-file/project-keys.ts';
-import { inWorktrees, parseTaskFile } from '../../task-file/task-file.ts';
-import { checkRepository } from '../../worktree/open/check.ts';
-import { withDisposablePlace } from '../../worktree/open/planning-checkout.ts';
+
+import { invariant, SwarmError } from '../../base/errors/errors.ts';
+import { networkErrorIn } from '../../base/shell/network-errors.ts';
+import { OutputTail } from '../../base/shell/output.ts';
+import { lackingVariable } from '../../definitions/hooks/environment.ts';
+import type { TaskFile } from '../../definitions/task-file/admit.ts';
+import { PROJECT_FILE_NAME, type ProjectKeys } from '../../definitions/task-file/project-keys.ts';
+import { inWorktrees, parseTaskFile } from '../../definitions/task-file/task-file.ts';
+import { firstLine, verifyHeading } from '../../work/merge-queue/output.ts';
+import { checkRepository } from '../../work/worktree/open/check.ts';
+import { withDisposablePlace } from '../../work/worktree/open/planning-checkout.ts';
 import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
 import { verifyOnce } from '../land/verify-commit.ts';

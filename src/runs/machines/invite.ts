@@ -1,12 +1,12 @@
 /** Makes the project's swarm reachable, and lets one further machine join it. */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
-import type { Millis } from '../../protocol/ids.ts';
-import { DEFAULT_INSTANCES } from '../../protocol/limits/local.ts';
-import { DEFAULT_CERTIFICATE_DAYS } from '../../protocol/limits/security.ts';
-import { present } from '../../protocol/present.ts';
-import { shellWord } from '../../shell/processes.ts';
+import { hasCode, SwarmError } from '../../base/errors/errors.ts';
+import { DEFAULT_INSTANCES } from '../../base/limits/local.ts';
+import { DEFAULT_CERTIFICATE_DAYS } from '../../base/limits/security.ts';
+import { shellWord } from '../../base/shell/processes.ts';
+import type { Millis } from '../../base/values/ids.ts';
+import { present } from '../../base/values/present.ts';
 import { authorityOf, initAuthority } from '../../siblings/security-manager/init-authority.ts';
 import { createJoinToken } from '../../siblings/security-manager/manager.ts';
 import { withClient } from '../../swarm/client/client.ts';

@@ -1,5 +1,5 @@
 /** Starts and stops the background swarm of a machine that invites or joins. */
-import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
+import { ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
 import { withClient } from '../../swarm/client/client.ts';
 import { hasLiveNode, runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { hostOf } from '../../swarm/data-dir/run-folder.ts';

@@ -1,7 +1,7 @@
 /** Lets the quorum manager spread the voters over the machines. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifSwarmError } from '../../protocol/errors.ts';
-import type { Millis } from '../../protocol/ids.ts';
+import { ifSwarmError } from '../../base/errors/errors.ts';
+import type { Millis } from '../../base/values/ids.ts';
 import { quorumManager } from '../../siblings/quorum-manager/client.ts';
 import type { Swarm } from '../../swarm/port.ts';
 

@@ -1,11 +1,11 @@
-import { SwarmError } from '../../protocol/errors.ts';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import type { SwarmFolder } from '../../base/state/state-layout.ts';
+import { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
+import { toJson } from '../../consensus/tasks/task/task.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import { readStoppedSwarm } from '../../swarm/data-dir/surviving-data.ts';
 import { findDetail, findTask } from '../../swarm/server/queries.ts';
-import { TaskMachine } from '../../tasks/machine/machine.ts';
-import { toJson } from '../../tasks/task/task.ts';
 import { archiveLog } from './archive-log.ts';
 import { adoptInMemory, adoptionOf } from './released-run.ts';
 import type { LogReader } from './run-log.ts';

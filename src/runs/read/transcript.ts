@@ -1,9 +1,9 @@
 /** Reads the transcript of a task. No swarm needs to be running. */
 
-import { ifSwarmError } from '../../protocol/errors.ts';
+import { ifSwarmError } from '../../base/errors/errors.ts';
+import type { AttemptJson, TaskDetail, TaskJson, TaskState } from '../../consensus/tasks/task/task.ts';
 import { readTranscriptFile, type TranscriptEntry } from '../../swarm/data-dir/transcript-file.ts';
 import { historyName, TranscriptFolder } from '../../swarm/data-dir/transcript-folder.ts';
-import type { AttemptJson, TaskDetail, TaskJson, TaskState } from '../../tasks/task/task.ts';
 import { hasFailedVerification, lastVerifyOutput } from '../../views/failed-verification.ts';
 import type { FoundTask } from '../project.ts';
 

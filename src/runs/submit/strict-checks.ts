@@ -1,10 +1,11 @@
 /** Checks before any agent or command starts that tasks with `sandbox: strict` can be confined. */
-import { hasCommitHook } from '../../git/git-hooks.ts';
-import type { Environment } from '../../hooks/environment.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { TaskSpec } from '../../tasks/commands/command.ts';
-import { whyMixed } from '../../tasks/run/strict-results.ts';
-import { requireConfinement } from '../../worktree/steps/confinement.ts';
+
+import { SwarmError } from '../../base/errors/errors.ts';
+import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
+import { whyMixed } from '../../consensus/tasks/run/strict-results.ts';
+import type { Environment } from '../../definitions/hooks/environment.ts';
+import { hasCommitHook } from '../../work/git/git-hooks.ts';
+import { requireConfinement } from '../../work/worktree/steps/confinement.ts';
 
 interface Machine {
   readonly environment: Environment;

@@ -1,10 +1,11 @@
 /** Checks before any agent starts that new tasks can work in their worktrees. */
-import { packageOfHooks } from '../../git/hook-programs.ts';
-import type { Environment } from '../../hooks/environment.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { TaskSpec } from '../../tasks/commands/command.ts';
-import { isolationWarnings, whyNotIsolated } from '../../worktree/isolation/commands.ts';
-import { checkoutsOf } from '../../worktree/isolation/other-checkouts.ts';
+
+import { SwarmError } from '../../base/errors/errors.ts';
+import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
+import type { Environment } from '../../definitions/hooks/environment.ts';
+import { packageOfHooks } from '../../work/git/hook-programs.ts';
+import { isolationWarnings, whyNotIsolated } from '../../work/worktree/isolation/commands.ts';
+import { checkoutsOf } from '../../work/worktree/isolation/other-checkouts.ts';
 import { checkDirectories } from './task-directories.ts';
 
 /**

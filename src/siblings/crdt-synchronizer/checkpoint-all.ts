@@ -1,4 +1,4 @@
-import { ifCode } from '../../protocol/errors.ts';
+import { ifCode } from '../../base/errors/errors.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
 import { crdt } from './client.ts';
 

@@ -1,7 +1,6 @@
 import * as z from 'zod';
-import { checked } from '../../protocol/checked.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import { isId } from '../../protocol/ids.ts';
+import { checked } from '../../base/errors/checked.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
 import {
   MAX_CRDT_DEPTH,
   MAX_CRDT_NAME_CHARS,
@@ -9,8 +8,9 @@ import {
   MAX_CRDT_TEXT_CHARS,
   MAX_CRDT_VALUE_CHARS,
   MAX_CRDT_VALUE_DEPTH,
-} from '../../protocol/limits/documents.ts';
-import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits/tasks.ts';
+} from '../../base/limits/documents.ts';
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../base/limits/tasks.ts';
+import { isId } from '../../base/values/ids.ts';
 import type { PresenceJson } from './peers.ts';
 
 /** By precedence: if two instances give one path different types at the same time, the type listed first is read. */

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import type { Clock } from '../../node/clock.ts';
-import { checked } from '../../protocol/checked.ts';
-import { type ErrorCode, type Outcome, SwarmError } from '../../protocol/errors.ts';
-import { ID_PATTERN, type Millis, type NodeId } from '../../protocol/ids.ts';
-import { MAX_CRDT_MERGED_DOCUMENTS } from '../../protocol/limits/documents.ts';
-import { MAX_INSTANCES } from '../../protocol/limits/tasks.ts';
+import { checked } from '../../base/errors/checked.ts';
+import { type ErrorCode, type Outcome, SwarmError } from '../../base/errors/errors.ts';
+import { MAX_CRDT_MERGED_DOCUMENTS } from '../../base/limits/documents.ts';
+import { MAX_INSTANCES } from '../../base/limits/tasks.ts';
+import type { Clock } from '../../base/time/clock.ts';
+import { ID_PATTERN, type Millis, type NodeId } from '../../base/values/ids.ts';
 import { pack, unpack } from '../../swarm/client/wire.ts';
 import { isStateVector } from './update-format.ts';
 

@@ -1,6 +1,6 @@
-import { retry } from '../../node/retry.ts';
-import type { Millis } from '../../protocol/ids.ts';
-import { present } from '../../protocol/present.ts';
+import { retry } from '../../base/time/request-retry.ts';
+import type { Millis } from '../../base/values/ids.ts';
+import { present } from '../../base/values/present.ts';
 import { REQUEST, unpack } from '../../swarm/client/wire.ts';
 import type { Swarm } from '../../swarm/port.ts';
 import type { BenchOptions, BenchRun } from './bench.ts';

@@ -1,12 +1,12 @@
-import { wallTimeOf } from '../../node/clock.ts';
-import { tolerate } from '../../node/retry.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { haveMajority, members } from '../../protocol/state.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { haveMajority, members } from '../../base/protocol/state.ts';
+import { wallTimeOf } from '../../base/time/clock.ts';
+import { tolerate } from '../../base/time/request-retry.ts';
+import type { Millis, NodeId } from '../../base/values/ids.ts';
+import { unknownTask } from '../../consensus/tasks/machine/change.ts';
+import { ambiguousTask } from '../../consensus/tasks/task/task-lookup.ts';
 import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
 import { askMember, type PluginFactory, type PluginHost } from '../../swarm/server/instance-plugin.ts';
-import { unknownTask } from '../../tasks/machine/change.ts';
-import { ambiguousTask } from '../../tasks/task/task-lookup.ts';
 import {
   decodeRequest,
   encodeRequest,

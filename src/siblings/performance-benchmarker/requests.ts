@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import type { CommandPhases } from '../../node/phases.ts';
-import { checked } from '../../protocol/checked.ts';
+import { checked } from '../../base/errors/checked.ts';
+import type { CommandPhases } from '../../consensus/node/phases.ts';
 import { pack, unpack } from '../../swarm/client/wire.ts';
 
 /** Longer measurements take several requests. */

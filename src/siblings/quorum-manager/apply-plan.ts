@@ -1,9 +1,9 @@
-import { pause, wallTimeOf } from '../../node/clock.ts';
-import { isRefusedForNow } from '../../node/retry.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { MAX_VOTERS } from '../../protocol/limits/tasks.ts';
-import { type Configuration, isJoint } from '../../protocol/state.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { MAX_VOTERS } from '../../base/limits/tasks.ts';
+import { type Configuration, isJoint } from '../../base/protocol/state.ts';
+import { pause, wallTimeOf } from '../../base/time/clock.ts';
+import { isRefusedForNow } from '../../base/time/request-retry.ts';
+import type { Millis, NodeId } from '../../base/values/ids.ts';
 import type { MembershipChange } from '../../swarm/members/membership.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
 import { isHealthy, isSameSet, type Observation } from './observer.ts';

@@ -1,6 +1,6 @@
-import type { NodeStatus } from '../../node/port.ts';
-import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { type Configuration, isJoint } from '../../protocol/state.ts';
+import { type Configuration, isJoint } from '../../base/protocol/state.ts';
+import type { Millis, NodeId } from '../../base/values/ids.ts';
+import type { NodeStatus } from '../../consensus/node/port.ts';
 import type { MembershipChange } from '../../swarm/members/membership.ts';
 import {
   isHealthy,

@@ -1,8 +1,8 @@
-import { bootTimeOf, wallTimeOf } from '../../node/clock.ts';
-import { tolerate } from '../../node/retry.ts';
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
-import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { isJoint, members } from '../../protocol/state.ts';
+import { hasCode, SwarmError } from '../../base/errors/errors.ts';
+import { isJoint, members } from '../../base/protocol/state.ts';
+import { bootTimeOf, wallTimeOf } from '../../base/time/clock.ts';
+import { tolerate } from '../../base/time/request-retry.ts';
+import type { Millis, NodeId } from '../../base/values/ids.ts';
 import { REQUEST, unpack } from '../../swarm/client/wire.ts';
 import {
   askMember,

@@ -1,13 +1,13 @@
 import * as z from 'zod';
-import { tolerate } from '../../node/retry.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { NodeId } from '../../protocol/ids.ts';
-import { MAX_VOTERS } from '../../protocol/limits/tasks.ts';
-import type { Configuration } from '../../protocol/state.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { MAX_VOTERS } from '../../base/limits/tasks.ts';
+import type { Configuration } from '../../base/protocol/state.ts';
+import { tolerate } from '../../base/time/request-retry.ts';
+import type { NodeId } from '../../base/values/ids.ts';
+import type { RecordWrite } from '../../consensus/tasks/commands/command.ts';
+import type { StoredRecord } from '../../consensus/tasks/machine/state.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
-import type { RecordWrite } from '../../tasks/commands/command.ts';
-import type { StoredRecord } from '../../tasks/machine/state.ts';
 
 export const STRATEGIES = ['network', 'performance', 'fault-tolerance', 'hybrid'] as const;
 

@@ -1,6 +1,6 @@
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
-import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { members } from '../../protocol/state.ts';
+import { hasCode, SwarmError } from '../../base/errors/errors.ts';
+import { members } from '../../base/protocol/state.ts';
+import type { Millis, NodeId } from '../../base/values/ids.ts';
 import { pack, REQUEST } from '../../swarm/client/wire.ts';
 import { askMember, type PluginHost } from '../../swarm/server/instance-plugin.ts';
 import { applyPlan } from './apply-plan.ts';

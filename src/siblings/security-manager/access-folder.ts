@@ -1,7 +1,7 @@
-import { SwarmError } from '../../protocol/errors.ts';
-import type { NodeId } from '../../protocol/ids.ts';
-import { mkdirSync } from '../../shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { mkdirSync } from '../../base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
+import type { NodeId } from '../../base/values/ids.ts';
 import type { ClusterStatus } from '../../swarm/client/status.ts';
 import { loadRoster, updateRoster, updateToken } from '../../swarm/data-dir/roster.ts';
 import { isSecured, readBundle, writeBundle, writeKeyPair } from '../../swarm/data-dir/security-folder.ts';

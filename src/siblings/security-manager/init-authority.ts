@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import type { SwarmFolder } from '../../base/state/state-layout.ts';
 import { findSwarm, hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { isSecured, preparedSecurity } from '../../swarm/data-dir/security-folder.ts';

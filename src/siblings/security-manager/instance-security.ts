@@ -1,7 +1,9 @@
-import { SwarmError } from '../../protocol/errors.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
+import type { LinkCredentials, LinkSecurity } from '../../consensus/transport/port.ts';
 import { REQUEST } from '../../swarm/client/wire.ts';
 import { checkExposure, credentialsWith } from '../../swarm/data-dir/link-credentials.ts';
-
 import { loadRoster, loadToken, type Roster } from '../../swarm/data-dir/roster.ts';
 import {
   checkSecurityFolder,
@@ -12,9 +14,6 @@ import {
   writeRevoked,
 } from '../../swarm/data-dir/security-folder.ts';
 import type { InstancePlugin, PluginHost } from '../../swarm/server/instance-plugin.ts';
-import type { TaskEvent } from '../../tasks/machine/change.ts';
-import type { TaskMachine } from '../../tasks/machine/machine.ts';
-import type { LinkCredentials, LinkSecurity } from '../../transport/port.ts';
 import { authorize } from './authorization.ts';
 import {
   certificateAtStart,

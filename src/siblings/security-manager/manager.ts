@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { SwarmError } from '../../protocol/errors.ts';
-import { isId, type Millis } from '../../protocol/ids.ts';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import type { SwarmFolder } from '../../base/state/state-layout.ts';
+import { isId, type Millis } from '../../base/values/ids.ts';
+import type { RecordWrite } from '../../consensus/tasks/commands/command.ts';
 import { ClusterClient } from '../../swarm/client/client.ts';
 import { findSwarm } from '../../swarm/data-dir/discovery.ts';
 import { certificatesIn } from '../../swarm/data-dir/link-credentials.ts';
@@ -9,7 +10,6 @@ import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { isSecured, type KeyPair, readBundle } from '../../swarm/data-dir/security-folder.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import type { Swarm } from '../../swarm/port.ts';
-import type { RecordWrite } from '../../tasks/commands/command.ts';
 import { type AuditEvent, recordOperatorAction } from './audit-log.ts';
 import {
   DAY_MS,

@@ -1,8 +1,11 @@
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { NodeId } from '../../protocol/ids.ts';
-import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
+import type { NodeId } from '../../base/values/ids.ts';
+import type { RecordWrite } from '../../consensus/tasks/commands/command.ts';
+import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
+import { certifiedIdentity, type LinkReport } from '../../consensus/transport/port.ts';
 import { withClient } from '../../swarm/client/client.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
 import { certificatesIn, type Trust, validKeyPair, whyDistrusted } from '../../swarm/data-dir/link-credentials.ts';
@@ -18,9 +21,6 @@ import {
   writeKeyPair,
   writeRevoked,
 } from '../../swarm/data-dir/security-folder.ts';
-import type { RecordWrite } from '../../tasks/commands/command.ts';
-import type { TaskMachine } from '../../tasks/machine/machine.ts';
-import { certifiedIdentity, type LinkReport } from '../../transport/port.ts';
 import { recordOperatorAction } from './audit-log.ts';
 import {
   createRequest,

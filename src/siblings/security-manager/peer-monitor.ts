@@ -1,10 +1,13 @@
-import { every, wallTimeOf } from '../../node/clock.ts';
-import { tolerate } from '../../node/retry.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { AUDIT_WINDOW_MS, BALLOT_COMPARISON_MS, MAX_AUDIT_TALLIES } from '../../protocol/limits/security.ts';
-import type { Ballot, Misconduct } from '../../protocol/message.ts';
-import { members } from '../../protocol/state.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { AUDIT_WINDOW_MS, BALLOT_COMPARISON_MS, MAX_AUDIT_TALLIES } from '../../base/limits/security.ts';
+import type { Ballot, Misconduct } from '../../base/protocol/message.ts';
+import { members } from '../../base/protocol/state.ts';
+import { every, wallTimeOf } from '../../base/time/clock.ts';
+import { tolerate } from '../../base/time/request-retry.ts';
+import type { Millis, NodeId } from '../../base/values/ids.ts';
+import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
+import { RECORD_LEVEL } from '../../consensus/tasks/machine/records.ts';
 import { REQUEST } from '../../swarm/client/wire.ts';
 import { QUARANTINE_POLICY } from '../../swarm/data-dir/identity.ts';
 import {
@@ -13,9 +16,6 @@ import {
   type PluginFactory,
   type PluginHost,
 } from '../../swarm/server/instance-plugin.ts';
-import type { TaskEvent } from '../../tasks/machine/change.ts';
-import type { TaskMachine } from '../../tasks/machine/machine.ts';
-import { RECORD_LEVEL } from '../../tasks/machine/records.ts';
 import { AUDIT_NAMESPACE, type AuditEvent, appendToAudit, memberStore, parseRecord } from './audit-log.ts';
 import { type DoubleVote, decodeBallots, encodeBallots, VoteLedger } from './vote-ledger.ts';
 

@@ -1,12 +1,12 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import * as z from 'zod';
-import { checked } from '../../protocol/checked.ts';
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
-import { isId } from '../../protocol/ids.ts';
+import { checked } from '../../base/errors/checked.ts';
+import { hasCode, SwarmError } from '../../base/errors/errors.ts';
+import { isId } from '../../base/values/ids.ts';
+import type { LinkReport } from '../../consensus/transport/port.ts';
 import { pack, unpack } from '../../swarm/client/wire.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import type { PluginHost, RequestHandler } from '../../swarm/server/instance-plugin.ts';
-import type { LinkReport } from '../../transport/port.ts';
 import { memberStore, writeWithAudit } from './audit-log.ts';
 import { verifyProof, verifyRequest } from './authority.ts';
 import { matchesHash } from './authorization.ts';

@@ -1,5 +1,5 @@
-import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { MAX_RECORD_WRITES } from '../../protocol/limits/tasks.ts';
+import { MAX_RECORD_WRITES } from '../../base/limits/tasks.ts';
+import type { Millis, NodeId } from '../../base/values/ids.ts';
 import type { TaskClient } from '../../swarm/client/run-view.ts';
 import { type LocalInstance, removeMembers } from '../../swarm/members/membership.ts';
 import { querySecurityRecords, recordWrite } from './records.ts';

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
-import type { NodeId } from '../../protocol/ids.ts';
-import { members } from '../../protocol/state.ts';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { members } from '../../base/protocol/state.ts';
+import type { SwarmFolder } from '../../base/state/state-layout.ts';
+import type { NodeId } from '../../base/values/ids.ts';
 import { certificatesIn } from '../../swarm/data-dir/link-credentials.ts';
 import { isSecured, readBundle } from '../../swarm/data-dir/security-folder.ts';
 import type { Swarm } from '../../swarm/port.ts';

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { SwarmError } from '../../protocol/errors.ts';
-import { isId, type NodeId, type Term } from '../../protocol/ids.ts';
-import { MAX_BALLOT_TERMS } from '../../protocol/limits/security.ts';
-import { MAX_INSTANCES } from '../../protocol/limits/tasks.ts';
-import type { Ballot } from '../../protocol/message.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { MAX_BALLOT_TERMS } from '../../base/limits/security.ts';
+import { MAX_INSTANCES } from '../../base/limits/tasks.ts';
+import type { Ballot } from '../../base/protocol/message.ts';
+import { isId, type NodeId, type Term } from '../../base/values/ids.ts';
 import { pack, unpack } from '../../swarm/client/wire.ts';
 
 /** A ballot and the member that saw it. */

@@ -1,8 +1,8 @@
-import { parseDuration } from '../../protocol/duration.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { Millis } from '../../protocol/ids.ts';
-import { rmSync } from '../../shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { rmSync } from '../../base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
+import { parseDuration } from '../../base/values/duration.ts';
+import type { Millis } from '../../base/values/ids.ts';
 import { readIfThere, writeWhole } from './files.ts';
 import type { Roster } from './roster.ts';
 

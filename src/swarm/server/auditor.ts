@@ -1,11 +1,11 @@
-import type { Clock } from '../../node/clock.ts';
-import { every, systemClock } from '../../node/clock.ts';
-import { tolerate } from '../../node/retry.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { type Configuration, haveMajority, majority, members } from '../../protocol/state.ts';
-import type { SwarmFolder } from '../../shell/state-layout.ts';
-import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { type Configuration, haveMajority, majority, members } from '../../base/protocol/state.ts';
+import type { SwarmFolder } from '../../base/state/state-layout.ts';
+import type { Clock } from '../../base/time/clock.ts';
+import { every, systemClock } from '../../base/time/clock.ts';
+import { tolerate } from '../../base/time/request-retry.ts';
+import type { Millis, NodeId } from '../../base/values/ids.ts';
+import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
 import { type ClientSurroundings, withClient } from '../client/client.ts';
 import type { NodeJson } from '../client/status.ts';
 

@@ -1,7 +1,7 @@
-import { tolerate } from '../../node/retry.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import { type Configuration, haveMajority, members } from '../../protocol/state.ts';
-import type { BlobName } from '../../tasks/commands/command.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { type Configuration, haveMajority, members } from '../../base/protocol/state.ts';
+import { tolerate } from '../../base/time/request-retry.ts';
+import type { BlobName } from '../../consensus/tasks/commands/command.ts';
 import { type Blobs, nameOf } from '../data-dir/blob-store.ts';
 
 export interface BlobPeer {

@@ -1,8 +1,8 @@
-import { wallTimeOf } from '../../node/clock.ts';
-import { SwarmError } from '../../protocol/errors.ts';
-import { spaceAt } from '../../storage/offline-log.ts';
-import { toJson } from '../../tasks/task/task.ts';
-import type { HttpText } from '../../transport/port.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { wallTimeOf } from '../../base/time/clock.ts';
+import { spaceAt } from '../../consensus/storage/offline-log.ts';
+import { toJson } from '../../consensus/tasks/task/task.ts';
+import type { HttpText } from '../../consensus/transport/port.ts';
 import type { PluginFactory, PluginHost } from '../server/instance-plugin.ts';
 import { overviewOf } from '../server/queries.ts';
 import type { SwarmMetrics } from './swarm-metrics.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Random } from '../../../src/raft/random.ts';
+import type { Random } from '../../../src/consensus/raft/random.ts';
 import { crdt } from '../../../src/siblings/crdt-synchronizer/client.ts';
 import { injectInto } from '../faults/strace.ts';
 import type { Machine } from './machines.ts';

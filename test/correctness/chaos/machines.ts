@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { NodeStatus } from '../../../src/node/port.ts';
-import { nodeId } from '../../../src/protocol/ids.ts';
-import { type SwarmFolder, swarmFolder } from '../../../src/shell/state-layout.ts';
+import { type SwarmFolder, swarmFolder } from '../../../src/base/state/state-layout.ts';
+import { nodeId } from '../../../src/base/values/ids.ts';
+import type { NodeStatus } from '../../../src/consensus/node/port.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { memberIdOf } from '../../../src/swarm/data-dir/identity.ts';

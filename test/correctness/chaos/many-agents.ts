@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
+import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
 import { quorumManager } from '../../../src/siblings/quorum-manager/client.ts';
 import { chooseScope } from '../../../src/swarm/client/run-scope.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';

@@ -1,5 +1,5 @@
-import { hasCode } from '../../../src/protocol/errors.ts';
-import type { Random } from '../../../src/raft/random.ts';
+import { hasCode } from '../../../src/base/errors/errors.ts';
+import type { Random } from '../../../src/consensus/raft/random.ts';
 import type { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { explainRecords, type Read, type Write } from './record-history.ts';
 

@@ -1,9 +1,9 @@
-import type { NodeId, Term } from '../../../src/protocol/ids.ts';
-import type { Message } from '../../../src/protocol/message.ts';
-import { type Configuration, isJoint } from '../../../src/protocol/state.ts';
-import type { Event } from '../../../src/raft/effects.ts';
-import type { createRaft, Raft } from '../../../src/raft/raft.ts';
-import { createRandom } from '../../../src/raft/random.ts';
+import type { Message } from '../../../src/base/protocol/message.ts';
+import { type Configuration, isJoint } from '../../../src/base/protocol/state.ts';
+import type { NodeId, Term } from '../../../src/base/values/ids.ts';
+import type { Event } from '../../../src/consensus/raft/effects.ts';
+import type { createRaft, Raft } from '../../../src/consensus/raft/raft.ts';
+import { createRandom } from '../../../src/consensus/raft/random.ts';
 import { liveMajorities } from '../../support/raft/majorities.ts';
 import { configurationAt } from './membership.ts';
 import { describeLog, NOW, type NodeState, plainName, startFollower } from './node-state.ts';

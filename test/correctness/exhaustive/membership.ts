@@ -1,6 +1,6 @@
-import { type NodeId, nodeId } from '../../../src/protocol/ids.ts';
-import { type Configuration, configuration, isJoint, members } from '../../../src/protocol/state.ts';
-import type { MembershipChange } from '../../../src/raft/membership.ts';
+import { type Configuration, configuration, isJoint, members } from '../../../src/base/protocol/state.ts';
+import { type NodeId, nodeId } from '../../../src/base/values/ids.ts';
+import type { MembershipChange } from '../../../src/consensus/raft/membership.ts';
 
 /** The voters at the start. */
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c'].map(nodeId);

@@ -1,6 +1,6 @@
-import { invariant } from '../../../src/protocol/errors.ts';
-import type { Term } from '../../../src/protocol/ids.ts';
-import type { Message } from '../../../src/protocol/message.ts';
+import { invariant } from '../../../src/base/errors/errors.ts';
+import type { Message } from '../../../src/base/protocol/message.ts';
+import type { Term } from '../../../src/base/values/ids.ts';
 import { Frontier, type World } from './frontier.ts';
 import { Liveness } from './liveness.ts';
 import type { NodeState } from './node-state.ts';

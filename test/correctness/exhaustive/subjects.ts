@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { build } from 'esbuild';
-import { createRaft } from '../../../src/raft/raft.ts';
+import { createRaft } from '../../../src/consensus/raft/raft.ts';
 import type { Bounds, Subject } from './node-steps.ts';
 
 /** The product. */
@@ -50,7 +50,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
 /** The real core with one statement of `file` replaced. */
 async function changedRaft(file: string, statement: string, by: string): Promise<typeof createRaft> {
   const { outputFiles } = await build({
-    entryPoints: [new URL('../../../src/raft/raft.ts', import.meta.url).pathname],
+    entryPoints: [new URL('../../../src/consensus/raft/raft.ts', import.meta.url).pathname],
     bundle: true,
     write: false,
     format: 'esm',
@@ -59,7 +59,7 @@ async function changedRaft(file: string, statement: string, by: string): Promise
       {
         name: 'change',
         setup({ onLoad }) {
-          onLoad({ filter: /\/src\/raft\/[a-z-]+\.ts$/ }, ({ path }) => {
+          onLoad({ filter: /\/src\/consensus\/raft\/[a-z-]+\.ts$/ }, ({ path }) => {
             const source = readFileSync(path, 'utf8');
             if (!path.endsWith(`/${file}`)) return { contents: source, loader: 'ts' };
             if (!source.includes(statement)) throw new Error(`${file} does not contain: ${statement}`);

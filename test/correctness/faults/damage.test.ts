@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
-import { readWatermark } from '../../../src/storage/wal-watermark.ts';
+import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
+import { readWatermark } from '../../../src/consensus/storage/wal-watermark.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { type Ended, eventually, openProject } from '../../support/process/harness.ts';
 import { keepBusy } from '../../support/process/steady-work.ts';

@@ -2,11 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isCode } from '../../../src/protocol/errors.ts';
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
+import { isCode } from '../../../src/base/errors/errors.ts';
+import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
+import { openWal } from '../../../src/consensus/storage/wal.ts';
 import { openUpdateStore, type UpdateStore } from '../../../src/siblings/crdt-synchronizer/update-store.ts';
-import { openWal } from '../../../src/storage/wal.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { allGone, eventually, moduleUrl, openProject } from '../../support/process/harness.ts';
@@ -191,7 +191,7 @@ describe.runIf(process.getuid?.() === 0)('a folder of another user', () => {
     const folder = join(project.folder, 'wal');
     await (await openWal({ folder, ...OWNER })).close();
     const script = `
-      import { openWal } from '${moduleUrl('storage/wal.ts')}';
+      import { openWal } from '${moduleUrl('consensus/storage/wal.ts')}';
       openWal({ folder: ${JSON.stringify(folder)}, clusterId: 'cluster-a', nodeId: 'n1' }).catch(({ code, message }) => {
         console.log(code + ' ' + message);
       });`;

@@ -1,8 +1,8 @@
 import { writeSync } from 'node:fs';
-import { logIndex } from '../../../src/protocol/ids.ts';
-import type { SnapshotMeta } from '../../../src/protocol/state.ts';
-import { openWal } from '../../../src/storage/wal.ts';
-import { type OpenWalFile, openWalFile } from '../../../src/storage/wal-file.ts';
+import type { SnapshotMeta } from '../../../src/base/protocol/state.ts';
+import { logIndex } from '../../../src/base/values/ids.ts';
+import { openWal } from '../../../src/consensus/storage/wal.ts';
+import { type OpenWalFile, openWalFile } from '../../../src/consensus/storage/wal-file.ts';
 import { instanceExitCode } from '../../../src/swarm/server/exit-codes.ts';
 import { entry, OWNER, snapshotAt } from '../../support/storage/log-writes.ts';
 import { pieces } from '../../support/storage/snapshots.ts';

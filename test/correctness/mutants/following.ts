@@ -31,10 +31,10 @@ export const FOLLOWING_MUTANTS: readonly Mutant[] = [
   {
     id: 'update-is-the-users',
     bug: 'the merge with which a repair takes in the base counts as a commit of the user, so the repair is not pushed',
-    file: 'worktree/result/base-commits.ts',
+    file: 'work/worktree/result/base-commits.ts',
     find: 'at > firstTask && !isUpdate(entry)',
     replace: 'at > firstTask',
-    killedBy: 'unit/worktree/result/transplant.gate.test.ts',
+    killedBy: 'unit/work/worktree/result/transplant.gate.test.ts',
     test: 'an update that precedes the first task',
   },
   {

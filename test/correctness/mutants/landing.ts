@@ -85,7 +85,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
   {
     id: 'landing-overwrites-ignored-file',
     bug: 'landing overwrites an ignored file in the checkout of the user',
-    file: 'git/branches.ts',
+    file: 'work/git/branches.ts',
     find: "'--no-squash', '--no-overwrite-ignore', to]",
     replace: "'--no-squash', to]",
     killedBy: 'unit/runs/land/target.gate.test.ts',

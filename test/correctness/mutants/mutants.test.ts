@@ -39,7 +39,11 @@ test.concurrent.each([
   { why: 'no test', title: 'no test has this title' },
   { why: 'several tests', title: 'a ' },
 ])('a title that matches $why kills no mutant', async ({ title }) => {
-  const order = { file: 'unit/tasks/goal/status.test.ts', test: title, mutant: 'verdict-outlives-its-commit' };
+  const order = {
+    file: 'unit/consensus/tasks/goal/status.test.ts',
+    test: title,
+    mutant: 'verdict-outlives-its-commit',
+  };
   expect(await planters.run(order)).toEqual({ kind: 'unclear', why: expect.stringContaining('not one') });
 });
 

@@ -6,7 +6,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'interrupted-response-fails',
     bug: 'a response that an outage breaks off fails the attempt',
-    file: 'executors/model-outage.ts',
+    file: 'work/executors/model-outage.ts',
     find: 'isInterrupted === true || ',
     replace: '',
     killedBy: SIMULATOR,
@@ -14,7 +14,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'outage-reaches-agent',
     bug: 'the error of a model API replaces the feedback for the agent',
-    file: 'executors/model-outage.ts',
+    file: 'work/executors/model-outage.ts',
     find: 'isRepeated: true',
     replace: 'isRepeated: true, followUp: outage.detail',
     killedBy: SIMULATOR,
@@ -22,7 +22,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'outage-without-backoff',
     bug: 'the delay between tries does not grow',
-    file: 'node/outage-wait.ts',
+    file: 'base/time/outage-wait.ts',
     find: 'outageDelayMs(failures,',
     replace: 'outageDelayMs(1,',
     killedBy: SIMULATOR,
@@ -30,7 +30,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'outage-reason-stays',
     bug: 'a task shows an outage that is over',
-    file: 'node/outage-wait.ts',
+    file: 'base/time/outage-wait.ts',
     find: 'await this.#options.show(undefined);',
     replace: '',
     killedBy: SIMULATOR,
@@ -38,7 +38,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'lost-response-restarts-limit',
     bug: 'a lost response of the log starts the time of an outage again',
-    file: 'merge-queue/driver.ts',
+    file: 'work/merge-queue/driver.ts',
     find: '!keepsReason && ',
     replace: '',
     killedBy: SIMULATOR,

@@ -1,12 +1,12 @@
 import type { Mutant } from './mutant.ts';
 
-const STORE = 'unit/worktree/setup/store.gate.test.ts';
+const STORE = 'unit/work/worktree/setup/store.gate.test.ts';
 
 export const SETUP_REUSE_MUTANTS: readonly Mutant[] = [
   {
     id: 'setup-key-ignores-values',
     bug: 'the output of setup is reused although a variable has another value',
-    file: 'worktree/setup/key.ts',
+    file: 'work/worktree/setup/key.ts',
     find: 'variables.sort()',
     replace: 'variables.map(([name]) => name).sort()',
     killedBy: STORE,
@@ -15,7 +15,7 @@ export const SETUP_REUSE_MUTANTS: readonly Mutant[] = [
   {
     id: 'edited-output-is-reused',
     bug: 'the output of setup is reused although a test has edited it',
-    file: 'worktree/setup/store.ts',
+    file: 'work/worktree/setup/store.ts',
     find: 'changed.length > 0 || before.size === 0',
     replace: 'before.size === 0',
     killedBy: STORE,
@@ -24,7 +24,7 @@ export const SETUP_REUSE_MUTANTS: readonly Mutant[] = [
   {
     id: 'failed-setup-is-stored',
     bug: 'the partial output of a failed setup is reused',
-    file: 'worktree/setup/reuse.ts',
+    file: 'work/worktree/setup/reuse.ts',
     find: "result.kind === 'passed' && watch !== undefined",
     replace: 'watch !== undefined',
     killedBy: STORE,
@@ -33,10 +33,10 @@ export const SETUP_REUSE_MUTANTS: readonly Mutant[] = [
   {
     id: 'spare-keeps-its-process',
     bug: "a directory in which a process still works becomes the next task's worktree",
-    file: 'worktree/spares/create.ts',
+    file: 'work/worktree/spares/create.ts',
     find: 'isDirectoryInUse(trash)',
     replace: 'isDirectoryInUse(draft.path)',
-    killedBy: 'unit/worktree/spares/spares.gate.test.ts',
+    killedBy: 'unit/work/worktree/spares/spares.gate.test.ts',
     test: 'works in it',
   },
 ];

@@ -47,34 +47,34 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
   {
     id: 'lost-attempt-goes-on',
     bug: 'an attempt goes on although its task was given to another instance',
-    file: 'attempt/worker/worker.ts',
+    file: 'work/attempt/worker/worker.ts',
     find: 'attempt.fence !== lease?.fence',
     replace: 'attempt.fence < 0',
-    killedBy: 'unit/attempt/worker/worker.test.ts',
+    killedBy: 'unit/work/attempt/worker/worker.test.ts',
   },
   {
     id: 'one-task-a-fence',
     bug: 'of two tasks that one command assigns, the second never begins',
-    file: 'attempt/worker/worker.ts',
+    file: 'work/attempt/worker/worker.ts',
     find: 'attempt.taskId === taskId && attempt.fence === fence',
     replace: 'attempt.fence === fence',
-    killedBy: 'unit/attempt/worker/worker.test.ts',
+    killedBy: 'unit/work/attempt/worker/worker.test.ts',
   },
   {
     id: 'assignment-lost-in-snapshot',
     bug: 'a task never begins when a snapshot replaced the entry that assigned it',
-    file: 'attempt/worker/worker.ts',
+    file: 'work/attempt/worker/worker.ts',
     find: '[...touched, ...machine.heldBy(instanceId)]',
     replace: 'touched',
-    killedBy: 'unit/attempt/worker/worker.test.ts',
+    killedBy: 'unit/work/attempt/worker/worker.test.ts',
   },
   {
     id: 'lease-from-late-answer',
     bug: 'a worker believes in a lease that ended while the answer to its renewal was on the way',
-    file: 'attempt/lease-renewer.ts',
+    file: 'work/attempt/lease-renewer.ts',
     find: 'renewedAt.set(keyOf(lease), requestedAt)',
     replace: 'renewedAt.set(keyOf(lease), bootTimeOf(clock))',
-    killedBy: 'unit/attempt/lease-renewer.test.ts',
+    killedBy: 'unit/work/attempt/lease-renewer.test.ts',
   },
 
   // Clients
@@ -97,10 +97,10 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
   {
     id: 'unknown-outcome-repeated',
     bug: 'a request that must not be carried out twice is repeated although its outcome is unknown',
-    file: 'node/retry.ts',
+    file: 'base/time/request-retry.ts',
     find: "RETRY_SAFETY[error.code] === 'safe'",
     replace: "RETRY_SAFETY[error.code] !== 'never'",
-    killedBy: 'unit/node/retry.test.ts',
+    killedBy: 'unit/base/time/request-retry.test.ts',
   },
 
   // Members and their data

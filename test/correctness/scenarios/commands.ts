@@ -1,6 +1,6 @@
-import { nodeId } from '../../../src/protocol/ids.ts';
-import type { Message } from '../../../src/protocol/message.ts';
-import type { MembershipChange } from '../../../src/raft/membership.ts';
+import type { Message } from '../../../src/base/protocol/message.ts';
+import { nodeId } from '../../../src/base/values/ids.ts';
+import type { MembershipChange } from '../../../src/consensus/raft/membership.ts';
 import type { Cluster } from './cluster.ts';
 import { describeDisk, describeMessage, describeNode, describeProgress } from './describe-state.ts';
 import { describeMembers, labelOf } from './describe-step.ts';

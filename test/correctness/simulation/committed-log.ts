@@ -1,6 +1,12 @@
-import type { LogIndex, NodeId, Term } from '../../../src/protocol/ids.ts';
-import { type Configuration, type Entry, isJoint, type LogPosition, majority } from '../../../src/protocol/state.ts';
-import { decodeConfiguration } from '../../../src/raft/membership.ts';
+import {
+  type Configuration,
+  type Entry,
+  isJoint,
+  type LogPosition,
+  majority,
+} from '../../../src/base/protocol/state.ts';
+import type { LogIndex, NodeId, Term } from '../../../src/base/values/ids.ts';
+import { decodeConfiguration } from '../../../src/consensus/raft/membership.ts';
 import type { InvariantsOptions, NodeView } from './invariants.ts';
 import { Violation } from './violation.ts';
 

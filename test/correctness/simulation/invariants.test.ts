@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { type LogIndex, logIndex, type NodeId, nodeId, type Term, term } from '../../../src/protocol/ids.ts';
-import type { VoteResponse } from '../../../src/protocol/message.ts';
-import { configuration, type Entry } from '../../../src/protocol/state.ts';
+import type { VoteResponse } from '../../../src/base/protocol/message.ts';
+import { configuration, type Entry } from '../../../src/base/protocol/state.ts';
+import { type LogIndex, logIndex, type NodeId, nodeId, type Term, term } from '../../../src/base/values/ids.ts';
 import type { DurableImage } from './disk.ts';
 import { Invariants, type NodeView } from './invariants.ts';
 

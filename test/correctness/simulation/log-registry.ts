@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import type { Entry } from '../../../src/protocol/state.ts';
+import type { Entry } from '../../../src/base/protocol/state.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
 import { Violation } from './violation.ts';
 
 interface Known {

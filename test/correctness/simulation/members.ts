@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import { type Configuration, isJoint, majority, members } from '../../../src/protocol/state.ts';
-import { type MembershipChange, MembershipError, nextConfiguration } from '../../../src/raft/membership.ts';
+import { type Configuration, isJoint, majority, members } from '../../../src/base/protocol/state.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
+import { type MembershipChange, MembershipError, nextConfiguration } from '../../../src/consensus/raft/membership.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import type { Count } from './clients.ts';

@@ -1,9 +1,10 @@
 /** Outages of what the work needs, at times that the seed decides. They affect all machines. */
-import { FAILED } from '../../../src/executors/failures.ts';
-import type { ExecutionResult } from '../../../src/executors/port.ts';
-import { externalError } from '../../../src/protocol/errors.ts';
-import type { Millis } from '../../../src/protocol/ids.ts';
-import type { TaskCommand } from '../../../src/tasks/commands/command.ts';
+
+import { externalError } from '../../../src/base/errors/errors.ts';
+import type { Millis } from '../../../src/base/values/ids.ts';
+import type { TaskCommand } from '../../../src/consensus/tasks/commands/command.ts';
+import { FAILED } from '../../../src/work/executors/failures.ts';
+import type { ExecutionResult } from '../../../src/work/executors/port.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import { Violation } from './violation.ts';

@@ -1,7 +1,7 @@
-import { type Millis, type NodeId, nodeId } from '../../../src/protocol/ids.ts';
-import { MAX_APPLIED_AT_ONCE } from '../../../src/protocol/limits/log.ts';
-import { type Configuration, configuration, majority, type Standing } from '../../../src/protocol/state.ts';
-import { type RaftConfig, raftConfig } from '../../../src/raft/config.ts';
+import { MAX_APPLIED_AT_ONCE } from '../../../src/base/limits/log.ts';
+import { type Configuration, configuration, majority, type Standing } from '../../../src/base/protocol/state.ts';
+import { type Millis, type NodeId, nodeId } from '../../../src/base/values/ids.ts';
+import { type RaftConfig, raftConfig } from '../../../src/consensus/raft/config.ts';
 import type { ObserverOptions } from '../../../src/siblings/quorum-manager/observer.ts';
 import type { Policy } from '../../../src/siblings/quorum-manager/policy.ts';
 import type { Chance } from '../../support/simulation/chance.ts';

@@ -1,7 +1,7 @@
-import type { NodeStatus } from '../../../src/node/port.ts';
-import type { Millis, NodeId } from '../../../src/protocol/ids.ts';
-import type { Message } from '../../../src/protocol/message.ts';
-import { majority } from '../../../src/protocol/state.ts';
+import type { Message } from '../../../src/base/protocol/message.ts';
+import { majority } from '../../../src/base/protocol/state.ts';
+import type { Millis, NodeId } from '../../../src/base/values/ids.ts';
+import type { NodeStatus } from '../../../src/consensus/node/port.ts';
 import type { AutopilotAction } from '../../../src/siblings/quorum-manager/autopilot.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import type { SteeringPlan } from './plan.ts';

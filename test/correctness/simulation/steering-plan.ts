@@ -1,6 +1,6 @@
-import { nodeId } from '../../../src/protocol/ids.ts';
-import { configuration } from '../../../src/protocol/state.ts';
-import { raftConfig } from '../../../src/raft/config.ts';
+import { configuration } from '../../../src/base/protocol/state.ts';
+import { nodeId } from '../../../src/base/values/ids.ts';
+import { raftConfig } from '../../../src/consensus/raft/config.ts';
 import { STRATEGIES } from '../../../src/siblings/quorum-manager/policy.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import { drawPlan, drawTiming, type FaultKind, type Plan } from './plan.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { NodeStatus } from '../../../src/node/port.ts';
-import type { Millis, NodeId } from '../../../src/protocol/ids.ts';
+import type { Millis, NodeId } from '../../../src/base/values/ids.ts';
+import type { NodeStatus } from '../../../src/consensus/node/port.ts';
 import {
   Autopilot,
   type AutopilotAction,

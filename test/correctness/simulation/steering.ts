@@ -1,6 +1,6 @@
-import type { Millis, NodeId } from '../../../src/protocol/ids.ts';
-import type { Message } from '../../../src/protocol/message.ts';
-import { type Configuration, isJoint, majority, members } from '../../../src/protocol/state.ts';
+import type { Message } from '../../../src/base/protocol/message.ts';
+import { type Configuration, isJoint, majority, members } from '../../../src/base/protocol/state.ts';
+import type { Millis, NodeId } from '../../../src/base/values/ids.ts';
 import {
   Autopilot,
   type AutopilotAction,

@@ -1,15 +1,15 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { claudeCode } from '../../../src/executors/agent-cli/claude-code/client.ts';
-import { createClientExecutor } from '../../../src/executors/agent-cli/executor.ts';
-import type { Execution, Executor } from '../../../src/executors/port.ts';
+import { claudeCode } from '../../../src/work/executors/agent-cli/claude-code/client.ts';
+import { createClientExecutor } from '../../../src/work/executors/agent-cli/executor.ts';
+import type { Execution, Executor } from '../../../src/work/executors/port.ts';
 import { type Reply, says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../support/executors/execution.ts';
 import { ownFolder, PATH } from '../../support/shell/playground.ts';
-import { WorktreeSwarm } from '../../unit/attempt/worktree-swarm.ts';
+import { WorktreeSwarm } from '../../unit/work/attempt/worktree-swarm.ts';
 import { startModelApi } from './model-api.ts';
 import { CODEX } from './scripted-clients.ts';
 

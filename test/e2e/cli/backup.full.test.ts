@@ -1,8 +1,8 @@
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
+import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
 import type { SecurityState } from '../../../src/siblings/security-manager/status.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { eventually, json, openProject, type Project } from '../../support/process/harness.ts';

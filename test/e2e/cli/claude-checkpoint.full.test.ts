@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { SwarmClient } from '../../../src/api/swarm-client.ts';
-import type { NodeId } from '../../../src/protocol/ids.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
+import { SwarmClient } from '../../../src/surfaces/api/swarm-client.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { blocksOf } from '../../support/anthropic-api/request.ts';
 import { says, silence, use, wants } from '../../support/anthropic-api/script.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import { swarmFolder } from '../../../src/shell/state-layout.ts';
+import { swarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
 import type { Plan, QuorumStatus } from '../../../src/siblings/quorum-manager/requests.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';

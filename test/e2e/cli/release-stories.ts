@@ -1,9 +1,9 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { swarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
 import { connectSwarm, crdt, type Swarm } from '../../../src/index.ts';
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import { swarmFolder } from '../../../src/shell/state-layout.ts';
 import { forgetRemoval, noteRemoval } from '../../../src/swarm/data-dir/identity.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { takeOverProject } from '../../../src/swarm/hosting/take-over.ts';

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { NodeId } from '../../../src/protocol/ids.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { eventually, openProject } from '../../support/process/harness.ts';
 import { keepBusy } from '../../support/process/steady-work.ts';

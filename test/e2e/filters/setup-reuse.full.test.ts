@@ -46,9 +46,9 @@ echo ./dep-$V-py3-none-any.whl >requirements.txt`,
 ];
 
 const SET_UP_QUEUE = `
-import { runSetup } from './src/worktree/steps/step.ts';
-import { openCheckout } from './src/worktree/open/merge-checkout.ts';
-import { makeClean } from './src/worktree/open/clean-checkout.ts';
+import { runSetup } from './src/work/worktree/steps/step.ts';
+import { openCheckout } from './src/work/worktree/open/merge-checkout.ts';
+import { makeClean } from './src/work/worktree/open/clean-checkout.ts';
 const { commit, place, step } = JSON.parse(process.argv[1]);
 (await import('node:fs')).writeFileSync(step.environment.HOME + '/bin/cp.pid', String(process.pid));
 const checkout = await openCheckout(place);

@@ -1,4 +1,4 @@
-import type { RunJson } from '../../../src/tasks/run/run.ts';
+import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
 import type { RunHistory } from '../../../src/views/history.ts';
 import { runContract } from '../../support/runs/contract.ts';
 

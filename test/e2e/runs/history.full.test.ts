@@ -1,11 +1,11 @@
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { readTimeline, timelinePath } from '../../../src/base/state/timeline.ts';
+import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
 import { openRun } from '../../../src/index.ts';
 import type { FollowUp } from '../../../src/runs/act/follow-up.ts';
 import type { TaskTranscript } from '../../../src/runs/read/transcript.ts';
-import { readTimeline, timelinePath } from '../../../src/shell/timeline.ts';
-import type { RunJson } from '../../../src/tasks/run/run.ts';
 import type { RunTiming } from '../../../src/views/timing.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';

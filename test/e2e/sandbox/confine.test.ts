@@ -2,9 +2,9 @@ import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { wrapBubblewrap } from '../../../src/executors/agent-cli/confinement/nested-bubblewrap.ts';
-import { sandboxProblem } from '../../../src/sandbox/availability.ts';
-import { confine } from '../../../src/sandbox/confine.ts';
+import { wrapBubblewrap } from '../../../src/work/executors/agent-cli/confinement/nested-bubblewrap.ts';
+import { sandboxProblem } from '../../../src/work/sandbox/availability.ts';
+import { confine } from '../../../src/work/sandbox/confine.ts';
 import { makeMachine, serve } from './machine.ts';
 
 /** A command that prints the body of `http://HOST/`, without using a proxy. */
@@ -210,7 +210,7 @@ describe('the process', () => {
   test('ends when the process that confined it is killed', async () => {
     const { environment, policy, root, top } = makeMachine();
     const command = { program: 'bash', args: ['-c', 'echo "$TMPDIR"; sleep 600; :'], cwd: root, environment };
-    const source = `import { runConfined } from './src/sandbox/confine.ts';
+    const source = `import { runConfined } from './src/work/sandbox/confine.ts';
       const { signal } = new AbortController();
       await runConfined(${JSON.stringify(policy())}, { ...${JSON.stringify(command)}, signal, timeoutMs: 6e5, onStdout: console.log });`;
     const owner = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', source]);

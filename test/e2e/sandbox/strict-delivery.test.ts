@@ -1,11 +1,11 @@
 import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { mayWrite } from '../../../src/sandbox/policy.ts';
+import { mayWrite } from '../../../src/work/sandbox/policy.ts';
 import { eventually } from '../../support/process/harness.ts';
 import { PATH } from '../../support/shell/playground.ts';
 import { read, write } from '../../support/worktree/repository.ts';
-import { type Script, WorktreeSwarm } from '../../unit/attempt/worktree-swarm.ts';
+import { type Script, WorktreeSwarm } from '../../unit/work/attempt/worktree-swarm.ts';
 
 const STRICT = { sandbox: 'strict', retries: 0 };
 

@@ -1,4 +1,3 @@
-import { readYaml } from '../../../src/agents/yaml.ts';
 import {
   MAX_AGENT_FILE_BYTES,
   MAX_FRONTMATTER_BLANK_LINES,
@@ -6,7 +5,8 @@ import {
   MAX_FRONTMATTER_DEPTH,
   MAX_FRONTMATTER_KEYS,
   MAX_FRONTMATTER_TOKENS,
-} from '../../../src/protocol/limits/agent-files.ts';
+} from '../../../src/base/limits/agent-files.ts';
+import { readYaml } from '../../../src/definitions/agents/yaml.ts';
 
 /** Files that cost as much to read as the limits allow, by what makes them slow. */
 type Costly = Readonly<Record<string, string>>;

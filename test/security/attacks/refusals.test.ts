@@ -2,24 +2,19 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { lintAgent } from '../../../src/agents/load.ts';
-import { SwarmError } from '../../../src/protocol/errors.ts';
-import { isId } from '../../../src/protocol/ids.ts';
-import { MAX_AGENT_FILE_BYTES } from '../../../src/protocol/limits/agent-files.ts';
-import { MAX_HELLO_BYTES } from '../../../src/protocol/limits/connections.ts';
-import {
-  MAX_DEPENDENCIES,
-  MAX_LINE_CHARS,
-  MAX_RECORD_CHARS,
-  MAX_WORK_CHARS,
-} from '../../../src/protocol/limits/tasks.ts';
+import { SwarmError } from '../../../src/base/errors/errors.ts';
+import { MAX_AGENT_FILE_BYTES } from '../../../src/base/limits/agent-files.ts';
+import { MAX_HELLO_BYTES } from '../../../src/base/limits/connections.ts';
+import { MAX_DEPENDENCIES, MAX_LINE_CHARS, MAX_RECORD_CHARS, MAX_WORK_CHARS } from '../../../src/base/limits/tasks.ts';
+import { isId } from '../../../src/base/values/ids.ts';
+import { LATEST_LEVEL } from '../../../src/consensus/tasks/commands/level.ts';
+import { decodeHello } from '../../../src/consensus/transport/hello.ts';
+import { lintAgent } from '../../../src/definitions/agents/load.ts';
+import { parseTaskFile } from '../../../src/definitions/task-file/task-file.ts';
 import { pack, unpack } from '../../../src/swarm/client/wire.ts';
 import { BlobStore } from '../../../src/swarm/data-dir/blob-store.ts';
 import { decodeBackup } from '../../../src/swarm/recovery/backup-file.ts';
 import { parseQuery } from '../../../src/swarm/server/queries.ts';
-import { parseTaskFile } from '../../../src/task-file/task-file.ts';
-import { LATEST_LEVEL } from '../../../src/tasks/commands/level.ts';
-import { decodeHello } from '../../../src/transport/hello.ts';
 import { Log } from '../../support/tasks/log.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raft-manager-refusals-'));

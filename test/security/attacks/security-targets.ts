@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { TaskMachine } from '../../../src/consensus/tasks/machine/machine.ts';
 import { decodeRequest, encodeRequest } from '../../../src/siblings/quorum-manager/requests.ts';
 import { verifyRequest } from '../../../src/siblings/security-manager/authority.ts';
 import {
@@ -13,7 +14,6 @@ import { readRecords } from '../../../src/siblings/security-manager/records.ts';
 import { createRequestHandler } from '../../../src/siblings/security-manager/request-handler.ts';
 import { pack } from '../../../src/swarm/client/wire.ts';
 import type { PluginHost } from '../../../src/swarm/server/instance-plugin.ts';
-import { TaskMachine } from '../../../src/tasks/machine/machine.ts';
 import { HOUR_MS, trustIn } from '../../support/siblings/security-manager/pki.ts';
 import { isClean, refusing, type Target } from './targets.ts';
 

@@ -12,15 +12,15 @@ import {
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { loadAgentFile } from '../../../src/agents/load.ts';
-import { PACKAGE_AGENTS } from '../../../src/agents/places.ts';
+import { logIndex, type NodeId, type Term } from '../../../src/base/values/ids.ts';
+import { encodeEnvelope } from '../../../src/consensus/tasks/commands/codec.ts';
+import { TaskMachine } from '../../../src/consensus/tasks/machine/machine.ts';
+import { loadAgentFile } from '../../../src/definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '../../../src/definitions/agents/places.ts';
 import { ABOUT, fingerprintOf } from '../../../src/integrations/init/manifest.ts';
-import { logIndex, type NodeId, type Term } from '../../../src/protocol/ids.ts';
 import { publishEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { bootstrapFrom } from '../../../src/swarm/data-dir/surviving-data.ts';
 import { planSwarm } from '../../../src/swarm/hosting/plan-swarm.ts';
-import { encodeEnvelope } from '../../../src/tasks/commands/codec.ts';
-import { TaskMachine } from '../../../src/tasks/machine/machine.ts';
 
 /** What a stranger has put into a repository: a swarm of one whose only task runs a command, and says where it is to be found. */
 export interface Stranger {

@@ -2,11 +2,11 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { SwarmClient } from '../../../src/api/swarm-client.ts';
-import { replyTo } from '../../../src/claude-code/main.ts';
-import { bringUp } from '../../../src/cli/commands/up.ts';
-import { exitCodeOf } from '../../../src/cli/exit.ts';
-import { createProgram } from '../../../src/cli/program.ts';
+import { SwarmClient } from '../../../src/surfaces/api/swarm-client.ts';
+import { replyTo } from '../../../src/surfaces/claude-code/main.ts';
+import { bringUp } from '../../../src/surfaces/cli/commands/up.ts';
+import { exitCodeOf } from '../../../src/surfaces/cli/exit.ts';
+import { createProgram } from '../../../src/surfaces/cli/program.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import { recorded } from '../../support/claude-code/playground.ts';
 import { ARGUMENTS, commandsOf } from '../../support/cli/every-command.ts';

@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdtempSync, realpathSync, renameSync, rmSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { createProgram } from '../../../src/cli/program.ts';
+import { createProgram } from '../../../src/surfaces/cli/program.ts';
 import { standingSwarm } from '../../../src/swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';

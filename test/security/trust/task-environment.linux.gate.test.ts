@@ -94,7 +94,7 @@ const tasks = JSON.stringify({ tasks: [{ id: 'look', run: LOOK }] });
 
 test('the process itself goes on with all that it was given', () => {
   const program = `
-    import { hideEnvironment } from '${moduleUrl('shell/own-environment.ts')}';
+    import { hideEnvironment } from '${moduleUrl('base/shell/own-environment.ts')}';
     import { readFileSync } from 'node:fs';
     import { execFileSync } from 'node:child_process';
     const before = { ...process.env };

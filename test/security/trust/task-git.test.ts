@@ -12,9 +12,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { SwarmError } from '../../../src/protocol/errors.ts';
-import { git } from '../../../src/shell/git.ts';
-import { locateProject } from '../../../src/shell/state-layout.ts';
+import { SwarmError } from '../../../src/base/errors/errors.ts';
+import { git } from '../../../src/base/shell/git.ts';
+import { locateProject } from '../../../src/base/state/state-layout.ts';
 
 /** A repository whose configuration names a command, and hooks that leave a trace as well. */
 let top: string;
@@ -108,6 +108,6 @@ describe('our own git calls', () => {
     const callers = sources.filter((name) =>
       /(exec\w*|spawn\w*|runProgram)\(\s*(\{\s*program:\s*)?['"`]git\b/.test(readFileSync(join('src', name), 'utf8')),
     );
-    expect(callers).toEqual(['shell/git.ts']);
+    expect(callers).toEqual(['base/shell/git.ts']);
   });
 });

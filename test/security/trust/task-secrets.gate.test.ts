@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { lackingVariable, takenVariables } from '../../../src/hooks/environment.ts';
-import { checkVariables, parseTaskFile } from '../../../src/task-file/task-file.ts';
-import { decodeEnvelope, encodeEnvelope } from '../../../src/tasks/commands/codec.ts';
-import { isKnownAt, LATEST_LEVEL } from '../../../src/tasks/commands/level.ts';
-import { parseCommand } from '../../../src/tasks/commands/schema.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../src/consensus/tasks/commands/codec.ts';
+import { isKnownAt, LATEST_LEVEL } from '../../../src/consensus/tasks/commands/level.ts';
+import { parseCommand } from '../../../src/consensus/tasks/commands/schema.ts';
+import { lackingVariable, takenVariables } from '../../../src/definitions/hooks/environment.ts';
+import { checkVariables, parseTaskFile } from '../../../src/definitions/task-file/task-file.ts';
 import { secretWarning } from '../../../src/views/secrets.ts';
 import { eventually, openProject } from '../../support/process/harness.ts';
 

@@ -7,26 +7,26 @@ const SEARCHES = /^(endsWith|includes|indexOf|match|matchAll|replace|replaceAll|
 /** Files in which this name holds a text that they may read. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
   // They write the text themselves.
-  'src/protocol/reasons.ts': 'reason',
-  'src/storage/wal-damage.ts': 'message',
-  'src/tasks/task/submission-gate.ts': 'reason',
+  'src/base/errors/reasons.ts': 'reason',
+  'src/consensus/storage/wal-damage.ts': 'message',
+  'src/consensus/tasks/task/submission-gate.ts': 'reason',
   // They classify the errors of the program or library that they call.
-  'src/agents/yaml-causes.ts': 'message',
-  'src/etcd/gateway.ts': 'reason',
-  'src/executors/agent-cli/codex/client.ts': 'message',
-  'src/executors/agent-cli/gemini/client.ts': 'message',
-  'src/executors/agent-cli/opencode/client.ts': 'error',
+  'src/definitions/agents/yaml-causes.ts': 'message',
+  'src/consensus/etcd/gateway.ts': 'reason',
+  'src/work/executors/agent-cli/codex/client.ts': 'message',
+  'src/work/executors/agent-cli/gemini/client.ts': 'message',
+  'src/work/executors/agent-cli/opencode/client.ts': 'error',
   'src/integrations/import/github.ts': 'message',
-  'src/shell/parent-shell.ts': 'message',
+  'src/base/shell/parent-shell.ts': 'message',
   // The message of a commit or of a reflog entry.
-  'src/worktree/conflicts/catch-up.ts': 'message',
-  'src/worktree/commit/closing-keywords.ts': 'message',
-  'src/worktree/commit/left-behind.ts': 'message',
-  'src/worktree/commit/lineage.ts': 'message',
-  'src/worktree/commit/local-commits.ts': 'message',
-  'src/worktree/commit/reconcile.ts': 'message',
-  'src/worktree/commit/reflog.ts': 'message',
-  'src/worktree/result/revert.ts': 'message',
+  'src/work/worktree/conflicts/catch-up.ts': 'message',
+  'src/work/worktree/commit/closing-keywords.ts': 'message',
+  'src/work/worktree/commit/left-behind.ts': 'message',
+  'src/work/worktree/commit/lineage.ts': 'message',
+  'src/work/worktree/commit/local-commits.ts': 'message',
+  'src/work/worktree/commit/reconcile.ts': 'message',
+  'src/work/worktree/commit/reflog.ts': 'message',
+  'src/work/worktree/result/revert.ts': 'message',
 };
 
 /** The places that search the text of an error for words. A constant that its writer exports is not reported. */

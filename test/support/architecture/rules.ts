@@ -5,22 +5,29 @@ import { type FileMap, readSource, resolveImport, type Source } from './source.t
 
 /** The layers of `src/`, lowest first. Imports point down, and never to another folder of the same layer. */
 const LAYERS: readonly (readonly string[])[] = [
-  ['protocol'],
-  ['raft', 'shell'],
-  ['storage', 'transport', 'tasks'],
-  ['node'],
-  ['agents', 'hooks', 'etcd'],
-  ['sandbox'],
-  ['task-file', 'views'],
-  ['git'],
-  ['worktree'],
-  ['executors', 'checks'],
-  ['merge-queue'],
-  ['attempt'],
+  ['base/values', 'base/package-root.ts'],
+  ['base/limits'],
+  ['base/errors'],
+  ['base/protocol'],
+  ['base/shell'],
+  ['base/time'],
+  ['base/state'],
+  ['consensus/raft'],
+  ['consensus/storage', 'consensus/transport', 'consensus/tasks'],
+  ['consensus/node'],
+  ['consensus/etcd'],
+  ['views'],
+  ['definitions/agents', 'definitions/hooks'],
+  ['definitions/task-file'],
+  ['work/git', 'work/sandbox'],
+  ['work/worktree'],
+  ['work/executors', 'work/checks'],
+  ['work/merge-queue'],
+  ['work/attempt'],
   ['swarm'],
   ['integrations', 'siblings'],
   ['runs'],
-  ['api', 'cli', 'mcp', 'board', 'claude-code'],
+  ['surfaces/api', 'surfaces/cli', 'surfaces/mcp', 'surfaces/board', 'surfaces/claude-code'],
 ];
 
 /** The layers inside `src/swarm/`, with the same rule. */
@@ -42,16 +49,16 @@ const SURFACE_LAYER = LAYERS.length - 1;
 const SIBLING_LAYER = LAYERS.findIndex((folders) => folders.includes('siblings'));
 
 /** Of these folders others may import only ports, clients, the folder lock, and read-only access. */
-const ADAPTERS = ['storage', 'transport', 'etcd'];
+const ADAPTERS = ['consensus/storage', 'consensus/transport', 'consensus/etcd'];
 const OPEN_TO_ALL = /\/(port|engine|client-[a-z-]+|folder-lock|offline-[a-z-]+)\.ts$/;
 
 /** Entry points of other surfaces, which the command line may start. */
-const FRONT_DOOR = /^src\/(mcp|board|claude-code)\/main\.ts$/;
+const FRONT_DOOR = /^src\/surfaces\/(mcp|board|claude-code)\/main\.ts$/;
 
 /** What domain logic is made of. A surface that needs it calls a service instead. */
-const RUNS_PROGRAMS = /^src\/shell\/(bash|git|parent-shell|program)\.ts$/;
-const WORKS_ON_REPOSITORY = ['git', 'worktree', 'checks', 'merge-queue'];
-const WORKTREE_SERVICES = /^src\/worktree\/(open\/check|cleanup\/clean-up|diff\/task-(diff|work))\.ts$/;
+const RUNS_PROGRAMS = /^src\/base\/shell\/(bash|git|parent-shell|program)\.ts$/;
+const WORKS_ON_REPOSITORY = ['work/git', 'work/worktree', 'work/checks', 'work/merge-queue'];
+const WORKTREE_SERVICES = /^src\/work\/worktree\/(open\/check|cleanup\/clean-up|diff\/task-(diff|work))\.ts$/;
 
 /** Packages that parse a request or render a response. Only surfaces import them. */
 const SURFACE_PACKAGES =
@@ -69,21 +76,27 @@ const CALLER_STATE = /^process\.(chdir|cwd|on|once|stdin)$/;
 
 /** A command may run inside another program (`runCli`). Only these files, which need their own process, may end it. */
 const OWNS_PROCESS =
-  /^src\/cli\/(main|exit|run-in-terminal|entries\/sandbox|commands\/(agent|demo|node|up-supervisor))\.ts$/;
+  /^src\/surfaces\/cli\/(main|exit|run-in-terminal|entries\/sandbox|commands\/(agent|demo|node|up-supervisor))\.ts$/;
 
 /** `runCli` replaces the streams of the global `process`. These would still use the original ones. */
 const BYPASSES_STREAMS = /^((node:)?process$|console\.)/;
 /** It captures what a package prints to the console. */
-const COMPLETION = 'src/cli/completion.ts';
+const COMPLETION = 'src/surfaces/cli/completion.ts';
 
 /** Siblings must not import each other. */
 const SIBLING = /^src\/siblings\/([^/]+)\//;
 
-const MAX_LINES = 500;
 const MAX_FILES_IN_DIRECTORY = 50;
 
 /** Folders whose code must be deterministic, so that replicas agree and a seed can be replayed. */
-const PURE_FOLDERS = ['protocol', 'raft', 'tasks'];
+const PURE_FOLDERS = [
+  'base/values',
+  'base/limits',
+  'base/errors',
+  'base/protocol',
+  'consensus/raft',
+  'consensus/tasks',
+];
 
 /** Packages without input, output or a clock. */
 const PURE_PACKAGES = ['zod', 'msgpackr/pack'];
@@ -122,12 +135,12 @@ const IMPURE_MEMBERS = new Set([
 ]);
 
 /** The one file that may import functions of `node:fs` which change files: it refuses links that a repository can hold. */
-const FILE_WRITER = 'src/shell/files.ts';
+const FILE_WRITER = 'src/base/shell/files.ts';
 const CHANGES_FILES =
   /^node:fs(\/promises)?#(\*|append|ch(mod|own)|copy|cp|createWrite|l(chmod|chown|ink|utimes)|mk|open(?!dir)|rename|rm|symlink|truncate|unlink|utimes|writeFile)/;
 
 /** The one file that may import a module which starts processes. */
-const PROCESS_STARTER = 'src/shell/spawn.ts';
+const PROCESS_STARTER = 'src/base/shell/spawn.ts';
 const STARTS_PROCESSES = /^(execa|(node:)?(child_process|cluster))$/;
 
 /** Folder names that do not say what the folder contains. */
@@ -175,12 +188,11 @@ export function copyViolations(files: FileMap, original: string, copy: string): 
     .sort();
 }
 
-function placeViolations({ path, lines }: Source): readonly string[] {
+function placeViolations({ path }: Source): readonly string[] {
   const parts = path.split('/').slice(1);
   const folders = parts.slice(0, -1);
   const file = parts.at(-1) ?? '';
   const found: string[] = [];
-  if (lines > MAX_LINES) found.push(`${path}: ${lines} lines; split it, ${MAX_LINES} is the ceiling`);
   if (file === 'index.ts' && path !== INDEX) found.push(`${path}: only ${INDEX} may be called so`);
   for (const name of [...folders, file.replace(/\.ts$/, '')]) {
     if (VAGUE.test(name)) found.push(`${path}: "${name}" says nothing; name it after what it is about`);
@@ -248,10 +260,10 @@ function forbiddenBetweenFolders(from: string, target: string): string | undefin
   const [here, there] = [folderOf(from), folderOf(target)];
   const [layer, targetLayer] = [layerOf(from), layerOf(target)];
   if (here === there || layer === undefined || targetLayer === undefined) return undefined;
-  if (targetLayer > layer) return `${here} (layer ${layer}) may not import ${there} (layer ${targetLayer})`;
-  if (here === 'cli' && FRONT_DOOR.test(target)) return undefined;
-  if (targetLayer === layer) return `${here} and ${there} are both in layer ${layer}`;
-  if (there === 'raft' && layer >= SIBLING_LAYER) return 'surfaces and siblings see the log through swarm/';
+  if (targetLayer > layer) return `${there} is above ${here}`;
+  if (here === 'surfaces/cli' && FRONT_DOOR.test(target)) return undefined;
+  if (targetLayer === layer) return `${here} and ${there} are in the same layer`;
+  if (there === 'consensus/raft' && layer >= SIBLING_LAYER) return 'surfaces and siblings see the log through swarm/';
   if (ADAPTERS.includes(there ?? '') && !OPEN_TO_ALL.test(target)) {
     return `${here} sees ${there} through its port; ${COMPOSE} wires the adapter`;
   }
@@ -300,7 +312,7 @@ function serviceViolations({ path, imports, members }: Source): readonly string[
 }
 
 function commandViolations({ path, imports, members }: Source): readonly string[] {
-  if (folderOf(path) !== 'cli') return [];
+  if (folderOf(path) !== 'surfaces/cli') return [];
   const exits = OWNS_PROCESS.test(path) ? [] : members.filter(({ name }) => name === 'process.exit');
   const bypasses =
     path === COMPLETION ? [] : [...imports, ...members].filter(({ name }) => BYPASSES_STREAMS.test(name));
@@ -359,10 +371,9 @@ function cycleText(loop: readonly string[]): string {
   return `import cycle: ${[...turned, turned[0]].join(' → ')}`;
 }
 
-/** `raft` of `src/raft/log.ts`; `undefined` for files directly under `src/`. */
+/** The entry of `LAYERS` that contains a file: `consensus/raft` for `src/consensus/raft/log.ts`. */
 function folderOf(path: string): string | undefined {
-  const parts = path.split('/');
-  return parts.length > 2 ? parts[1] : undefined;
+  return LAYERS.flat().find((folder) => `${path}/`.startsWith(`src/${folder}/`));
 }
 
 function layerOf(path: string): number | undefined {

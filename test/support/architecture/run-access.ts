@@ -12,7 +12,7 @@ const INTERNALS = [
   'src/runs/read/run-log.ts',
   'src/runs/land/run-store.ts',
   'src/runs/read/stopped-log.ts',
-  'src/tasks/task/task-lookup.ts',
+  'src/consensus/tasks/task/task-lookup.ts',
 ];
 const INTERNAL_NAMES = ['chooseScope', 'clientOfRun', 'findRun', 'queryRuns', 'run.log'];
 
@@ -23,24 +23,24 @@ const BORROWS_CLIENT = ['.linked', '.siblings', '.withNode', 'withNode', 'NodeLi
 /** The files of surfaces that may open a cluster client. */
 const CLIENT_OWNERS = [
   // They hand their connection to `Project`.
-  'src/api/connect.ts',
-  'src/mcp/swarm-link.ts',
+  'src/surfaces/api/connect.ts',
+  'src/surfaces/mcp/swarm-link.ts',
   // A hook has no time to load `Project`, and hands its link to the operations.
-  'src/claude-code/node-link.ts',
+  'src/surfaces/claude-code/node-link.ts',
   // Operator commands.
-  'src/cli/reach.ts',
-  'src/cli/commands/cluster/bench.ts',
-  'src/cli/commands/cluster/crdt.ts',
-  'src/cli/commands/cluster/log.ts',
-  'src/cli/commands/cluster/quorum.ts',
-  'src/cli/commands/cluster/security.ts',
-  'src/cli/commands/cluster/security-access.ts',
-  'src/cli/commands/cluster/security-audit.ts',
-  'src/cli/commands/cluster/security-status.ts',
-  'src/cli/commands/cluster/snapshot.ts',
-  'src/cli/commands/status.ts',
-  'src/cli/commands/cluster/verify.ts',
-  'src/cli/commands/cluster/why-slow.ts',
+  'src/surfaces/cli/reach.ts',
+  'src/surfaces/cli/commands/cluster/bench.ts',
+  'src/surfaces/cli/commands/cluster/crdt.ts',
+  'src/surfaces/cli/commands/cluster/log.ts',
+  'src/surfaces/cli/commands/cluster/quorum.ts',
+  'src/surfaces/cli/commands/cluster/security.ts',
+  'src/surfaces/cli/commands/cluster/security-access.ts',
+  'src/surfaces/cli/commands/cluster/security-audit.ts',
+  'src/surfaces/cli/commands/cluster/security-status.ts',
+  'src/surfaces/cli/commands/cluster/snapshot.ts',
+  'src/surfaces/cli/commands/status.ts',
+  'src/surfaces/cli/commands/cluster/verify.ts',
+  'src/surfaces/cli/commands/cluster/why-slow.ts',
 ];
 
 /** The kinds of queries and commands that are about tasks and runs. */
@@ -60,11 +60,11 @@ const RESTRICTED_CALLS: readonly { name: string; callers: readonly string[]; ins
       // It only checks that the run could resume.
       'src/runs/act/revert-plan.ts',
       // The user asks to resume, and the surface chooses the host.
-      'src/api/run-handle.ts',
-      'src/board/run-actions.ts',
-      'src/cli/review-actions.ts',
-      'src/cli/commands/run.ts',
-      'src/cli/commands/runs.ts',
+      'src/surfaces/api/run-handle.ts',
+      'src/surfaces/board/run-actions.ts',
+      'src/surfaces/cli/review-actions.ts',
+      'src/surfaces/cli/commands/run.ts',
+      'src/surfaces/cli/commands/runs.ts',
       'src/runs/act/delegation.ts',
       // The follower of a pull request hosts its repairs.
       'src/runs/follow/rounds.ts',

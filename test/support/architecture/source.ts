@@ -12,7 +12,6 @@ interface Found {
 /** What the rules want to know about one TypeScript file. */
 export interface Source {
   readonly path: string;
-  readonly lines: number;
   readonly syntax: ts.SourceFile;
   /** Every module this file names: static, re-exported, dynamic, and in `import('x')` types. */
   readonly imports: readonly Found[];
@@ -58,7 +57,7 @@ export function readSource(path: string, text: string): Source {
   };
   visit(file);
 
-  return { path, lines: lineCount(text), syntax: file, imports, imported, names, members, keywords, superclasses };
+  return { path, syntax: file, imports, imported, names, members, keywords, superclasses };
 }
 
 function importedBy({ importClause, moduleSpecifier }: ts.ImportDeclaration): readonly string[] {
@@ -74,10 +73,6 @@ function importedBy({ importClause, moduleSpecifier }: ts.ImportDeclaration): re
 export function resolveImport(from: string, specifier: string): string | undefined {
   if (!specifier.startsWith('.')) return undefined;
   return posix.join(posix.dirname(from), specifier);
-}
-
-function lineCount(text: string): number {
-  return text.split('\n').length - (text.endsWith('\n') ? 1 : 0);
 }
 
 function specifierOf(node: ts.Node): string | undefined {

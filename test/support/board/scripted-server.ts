@@ -11,8 +11,8 @@ import type {
   OpenedTask,
   OutputLine,
   ReviewedChanges,
-} from '../../../src/board/task-wire.ts';
-import type { BoardMessage, Card, Foot, NewTask, PageManifest, RunEntry } from '../../../src/board/wire.ts';
+} from '../../../src/surfaces/board/task-wire.ts';
+import type { BoardMessage, Card, Foot, NewTask, PageManifest, RunEntry } from '../../../src/surfaces/board/wire.ts';
 
 const PAGE = fileURLToPath(new URL('../../../dist/board/', import.meta.url));
 const TOKEN = 'scripted-token';
@@ -88,7 +88,7 @@ export type Rest = Partial<OpenedTask> & {
 };
 
 /**
- * Speaks the contract of `src/board/wire.ts` from memory, for tests of what a real swarm seldom does: thousands of tasks, odd
+ * Speaks the contract of `src/surfaces/board/wire.ts` from memory, for tests of what a real swarm seldom does: thousands of tasks, odd
  * texts, refusals, lost connections.
  */
 export async function startScriptedServer(cards: readonly Card[], rests: Readonly<Record<string, Rest>> = {}) {

@@ -1,8 +1,8 @@
-import { EtcdNode } from '../../../src/etcd/node.ts';
-import { openEtcdLog } from '../../../src/etcd/open.ts';
-import type { ReplicatedLog } from '../../../src/node/replicated-log.ts';
-import { type ClusterId, clusterId, type NodeId } from '../../../src/protocol/ids.ts';
-import { configuration, type SnapshotMeta } from '../../../src/protocol/state.ts';
+import { configuration, type SnapshotMeta } from '../../../src/base/protocol/state.ts';
+import { type ClusterId, clusterId, type NodeId } from '../../../src/base/values/ids.ts';
+import { EtcdNode } from '../../../src/consensus/etcd/node.ts';
+import { openEtcdLog } from '../../../src/consensus/etcd/open.ts';
+import type { ReplicatedLog } from '../../../src/consensus/node/replicated-log.ts';
 import { BOOTSTRAP, FOUNDERS, type LogUnderTest, type MemberParts } from '../node/log-contract.ts';
 
 type NodeSettings = Partial<ConstructorParameters<typeof EtcdNode<string>>[0]>;

@@ -1,8 +1,8 @@
-import { lintAgent } from '../../../src/agents/load.ts';
-import type { TaskHistory, WorkEntry } from '../../../src/executors/history.ts';
-import type { Checkpoint, Execution, SavedTurn, SwarmTools } from '../../../src/executors/port.ts';
-import { noTasks } from '../../../src/tasks/task/task.ts';
-import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
+import { noTasks } from '../../../src/consensus/tasks/task/task.ts';
+import { NO_USAGE } from '../../../src/consensus/tasks/task/usage.ts';
+import { lintAgent } from '../../../src/definitions/agents/load.ts';
+import type { TaskHistory, WorkEntry } from '../../../src/work/executors/history.ts';
+import type { Checkpoint, Execution, SavedTurn, SwarmTools } from '../../../src/work/executors/port.ts';
 import { PATH } from '../shell/playground.ts';
 
 const AGENT = `---

@@ -1,5 +1,5 @@
-import { AttemptInbox } from '../../../src/attempt/comments.ts';
-import type { Note } from '../../../src/tasks/task/note.ts';
+import type { Note } from '../../../src/consensus/tasks/task/note.ts';
+import { AttemptInbox } from '../../../src/work/attempt/comments.ts';
 
 export interface TestInbox {
   readonly inbox: AttemptInbox;

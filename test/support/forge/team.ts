@@ -5,13 +5,13 @@
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
-import type { Assignment, WorkResult } from '../../../src/api/work.ts';
+import { externalError } from '../../../src/base/errors/errors.ts';
+import { splitBlocks } from '../../../src/base/values/quote.ts';
+import type { FollowStatus } from '../../../src/consensus/tasks/run/follow.ts';
 import type { Comment } from '../../../src/integrations/forge.ts';
-import { externalError } from '../../../src/protocol/errors.ts';
-import { splitBlocks } from '../../../src/protocol/quote.ts';
 import { followPullRequest } from '../../../src/runs/follow/start.ts';
 import type { RunEvent } from '../../../src/runs/host/events.ts';
-import type { FollowStatus } from '../../../src/tasks/run/follow.ts';
+import type { Assignment, WorkResult } from '../../../src/surfaces/api/work.ts';
 import { HostedProject, task } from '../runs/hosted-project.ts';
 import { read, TestRepository } from '../worktree/repository.ts';
 import { type Files, MemoryForge, RACE } from './memory-forge.ts';

@@ -1,11 +1,11 @@
 import { type CallToolResult, Client } from '@modelcontextprotocol/client';
 import { InMemoryTransport } from '@modelcontextprotocol/server';
 import { onTestFinished } from 'vitest';
-import { Membership } from '../../../src/mcp/membership.ts';
-import { createServer } from '../../../src/mcp/server.ts';
-import { Session } from '../../../src/mcp/session.ts';
-import { SwarmLink } from '../../../src/mcp/swarm-link.ts';
-import { SwarmError } from '../../../src/protocol/errors.ts';
+import { SwarmError } from '../../../src/base/errors/errors.ts';
+import { Membership } from '../../../src/surfaces/mcp/membership.ts';
+import { createServer } from '../../../src/surfaces/mcp/server.ts';
+import { Session } from '../../../src/surfaces/mcp/session.ts';
+import { SwarmLink } from '../../../src/surfaces/mcp/swarm-link.ts';
 import type { ProjectFolder } from '../../../src/swarm/data-dir/state-folder.ts';
 import type { Playground } from '../claude-code/playground.ts';
 

@@ -2,13 +2,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
+import { ifSwarmError } from '../../../src/base/errors/errors.ts';
+import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
+import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
 import { openRun } from '../../../src/index.ts';
-import { ifSwarmError } from '../../../src/protocol/errors.ts';
-import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { runFolders } from '../../../src/swarm/data-dir/discovery.ts';
-import type { RunJson } from '../../../src/tasks/run/run.ts';
-import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { startBoard } from '../board/client.ts';
 import { type Command, eventually, json, ok, ROOT } from '../process/harness.ts';
 import { ask, standingFolder } from '../process/swarm-view.ts';

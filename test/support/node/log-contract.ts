@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Applied, NodeListener, StateMachine } from '../../../src/node/port.ts';
-import type { AppendCondition, ReplicatedLog } from '../../../src/node/replicated-log.ts';
-import { settled } from '../../../src/node/retry.ts';
-import type { Outcome } from '../../../src/protocol/errors.ts';
-import { type LogIndex, type NodeId, nodeId } from '../../../src/protocol/ids.ts';
-import { MAX_COMMAND_BYTES } from '../../../src/protocol/limits/log.ts';
-import { configuration, type Entry } from '../../../src/protocol/state.ts';
+import type { Outcome } from '../../../src/base/errors/errors.ts';
+import { MAX_COMMAND_BYTES } from '../../../src/base/limits/log.ts';
+import { configuration, type Entry } from '../../../src/base/protocol/state.ts';
+import { settled } from '../../../src/base/time/request-retry.ts';
+import { type LogIndex, type NodeId, nodeId } from '../../../src/base/values/ids.ts';
+import type { Applied, NodeListener, StateMachine } from '../../../src/consensus/node/port.ts';
+import type { AppendCondition, ReplicatedLog } from '../../../src/consensus/node/replicated-log.ts';
 
 /** What a member of the log under test is made of. */
 export interface MemberParts {

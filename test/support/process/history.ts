@@ -1,13 +1,13 @@
 import { expect } from 'vitest';
-import type { ClusterId, NodeId } from '../../../src/protocol/ids.ts';
-import { type Entry, majority } from '../../../src/protocol/state.ts';
-import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
-import { openWal } from '../../../src/storage/wal.ts';
+import { type Entry, majority } from '../../../src/base/protocol/state.ts';
+import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { ClusterId, NodeId } from '../../../src/base/values/ids.ts';
+import { openWal } from '../../../src/consensus/storage/wal.ts';
+import { decodeEnvelope } from '../../../src/consensus/tasks/commands/codec.ts';
+import type { TaskCommand } from '../../../src/consensus/tasks/commands/command.ts';
+import { TaskMachine } from '../../../src/consensus/tasks/machine/machine.ts';
+import { bareId } from '../../../src/consensus/tasks/task/task-id.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { decodeEnvelope } from '../../../src/tasks/commands/codec.ts';
-import type { TaskCommand } from '../../../src/tasks/commands/command.ts';
-import { TaskMachine } from '../../../src/tasks/machine/machine.ts';
-import { bareId } from '../../../src/tasks/task/task-id.ts';
 
 interface Refusal {
   readonly command: TaskCommand;

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
+import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { eventually, type Project } from './harness.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { type SwarmFolder, swarmFolder } from '../../../src/shell/state-layout.ts';
+import { type SwarmFolder, swarmFolder } from '../../../src/base/state/state-layout.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { fetchClusterStatus } from '../../../src/swarm/client/fetch-status.ts';
 import type { ClusterStatus } from '../../../src/swarm/client/status.ts';

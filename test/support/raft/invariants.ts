@@ -1,10 +1,10 @@
-import { invariant } from '../../../src/protocol/errors.ts';
-import type { LogIndex, NodeId, Term } from '../../../src/protocol/ids.ts';
-import { entrySize, isVoter, members } from '../../../src/protocol/state.ts';
-import { mayCampaign } from '../../../src/raft/candidacy.ts';
-import { type Core, hasCommittedInTerm, type Leader, type Role } from '../../../src/raft/core.ts';
-import type { Progress } from '../../../src/raft/progress.ts';
-import { quorumValue } from '../../../src/raft/quorum.ts';
+import { invariant } from '../../../src/base/errors/errors.ts';
+import { entrySize, isVoter, members } from '../../../src/base/protocol/state.ts';
+import type { LogIndex, NodeId, Term } from '../../../src/base/values/ids.ts';
+import { mayCampaign } from '../../../src/consensus/raft/candidacy.ts';
+import { type Core, hasCommittedInTerm, type Leader, type Role } from '../../../src/consensus/raft/core.ts';
+import type { Progress } from '../../../src/consensus/raft/progress.ts';
+import { quorumValue } from '../../../src/consensus/raft/quorum.ts';
 
 /**
  * Invariants of one node between two steps. Walks the whole log: for tests and simulations only.

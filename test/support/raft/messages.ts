@@ -1,4 +1,3 @@
-import { logIndex, nodeId, term } from '../../../src/protocol/ids.ts';
 import type {
   AppendRequest,
   AppendResponse,
@@ -10,8 +9,9 @@ import type {
   TimeoutNow,
   VoteRequest,
   VoteResponse,
-} from '../../../src/protocol/message.ts';
-import { type Entry, NO_DATA } from '../../../src/protocol/state.ts';
+} from '../../../src/base/protocol/message.ts';
+import { type Entry, NO_DATA } from '../../../src/base/protocol/state.ts';
+import { logIndex, nodeId, term } from '../../../src/base/values/ids.ts';
 
 /** Builders for messages with plain numbers and names, and defaults for everything else. */
 

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../src/node/clock.ts';
-import type { Millis, NodeId } from '../../../src/protocol/ids.ts';
+import type { Clock } from '../../../src/base/time/clock.ts';
+import type { Millis, NodeId } from '../../../src/base/values/ids.ts';
 import { EventQueue } from './event-queue.ts';
 
 export interface Event {

@@ -1,4 +1,3 @@
-import { clusterId, logIndex, nodeId, term } from '../../../src/protocol/ids.ts';
 import {
   configuration,
   type Entry,
@@ -7,9 +6,10 @@ import {
   type LogPosition,
   type LogWrite,
   type SnapshotMeta,
-} from '../../../src/protocol/state.ts';
-import type { LogStorage } from '../../../src/storage/port.ts';
-import type { ReplayedLog } from '../../../src/storage/reconcile.ts';
+} from '../../../src/base/protocol/state.ts';
+import { clusterId, logIndex, nodeId, term } from '../../../src/base/values/ids.ts';
+import type { LogStorage } from '../../../src/consensus/storage/port.ts';
+import type { ReplayedLog } from '../../../src/consensus/storage/reconcile.ts';
 
 export const OWNER = { clusterId: clusterId('cluster-a'), nodeId: nodeId('n1') };
 

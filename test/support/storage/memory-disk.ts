@@ -1,5 +1,4 @@
-import { invariant } from '../../../src/protocol/errors.ts';
-import { type LogIndex, TERM_ZERO } from '../../../src/protocol/ids.ts';
+import { invariant } from '../../../src/base/errors/errors.ts';
 import {
   type Entry,
   type HardState,
@@ -7,9 +6,10 @@ import {
   type LogPosition,
   type LogWrite,
   type SnapshotMeta,
-} from '../../../src/protocol/state.ts';
-import type { RecoveredLog } from '../../../src/storage/port.ts';
-import { LOG_START, lastPosition, reconcile } from '../../../src/storage/reconcile.ts';
+} from '../../../src/base/protocol/state.ts';
+import { type LogIndex, TERM_ZERO } from '../../../src/base/values/ids.ts';
+import type { RecoveredLog } from '../../../src/consensus/storage/port.ts';
+import { LOG_START, lastPosition, reconcile } from '../../../src/consensus/storage/reconcile.ts';
 
 interface SavedSnapshot {
   readonly meta: SnapshotMeta;

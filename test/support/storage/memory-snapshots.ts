@@ -1,10 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
-import { invariant, type Outcome, SwarmError } from '../../../src/protocol/errors.ts';
-import type { ClusterId } from '../../../src/protocol/ids.ts';
-import type { SnapshotMeta } from '../../../src/protocol/state.ts';
-import type { SnapshotReader, SnapshotReceipt, SnapshotSource, SnapshotStore } from '../../../src/storage/port.ts';
-import { SnapshotDecoder, SnapshotEncoder } from '../../../src/storage/snapshot-file.ts';
-import { discardedError, mismatchError, noSnapshotError, tooLongError } from '../../../src/storage/snapshot-folder.ts';
+import { invariant, type Outcome, SwarmError } from '../../../src/base/errors/errors.ts';
+import type { SnapshotMeta } from '../../../src/base/protocol/state.ts';
+import type { ClusterId } from '../../../src/base/values/ids.ts';
+import type {
+  SnapshotReader,
+  SnapshotReceipt,
+  SnapshotSource,
+  SnapshotStore,
+} from '../../../src/consensus/storage/port.ts';
+import { SnapshotDecoder, SnapshotEncoder } from '../../../src/consensus/storage/snapshot-file.ts';
+import {
+  discardedError,
+  mismatchError,
+  noSnapshotError,
+  tooLongError,
+} from '../../../src/consensus/storage/snapshot-folder.ts';
 import type { MemoryDisk } from './memory-disk.ts';
 
 interface MemorySnapshotsOptions {

@@ -1,6 +1,11 @@
-import type { Outcome } from '../../../src/protocol/errors.ts';
-import type { SnapshotMeta } from '../../../src/protocol/state.ts';
-import type { SnapshotReader, SnapshotReceipt, SnapshotSource, SnapshotStore } from '../../../src/storage/port.ts';
+import type { Outcome } from '../../../src/base/errors/errors.ts';
+import type { SnapshotMeta } from '../../../src/base/protocol/state.ts';
+import type {
+  SnapshotReader,
+  SnapshotReceipt,
+  SnapshotSource,
+  SnapshotStore,
+} from '../../../src/consensus/storage/port.ts';
 
 /** Chunks that contain their number, so that a mix-up is detected. */
 export function pieces(count: number, size = 1_000): readonly Buffer[] {

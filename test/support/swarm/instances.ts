@@ -3,17 +3,17 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
-import { loadAgentFile } from '../../../src/agents/load.ts';
-import { PACKAGE_AGENTS } from '../../../src/agents/places.ts';
+import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
 import { type RunningInstance, startInstance } from '../../../src/compose.ts';
-import type { Executor } from '../../../src/executors/port.ts';
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
+import { LATEST_LEVEL } from '../../../src/consensus/tasks/commands/level.ts';
+import { loadAgentFile } from '../../../src/definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '../../../src/definitions/agents/places.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { createSwarmFolder, type Roster } from '../../../src/swarm/data-dir/roster.ts';
 import { planSwarm } from '../../../src/swarm/hosting/plan-swarm.ts';
 import type { Notice } from '../../../src/swarm/port.ts';
-import { LATEST_LEVEL } from '../../../src/tasks/commands/level.ts';
+import type { Executor } from '../../../src/work/executors/port.ts';
 import { waitFor } from '../waits.ts';
 
 interface Founding {

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterId, NodeId } from '../../../src/protocol/ids.ts';
-import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
-import { SnapshotDecoder, SnapshotEncoder } from '../../../src/storage/snapshot-file.ts';
+import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { ClusterId, NodeId } from '../../../src/base/values/ids.ts';
+import { SnapshotDecoder, SnapshotEncoder } from '../../../src/consensus/storage/snapshot-file.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 
 /** What no disk does by accident: the state says something else, and every checksum of the file fits. */

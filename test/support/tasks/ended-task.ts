@@ -1,6 +1,6 @@
-import type { RunJson } from '../../../src/tasks/run/run.ts';
-import { noTasks, type TaskJson } from '../../../src/tasks/task/task.ts';
-import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
+import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
+import { noTasks, type TaskJson } from '../../../src/consensus/tasks/task/task.ts';
+import { NO_USAGE } from '../../../src/consensus/tasks/task/usage.ts';
 
 export const TASK: TaskJson = {
   id: 'pack',

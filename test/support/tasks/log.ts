@@ -1,10 +1,15 @@
-import { logIndex, term } from '../../../src/protocol/ids.ts';
-import type { Entry } from '../../../src/protocol/state.ts';
-import { encodeEnvelope } from '../../../src/tasks/commands/codec.ts';
-import type { Envelope, ResultValues, SessionStamp, TaskCommand } from '../../../src/tasks/commands/command.ts';
-import { parseCommand } from '../../../src/tasks/commands/schema.ts';
-import { type ApplyResult, TaskMachine } from '../../../src/tasks/machine/machine.ts';
-import type { TaskRecord } from '../../../src/tasks/task/task.ts';
+import type { Entry } from '../../../src/base/protocol/state.ts';
+import { logIndex, term } from '../../../src/base/values/ids.ts';
+import { encodeEnvelope } from '../../../src/consensus/tasks/commands/codec.ts';
+import type {
+  Envelope,
+  ResultValues,
+  SessionStamp,
+  TaskCommand,
+} from '../../../src/consensus/tasks/commands/command.ts';
+import { parseCommand } from '../../../src/consensus/tasks/commands/schema.ts';
+import { type ApplyResult, TaskMachine } from '../../../src/consensus/tasks/machine/machine.ts';
+import type { TaskRecord } from '../../../src/consensus/tasks/task/task.ts';
 
 type Body = { readonly kind: TaskCommand['kind'] } & Readonly<Record<string, unknown>>;
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type NodeId, nodeId } from '../../../src/protocol/ids.ts';
-import type { Transport } from '../../../src/transport/port.ts';
+import { type NodeId, nodeId } from '../../../src/base/values/ids.ts';
+import type { Transport } from '../../../src/consensus/transport/port.ts';
 import { append, heartbeat } from './messages.ts';
 import { TransportRecorder } from './recorder.ts';
 
@@ -25,7 +25,7 @@ const A = nodeId('a');
 const B = nodeId('b');
 const C = nodeId('c');
 
-/** Tests for the contract of every transport (`src/transport/port.ts`). */
+/** Tests for the contract of every transport (`src/consensus/transport/port.ts`). */
 export function transportContract(name: string, createLab: () => TransportLab): void {
   describe(`transport contract: ${name}`, () => {
     let lab: TransportLab;

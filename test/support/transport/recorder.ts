@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import type { Message } from '../../../src/protocol/message.ts';
-import type { TransportListener } from '../../../src/transport/port.ts';
+import type { Message } from '../../../src/base/protocol/message.ts';
+import type { NodeId } from '../../../src/base/values/ids.ts';
+import type { TransportListener } from '../../../src/consensus/transport/port.ts';
 
 /** Records events and resolves promises that wait for them, so that tests need no sleeps. */
 export class Recorder<Item> {

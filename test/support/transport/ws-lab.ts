@@ -1,15 +1,15 @@
-import { SwarmError } from '../../../src/protocol/errors.ts';
-import { clusterId, type NodeId, nodeId } from '../../../src/protocol/ids.ts';
-import type { Ballot, Misconduct } from '../../../src/protocol/message.ts';
-import { createRandom } from '../../../src/raft/random.ts';
-import type { ClientConnection, ClientHandlers } from '../../../src/transport/client-connection.ts';
-import type { Identity } from '../../../src/transport/hello.ts';
-import type { LinkCredentials, LinkSecurity } from '../../../src/transport/port.ts';
+import { SwarmError } from '../../../src/base/errors/errors.ts';
+import type { Ballot, Misconduct } from '../../../src/base/protocol/message.ts';
+import { clusterId, type NodeId, nodeId } from '../../../src/base/values/ids.ts';
+import { createRandom } from '../../../src/consensus/raft/random.ts';
+import type { ClientConnection, ClientHandlers } from '../../../src/consensus/transport/client-connection.ts';
+import type { Identity } from '../../../src/consensus/transport/hello.ts';
+import type { LinkCredentials, LinkSecurity } from '../../../src/consensus/transport/port.ts';
 import {
   openTransportServer,
   type TransportServer,
   type TransportServerOptions,
-} from '../../../src/transport/server.ts';
+} from '../../../src/consensus/transport/server.ts';
 import { SEED } from '../seed.ts';
 import type { LabNode, TransportLab } from './contract.ts';
 import { Recorder } from './recorder.ts';

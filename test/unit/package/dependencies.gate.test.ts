@@ -23,7 +23,7 @@ const packageOf = (specifier: string): string => /^(@[^/]+\/)?[^/]+/.exec(specif
 
 test('src imports only packages in dependencies, apart from the page of the board', () => {
   const imported = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.ts') && !path.startsWith('board/page/'))
+    .filter((path) => path.endsWith('.ts') && !path.startsWith('surfaces/board/page/'))
     .flatMap((path) => readSource(path, read(`src/${path}`)).imports.map(({ name }) => packageOf(name)))
     .filter((name) => !name.startsWith('.') && !name.startsWith('node:'));
   const isOnlyTypes = (name: string): boolean => name === 'mdast';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
+import { NO_USAGE } from '../../../src/consensus/tasks/task/usage.ts';
 import { describeTask, diffstatText } from '../../../src/views/history.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
 

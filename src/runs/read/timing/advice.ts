@@ -1,7 +1,8 @@
 /** Chooses the setting that would shorten a run most. No advice removes a check. Pure. */
-import { elapsed } from '../../../protocol/duration.ts';
-import type { Millis } from '../../../protocol/ids.ts';
-import { MAX_LOCAL_INSTANCES } from '../../../protocol/limits/local.ts';
+
+import { MAX_LOCAL_INSTANCES } from '../../../base/limits/local.ts';
+import { elapsed } from '../../../base/values/duration.ts';
+import type { Millis } from '../../../base/values/ids.ts';
 import type { RunTiming } from '../../../views/timing.ts';
 import type { Breakdown } from './breakdown.ts';
 import type { CriticalPath } from './critical-path.ts';

@@ -1,4 +1,4 @@
-import type { Millis, NodeId } from '../../../../src/protocol/ids.ts';
+import type { Millis, NodeId } from '../../../../src/base/values/ids.ts';
 import type { WriterId } from '../../../../src/siblings/crdt-synchronizer/update-files.ts';
 import type { OpenUpdates, Updates } from '../../../../src/siblings/crdt-synchronizer/update-store.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';

@@ -1,10 +1,10 @@
-import type { Clock } from '../../../../src/node/clock.ts';
-import { pause } from '../../../../src/node/clock.ts';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import type { Clock } from '../../../../src/base/time/clock.ts';
+import { pause } from '../../../../src/base/time/clock.ts';
+import type { RunFence, TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
+import { hasEnded, type RunJson } from '../../../../src/consensus/tasks/run/run.ts';
+import { choicesOf, commandFor, waitsForPerson } from '../../../../src/consensus/tasks/task/decision.ts';
 import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import type { RunFence, TaskSpec } from '../../../../src/tasks/commands/command.ts';
-import { hasEnded, type RunJson } from '../../../../src/tasks/run/run.ts';
-import { choicesOf, commandFor, waitsForPerson } from '../../../../src/tasks/task/decision.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { Count } from '../clients.ts';
 import { Violation } from '../violation.ts';

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../../src/node/clock.ts';
-import { createClock } from '../../../../src/node/clock.ts';
-import type { Millis, NodeId } from '../../../../src/protocol/ids.ts';
+import type { Clock } from '../../../../src/base/time/clock.ts';
+import { createClock } from '../../../../src/base/time/clock.ts';
+import type { Millis, NodeId } from '../../../../src/base/values/ids.ts';
 import type { Skew, VirtualTime } from '../../../support/simulation/virtual-time.ts';
 
 export interface ProcessClockOptions {

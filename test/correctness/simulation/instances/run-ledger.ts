@@ -1,8 +1,8 @@
-import type { CommandOf, RunFence, TaskCommand } from '../../../../src/tasks/commands/command.ts';
-import type { TaskEvent } from '../../../../src/tasks/machine/change.ts';
-import type { ApplyResult, TaskMachine } from '../../../../src/tasks/machine/machine.ts';
-import type { RunPhase } from '../../../../src/tasks/run/run-record.ts';
-import type { TaskRecord } from '../../../../src/tasks/task/task.ts';
+import type { CommandOf, RunFence, TaskCommand } from '../../../../src/consensus/tasks/commands/command.ts';
+import type { TaskEvent } from '../../../../src/consensus/tasks/machine/change.ts';
+import type { ApplyResult, TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
+import type { RunPhase } from '../../../../src/consensus/tasks/run/run-record.ts';
+import type { TaskRecord } from '../../../../src/consensus/tasks/task/task.ts';
 import { Violation } from '../violation.ts';
 
 /** A run, as far as the accepted commands determine it. */

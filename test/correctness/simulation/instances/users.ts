@@ -1,11 +1,11 @@
-import type { Clock } from '../../../../src/node/clock.ts';
-import { pause } from '../../../../src/node/clock.ts';
-import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
+import { type ErrorCode, SwarmError } from '../../../../src/base/errors/errors.ts';
+import type { Clock } from '../../../../src/base/time/clock.ts';
+import { pause } from '../../../../src/base/time/clock.ts';
+import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
 import { encodeRequest, type Request } from '../../../../src/siblings/quorum-manager/requests.ts';
 import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { pack, REQUEST, unpack } from '../../../../src/swarm/client/wire.ts';
 import type { ExecuteOptions } from '../../../../src/swarm/port.ts';
-import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { Count } from '../clients.ts';
 import { Violation } from '../violation.ts';

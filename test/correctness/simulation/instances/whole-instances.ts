@@ -1,16 +1,22 @@
-import type { AttemptOptions, InstanceServices } from '../../../../src/attempt/worker/attempt-options.ts';
-import { Worker, type WorkerOptions } from '../../../../src/attempt/worker/worker.ts';
-import { createAttemptRunner } from '../../../../src/attempt/worker/worker-attempt.ts';
-import { QueueKeeper } from '../../../../src/merge-queue/keeper.ts';
-import type { Clock } from '../../../../src/node/clock.ts';
-import { createNode, type Node } from '../../../../src/node/node.ts';
-import type { NodeListener } from '../../../../src/node/port.ts';
-import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
-import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
-import type { Message } from '../../../../src/protocol/message.ts';
-import { members } from '../../../../src/protocol/state.ts';
-import { type MembershipChange, MembershipError, nextConfiguration } from '../../../../src/raft/membership.ts';
-import { swarmFolder } from '../../../../src/shell/state-layout.ts';
+import { type ErrorCode, SwarmError } from '../../../../src/base/errors/errors.ts';
+import type { Message } from '../../../../src/base/protocol/message.ts';
+import { members } from '../../../../src/base/protocol/state.ts';
+import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
+import type { Clock } from '../../../../src/base/time/clock.ts';
+import { type Millis, type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
+import { createNode, type Node } from '../../../../src/consensus/node/node.ts';
+import type { NodeListener } from '../../../../src/consensus/node/port.ts';
+import {
+  type MembershipChange,
+  MembershipError,
+  nextConfiguration,
+} from '../../../../src/consensus/raft/membership.ts';
+import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
+import { type ApplyResult, TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
+import { announcedUpgrade } from '../../../../src/consensus/tasks/machine/upgrade.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/consensus/tasks/task/task.ts';
+import { createPeerMonitor } from '../../../../src/consensus/transport/inbound-filter.ts';
+import type { Transport } from '../../../../src/consensus/transport/port.ts';
 import { CrdtPlugin } from '../../../../src/siblings/crdt-synchronizer/plugin.ts';
 import { Synchronizer, type SynchronizerOptions } from '../../../../src/siblings/crdt-synchronizer/synchronizer.ts';
 import { createQuorumManager, OBSERVER_OPTIONS } from '../../../../src/siblings/quorum-manager/plugin.ts';
@@ -22,12 +28,10 @@ import { completeState } from '../../../../src/swarm/data-dir/stored-state.ts';
 import { Instance } from '../../../../src/swarm/server/instance.ts';
 import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
 import { Service } from '../../../../src/swarm/server/service.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
-import { type ApplyResult, TaskMachine } from '../../../../src/tasks/machine/machine.ts';
-import { announcedUpgrade } from '../../../../src/tasks/machine/upgrade.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/tasks/task/task.ts';
-import { createPeerMonitor } from '../../../../src/transport/inbound-filter.ts';
-import type { Transport } from '../../../../src/transport/port.ts';
+import type { AttemptOptions, InstanceServices } from '../../../../src/work/attempt/worker/attempt-options.ts';
+import { Worker, type WorkerOptions } from '../../../../src/work/attempt/worker/worker.ts';
+import { createAttemptRunner } from '../../../../src/work/attempt/worker/worker-attempt.ts';
+import { QueueKeeper } from '../../../../src/work/merge-queue/keeper.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { Count } from '../clients.ts';

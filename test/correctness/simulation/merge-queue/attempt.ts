@@ -1,19 +1,19 @@
 /** An attempt whose agent is a model: it commits, waits for the verdict of the queue, and revises rejected work. */
 
-import { AttemptCapacity } from '../../../../src/attempt/capacity.ts';
-import type { AttemptOutcome } from '../../../../src/attempt/outcome.ts';
-import type { AttemptRunner } from '../../../../src/attempt/worker/worker-attempt.ts';
-import type { QueueLog } from '../../../../src/merge-queue/port.ts';
-import { pause } from '../../../../src/node/clock.ts';
-import { isRetriable } from '../../../../src/node/retry.ts';
-import { hasCode, SwarmError } from '../../../../src/protocol/errors.ts';
-import { present } from '../../../../src/protocol/present.ts';
-import type { TaskFence } from '../../../../src/tasks/commands/command.ts';
-import type { Rejection, RequestedWork } from '../../../../src/tasks/commands/queue-command.ts';
-import type { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
-import type { RequestView } from '../../../../src/tasks/queue/queue-view.ts';
-import { isUndelivered } from '../../../../src/tasks/task/note.ts';
-import { bareId } from '../../../../src/tasks/task/task-id.ts';
+import { hasCode, SwarmError } from '../../../../src/base/errors/errors.ts';
+import { pause } from '../../../../src/base/time/clock.ts';
+import { isRetriable } from '../../../../src/base/time/request-retry.ts';
+import { present } from '../../../../src/base/values/present.ts';
+import type { TaskFence } from '../../../../src/consensus/tasks/commands/command.ts';
+import type { Rejection, RequestedWork } from '../../../../src/consensus/tasks/commands/queue-command.ts';
+import type { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
+import type { RequestView } from '../../../../src/consensus/tasks/queue/queue-view.ts';
+import { isUndelivered } from '../../../../src/consensus/tasks/task/note.ts';
+import { bareId } from '../../../../src/consensus/tasks/task/task-id.ts';
+import { AttemptCapacity } from '../../../../src/work/attempt/capacity.ts';
+import type { AttemptOutcome } from '../../../../src/work/attempt/outcome.ts';
+import type { AttemptRunner } from '../../../../src/work/attempt/worker/worker-attempt.ts';
+import type { QueueLog } from '../../../../src/work/merge-queue/port.ts';
 import { AttemptSteps, MAX_AGENT_MS } from './attempt-steps.ts';
 import type { DelayChecks } from './delay-checks.ts';
 import { addedTask, roleAttempt } from './goal.ts';

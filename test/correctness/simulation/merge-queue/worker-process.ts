@@ -1,15 +1,16 @@
 /** One process of a worker: the real `Worker` and `CommandSession`, on a replica that lags behind the shared log. */
-import { Worker } from '../../../../src/attempt/worker/worker.ts';
-import { QueueKeeper } from '../../../../src/merge-queue/keeper.ts';
-import type { Clock } from '../../../../src/node/clock.ts';
-import { pause } from '../../../../src/node/clock.ts';
-import { ifSwarmError, SwarmError } from '../../../../src/protocol/errors.ts';
-import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
+
+import { ifSwarmError, SwarmError } from '../../../../src/base/errors/errors.ts';
+import type { Clock } from '../../../../src/base/time/clock.ts';
+import { pause } from '../../../../src/base/time/clock.ts';
+import { type Millis, type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
+import type { TaskResult } from '../../../../src/consensus/tasks/commands/command.ts';
+import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
+import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/consensus/tasks/task/task.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
-import type { TaskResult } from '../../../../src/tasks/commands/command.ts';
-import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
-import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/tasks/task/task.ts';
+import { Worker } from '../../../../src/work/attempt/worker/worker.ts';
+import { QueueKeeper } from '../../../../src/work/merge-queue/keeper.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { modelAttempts } from './attempt.ts';
 import { LOST_RESPONSE, QUEUE } from './plan.ts';

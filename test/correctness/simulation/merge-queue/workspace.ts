@@ -1,10 +1,11 @@
 /** The `MergeWorkspace` of one process on the model of git. */
-import { verifyHeading } from '../../../../src/merge-queue/output.ts';
-import type { Candidate, CheckOutcome, MergeWorkspace } from '../../../../src/merge-queue/port.ts';
-import { isTransient, SwarmError } from '../../../../src/protocol/errors.ts';
-import { present } from '../../../../src/protocol/present.ts';
-import { type Batch, hasAddedTests, UNCHECKED } from '../../../../src/tasks/queue/merge-policy.ts';
-import type { CheckedTask, QueueView } from '../../../../src/tasks/queue/queue-view.ts';
+
+import { isTransient, SwarmError } from '../../../../src/base/errors/errors.ts';
+import { present } from '../../../../src/base/values/present.ts';
+import { type Batch, hasAddedTests, UNCHECKED } from '../../../../src/consensus/tasks/queue/merge-policy.ts';
+import type { CheckedTask, QueueView } from '../../../../src/consensus/tasks/queue/queue-view.ts';
+import { verifyHeading } from '../../../../src/work/merge-queue/output.ts';
+import type { Candidate, CheckOutcome, MergeWorkspace } from '../../../../src/work/merge-queue/port.ts';
 import type { Waiter } from '../outages.ts';
 import type { Applied } from './repository.ts';
 import { ModelTests } from './tests.ts';

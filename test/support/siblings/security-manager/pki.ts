@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import type { LinkCredentials } from '../../../../src/consensus/transport/port.ts';
 import {
   type Authority,
   createAuthority,
@@ -8,7 +9,6 @@ import {
 } from '../../../../src/siblings/security-manager/authority.ts';
 import { certificatesIn, type Trust, whyDistrusted } from '../../../../src/swarm/data-dir/link-credentials.ts';
 import type { KeyPair } from '../../../../src/swarm/data-dir/security-folder.ts';
-import type { LinkCredentials } from '../../../../src/transport/port.ts';
 
 export const HOUR_MS = 3_600_000;
 

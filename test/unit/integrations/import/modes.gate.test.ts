@@ -3,16 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { exitCodeOf } from '../../../../src/cli/exit.ts';
-import { importBeads, importMarkdown } from '../../../../src/cli/import-tasks.ts';
-import { summaryLines } from '../../../../src/cli/view/import.ts';
+import { messageOf } from '../../../../src/base/errors/errors.ts';
+import { MAX_CHECKLIST_BYTES } from '../../../../src/base/limits/imports.ts';
+import { MAX_WORK_CHARS } from '../../../../src/base/limits/tasks.ts';
 import { applyImport } from '../../../../src/integrations/import/apply.ts';
 import { planImport } from '../../../../src/integrations/import/plan.ts';
 import { emptySource } from '../../../../src/integrations/import/source.ts';
 import { beadsSource, markdownSource } from '../../../../src/integrations/import/sources.ts';
-import { messageOf } from '../../../../src/protocol/errors.ts';
-import { MAX_CHECKLIST_BYTES } from '../../../../src/protocol/limits/imports.ts';
-import { MAX_WORK_CHARS } from '../../../../src/protocol/limits/tasks.ts';
+import { exitCodeOf } from '../../../../src/surfaces/cli/exit.ts';
+import { importBeads, importMarkdown } from '../../../../src/surfaces/cli/import-tasks.ts';
+import { summaryLines } from '../../../../src/surfaces/cli/view/import.ts';
 import { machineClient } from './machine-client.ts';
 
 function enterFolder(): string {

@@ -1,17 +1,17 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Claim } from '../../../../src/api/client-port.ts';
-import type { CreateSwarmOptions } from '../../../../src/api/create-swarm.ts';
-import type { Assignment } from '../../../../src/api/work.ts';
+import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
+import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
+import type { Claim } from '../../../../src/surfaces/api/client-port.ts';
+import type { CreateSwarmOptions } from '../../../../src/surfaces/api/create-swarm.ts';
+import type { Assignment } from '../../../../src/surfaces/api/work.ts';
 import { execute, recordOf } from '../../../../src/swarm/client/task-requests.ts';
 import { openProject as openStateFolder } from '../../../../src/swarm/data-dir/state-folder.ts';
-import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
-import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import { eventually, startSwarm } from '../../../support/claude-code/playground.ts';
 import { connectClient } from '../../../support/mcp/client.ts';
 import { read, TestRepository, write } from '../../../support/worktree/repository.ts';
-import { openClient, openSwarm } from '../../api/swarms.ts';
+import { openClient, openSwarm } from '../../surfaces/api/swarms.ts';
 
 const RESULT = 'raft/r1/result';
 const FILES = { 'a.txt': 'a\n', 'test/a.test.js': "test('a', () => {});\n" };

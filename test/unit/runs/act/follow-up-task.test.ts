@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { MAX_WORK_CHARS } from '../../../../src/protocol/limits/tasks.ts';
+import { MAX_WORK_CHARS } from '../../../../src/base/limits/tasks.ts';
+import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
 import { followUpId, followUpSpec } from '../../../../src/runs/act/follow-up-task.ts';
-import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const SETTINGS = {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { parseProjectFile } from '../../../../src/definitions/task-file/project-file.ts';
 import { checkGoalWithin, checkRunWithin } from '../../../../src/runs/config/restrictions.ts';
-import { parseProjectFile } from '../../../../src/task-file/project-file.ts';
-import { planWith } from '../../task-file/task-files.ts';
+import { planWith } from '../../definitions/task-file/task-files.ts';
 
 function check(projectText: string, chosenText: string): void {
   const [project = {}, chosen] = [projectText, chosenText].map((text) => parseProjectFile('p.yaml', text)?.keys);

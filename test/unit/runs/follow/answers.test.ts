@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_WORK_CHARS } from '../../../../src/protocol/limits/tasks.ts';
-import { splitBlocks } from '../../../../src/protocol/quote.ts';
+import { MAX_WORK_CHARS } from '../../../../src/base/limits/tasks.ts';
+import { splitBlocks } from '../../../../src/base/values/quote.ts';
 import { outcomeOf, type Repaired } from '../../../../src/runs/follow/outcome.ts';
 import {
   answersIn,

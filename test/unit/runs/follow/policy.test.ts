@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '../../../../src/base/limits/tasks.ts';
+import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
+import type { RunJson } from '../../../../src/consensus/tasks/run/run.ts';
 import type { Author, Comment, PullRequestState } from '../../../../src/integrations/forge.ts';
-import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '../../../../src/protocol/limits/tasks.ts';
 import { encodeJournal, type Journal, journalOf, NO_TRIES } from '../../../../src/runs/follow/journal.ts';
 import {
   assess,
@@ -12,8 +14,6 @@ import {
 } from '../../../../src/runs/follow/policy.ts';
 import { observationOf } from '../../../../src/runs/follow/status.ts';
 import { afterReading, countersOfRound, stuckText, withRound } from '../../../../src/runs/follow/tries.ts';
-import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
-import type { RunJson } from '../../../../src/tasks/run/run.ts';
 import { check, comment, HEAD, PULL, STATUS } from '../../../support/forge/readings.ts';
 
 const JOURNAL: Journal = {

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { read, write } from '../../../support/worktree/repository.ts';
-import type { Script } from '../../attempt/worktree-swarm.ts';
+import type { Script } from '../../work/attempt/worktree-swarm.ts';
 import { mergedRun, RESULT } from './merged-run.ts';
 
 const writing =

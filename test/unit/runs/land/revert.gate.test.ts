@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
-import type { Hosting } from '../../../../src/api/run-hosting.ts';
-import type { Work } from '../../../../src/api/work.ts';
 import { runPlan } from '../../../../src/index.ts';
 import { awaitRevert, type Revert, startRevert } from '../../../../src/runs/act/revert.ts';
 import { planRevert } from '../../../../src/runs/act/revert-plan.ts';
 import { revertSpec } from '../../../../src/runs/act/revert-task.ts';
 import { landEndedRun } from '../../../../src/runs/land/land-ended.ts';
 import { continuedRuns } from '../../../../src/runs/land/result-work.ts';
-import { findTaskCommit } from '../../../../src/worktree/result/revert.ts';
+import type { Hosting } from '../../../../src/surfaces/api/run-hosting.ts';
+import type { Work } from '../../../../src/surfaces/api/work.ts';
+import { findTaskCommit } from '../../../../src/work/worktree/result/revert.ts';
 import { commitIn } from '../../../support/worktree/landing.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
-import type { Script } from '../../attempt/worktree-swarm.ts';
+import type { Script } from '../../work/attempt/worktree-swarm.ts';
 import { endedRun, type MergedRun, mergedRun, onFeature, RESULT } from './merged-run.ts';
 
 const noAgent = (): never => {

@@ -7,9 +7,9 @@ import { planRun } from '../../../../src/runs/host/plan.ts';
 import { draftPlan } from '../../../../src/runs/planning/draft.ts';
 import { checkPlanPath, savePlan } from '../../../../src/runs/planning/save.ts';
 import { MAX_SPECIFICATION_BYTES, readObjective } from '../../../../src/runs/planning/specification.ts';
-import { NO_SANDBOX } from '../../../../src/sandbox/availability.ts';
 import { BOOTSTRAP_DEFAULTS } from '../../../../src/swarm/hosting/bootstrap.ts';
-import { openCheckout } from '../../../../src/worktree/open/merge-checkout.ts';
+import { NO_SANDBOX } from '../../../../src/work/sandbox/availability.ts';
+import { openCheckout } from '../../../../src/work/worktree/open/merge-checkout.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 import { write } from '../../../support/worktree/repository.ts';
 

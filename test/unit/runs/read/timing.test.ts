@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
+import type { Activity, Period } from '../../../../src/base/state/timeline.ts';
+import type { TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
+import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
 import type { SpeedSettings } from '../../../../src/runs/read/timing/advice.ts';
 import type { RecordedRun } from '../../../../src/runs/read/timing/periods.ts';
 import { timingOf } from '../../../../src/runs/read/timing/timing.ts';
-import type { Activity, Period } from '../../../../src/shell/timeline.ts';
-import type { TaskJson } from '../../../../src/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import { timingLines } from '../../../../src/views/timing.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 

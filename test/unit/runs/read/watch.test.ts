@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
+import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
 import { Project } from '../../../../src/runs/project.ts';
 import { taskAfter } from '../../../../src/runs/read/progress.ts';
-import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
 import { idle, stand } from '../../../support/swarm/instances.ts';
-import { testContext } from '../../board/context.ts';
+import { testContext } from '../../surfaces/board/context.ts';
 
 test('a watch of the default run keeps the changes that happen while its caller is busy, and ends on abort', async () => {
   const { folder } = await stand({ instances: 1, executor: idle });

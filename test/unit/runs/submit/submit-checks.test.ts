@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
+import type { TaskDefaults } from '../../../../src/definitions/task-file/fields.ts';
 import {
   checkLevelForChecks,
   checkNotLoosened,
@@ -6,8 +8,6 @@ import {
   withKnownHints,
 } from '../../../../src/runs/submit/submit-checks.ts';
 import type { SubmitContext, Target } from '../../../../src/runs/submit/submit-target.ts';
-import type { TaskDefaults } from '../../../../src/task-file/fields.ts';
-import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
 
 const SCRIPT = { RAFT_MANAGER_DIR: '/project/state/swarm', FENCE: '7', TASK_ID: 'parent' };
 const AGENT = { ...SCRIPT, RAFT_MANAGER_WORK: 'w' };

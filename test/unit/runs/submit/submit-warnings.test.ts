@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
 import type { Target } from '../../../../src/runs/submit/submit-target.ts';
 import { warningsAbout } from '../../../../src/runs/submit/submit-warnings.ts';
 import { createSwarmFolder } from '../../../../src/swarm/data-dir/roster.ts';
@@ -10,7 +10,7 @@ import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
 import { BOOTSTRAP_DEFAULTS, planFromOptions } from '../../../../src/swarm/hosting/bootstrap.ts';
 import { overviewOf } from '../../../../src/swarm/server/queries.ts';
 import { Log } from '../../../support/tasks/log.ts';
-import { readInlineTasks } from '../../task-file/task-files.ts';
+import { readInlineTasks } from '../../definitions/task-file/task-files.ts';
 
 const OWN = 'raft-manager-1';
 

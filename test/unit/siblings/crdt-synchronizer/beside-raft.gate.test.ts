@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { nodeId } from '../../../../src/protocol/ids.ts';
+import { nodeId } from '../../../../src/base/values/ids.ts';
 import { VirtualTime } from '../../../support/simulation/virtual-time.ts';
-import { Lab as RaftLab } from '../../node/lab.ts';
+import { Lab as RaftLab } from '../../consensus/node/lab.ts';
 import { Lab } from './lab.ts';
 
 const SITES = [1, 2, 3, 4, 5];

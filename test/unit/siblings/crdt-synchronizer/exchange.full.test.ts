@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_CRDT_FRAME_BYTES } from '../../../../src/protocol/limits/documents.ts';
+import { MAX_CRDT_FRAME_BYTES } from '../../../../src/base/limits/documents.ts';
 import { encodePeer, type PeerRequest, parsePushed } from '../../../../src/siblings/crdt-synchronizer/peers.ts';
 import { Replica } from '../../../support/siblings/crdt-synchronizer/replicas.ts';
 import { Lab, type Site } from './lab.ts';

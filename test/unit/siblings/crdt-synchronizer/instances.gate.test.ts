@@ -1,8 +1,8 @@
 import { existsSync, rmSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
-import type { NodeId } from '../../../../src/protocol/ids.ts';
-import { swarmFolder } from '../../../../src/shell/state-layout.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
+import type { NodeId } from '../../../../src/base/values/ids.ts';
 import { type CrdtClient, crdt } from '../../../../src/siblings/crdt-synchronizer/client.ts';
 import { CrdtPlugin } from '../../../../src/siblings/crdt-synchronizer/plugin.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';

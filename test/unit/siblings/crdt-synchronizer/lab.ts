@@ -1,5 +1,5 @@
-import { type Outcome, SwarmError } from '../../../../src/protocol/errors.ts';
-import type { Millis, NodeId } from '../../../../src/protocol/ids.ts';
+import { type Outcome, SwarmError } from '../../../../src/base/errors/errors.ts';
+import type { Millis, NodeId } from '../../../../src/base/values/ids.ts';
 import { Presence } from '../../../../src/siblings/crdt-synchronizer/blackboard.ts';
 import { DocumentStore } from '../../../../src/siblings/crdt-synchronizer/document-store.ts';
 import { Gossip } from '../../../../src/siblings/crdt-synchronizer/gossip.ts';

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../../../src/node/clock.ts';
-import type { Outcome } from '../../../../src/protocol/errors.ts';
-import type { NodeId } from '../../../../src/protocol/ids.ts';
+import type { Outcome } from '../../../../src/base/errors/errors.ts';
+import { systemClock } from '../../../../src/base/time/clock.ts';
+import type { NodeId } from '../../../../src/base/values/ids.ts';
 import { encodePeer, parsePulled } from '../../../../src/siblings/crdt-synchronizer/peers.ts';
 import { Links } from '../../../../src/siblings/crdt-synchronizer/plugin.ts';
 import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';

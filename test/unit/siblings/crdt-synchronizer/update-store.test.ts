@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
 import { openUpdateStore, type UpdateStore } from '../../../../src/siblings/crdt-synchronizer/update-store.ts';
 
 let folder = '';

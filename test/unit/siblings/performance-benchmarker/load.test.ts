@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
 import { sendLoad } from '../../../../src/siblings/performance-benchmarker/load.ts';
 
 /** These loads end when nothing is left to request. */

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { systemClock } from '../../../../src/node/clock.ts';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
-import { configuration } from '../../../../src/protocol/state.ts';
-import { type MembershipChange, nextConfiguration } from '../../../../src/raft/membership.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { configuration } from '../../../../src/base/protocol/state.ts';
+import { systemClock } from '../../../../src/base/time/clock.ts';
+import { type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
+import { type MembershipChange, nextConfiguration } from '../../../../src/consensus/raft/membership.ts';
 import { applyPlan } from '../../../../src/siblings/quorum-manager/apply-plan.ts';
 import type { Observation } from '../../../../src/siblings/quorum-manager/observer.ts';
 import { plan } from '../../../../src/siblings/quorum-manager/plan.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { NodeStatus, PeerStatus } from '../../../../src/node/port.ts';
-import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
-import { configuration } from '../../../../src/protocol/state.ts';
+import { configuration } from '../../../../src/base/protocol/state.ts';
+import { type Millis, type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
+import type { NodeStatus, PeerStatus } from '../../../../src/consensus/node/port.ts';
 import { Autopilot, type AutopilotAction, TRIAL_MS } from '../../../../src/siblings/quorum-manager/autopilot.ts';
 import type { Policy } from '../../../../src/siblings/quorum-manager/policy.ts';
 import { policy } from './members.ts';

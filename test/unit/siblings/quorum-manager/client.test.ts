@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
+import { type ErrorCode, SwarmError } from '../../../../src/base/errors/errors.ts';
 import { quorumManager } from '../../../../src/siblings/quorum-manager/client.ts';
 import { plan } from '../../../../src/siblings/quorum-manager/plan.ts';
 import { decodeRequest } from '../../../../src/siblings/quorum-manager/requests.ts';

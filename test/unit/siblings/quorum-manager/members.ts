@@ -1,4 +1,4 @@
-import { nodeId } from '../../../../src/protocol/ids.ts';
+import { nodeId } from '../../../../src/base/values/ids.ts';
 import type { Observation } from '../../../../src/siblings/quorum-manager/observer.ts';
 import { defaultPolicy, type Policy } from '../../../../src/siblings/quorum-manager/policy.ts';
 

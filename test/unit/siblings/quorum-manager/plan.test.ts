@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nodeId } from '../../../../src/protocol/ids.ts';
+import { nodeId } from '../../../../src/base/values/ids.ts';
 import type { Observation } from '../../../../src/siblings/quorum-manager/observer.ts';
 import { plan, whyUnsafe } from '../../../../src/siblings/quorum-manager/plan.ts';
 import { type Policy, STRATEGIES } from '../../../../src/siblings/quorum-manager/policy.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../../../src/protocol/ids.ts';
+import type { NodeId } from '../../../../src/base/values/ids.ts';
 import { quorumManager } from '../../../../src/siblings/quorum-manager/client.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';

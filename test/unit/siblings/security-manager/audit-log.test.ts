@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { MAX_AUDIT_RECORDS } from '../../../../src/protocol/limits/security.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { MAX_AUDIT_RECORDS } from '../../../../src/base/limits/security.ts';
+import type { RecordWrite } from '../../../../src/consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
 import {
   type AuditEvent,
   type AuditStore,
@@ -10,8 +12,6 @@ import {
   type StoredValue,
   verifyChain,
 } from '../../../../src/siblings/security-manager/audit-log.ts';
-import type { RecordWrite } from '../../../../src/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 function raised(): Log {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { certifiedIdentity } from '../../../../src/consensus/transport/port.ts';
 import {
   createRequest,
   fingerprintOf,
@@ -8,7 +9,6 @@ import {
 } from '../../../../src/siblings/security-manager/authority.ts';
 import { authorityWarnings } from '../../../../src/siblings/security-manager/reconcile.ts';
 import { whyDistrusted } from '../../../../src/swarm/data-dir/link-credentials.ts';
-import { certifiedIdentity } from '../../../../src/transport/port.ts';
 import { authority, certify, HOUR_MS, trustIn, x509 } from '../../../support/siblings/security-manager/pki.ts';
 
 describe('a certificate', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { SwarmError } from '../../../../src/protocol/errors.ts';
-import { clusterId, nodeId, term } from '../../../../src/protocol/ids.ts';
-import { AUDIT_WINDOW_MS, MAX_AUDIT_TALLIES } from '../../../../src/protocol/limits/security.ts';
+import type { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { AUDIT_WINDOW_MS, MAX_AUDIT_TALLIES } from '../../../../src/base/limits/security.ts';
+import { clusterId, nodeId, term } from '../../../../src/base/values/ids.ts';
 import {
   type AuditRecord,
   readAuditRecords,

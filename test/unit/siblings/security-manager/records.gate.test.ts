@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { MAX_FORMER_CERTIFICATES, MAX_SPENT_TOKENS } from '../../../../src/protocol/limits/security.ts';
-import { MAX_RECORD_WRITES } from '../../../../src/protocol/limits/tasks.ts';
+import { MAX_FORMER_CERTIFICATES, MAX_SPENT_TOKENS } from '../../../../src/base/limits/security.ts';
+import { MAX_RECORD_WRITES } from '../../../../src/base/limits/tasks.ts';
 import { pruneRecords, readRecords, recordWrite } from '../../../../src/siblings/security-manager/records.ts';
 import { secured } from './secured-swarm.ts';
 

@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { NodeId } from '../../../../src/protocol/ids.ts';
+import type { NodeId } from '../../../../src/base/values/ids.ts';
 import { AUDIT_NAMESPACE, readAuditRecords } from '../../../../src/siblings/security-manager/audit-log.ts';
 import { beginRotation, createJoinToken } from '../../../../src/siblings/security-manager/manager.ts';
 import type { SecurityState } from '../../../../src/siblings/security-manager/status.ts';

@@ -1,6 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { SwarmError } from '../../../../src/protocol/errors.ts';
-import { nodeId } from '../../../../src/protocol/ids.ts';
+import type { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { nodeId } from '../../../../src/base/values/ids.ts';
+import { openClientLink } from '../../../../src/consensus/transport/client-link.ts';
+import type { LinkCredentials, LinkRole } from '../../../../src/consensus/transport/port.ts';
 import type { Authority } from '../../../../src/siblings/security-manager/authority.ts';
 import {
   authorize,
@@ -10,8 +12,6 @@ import {
 } from '../../../../src/siblings/security-manager/authorization.ts';
 import { readRecords, recordWrite } from '../../../../src/siblings/security-manager/records.ts';
 import type { KeyPair } from '../../../../src/swarm/data-dir/security-folder.ts';
-import { openClientLink } from '../../../../src/transport/client-link.ts';
-import type { LinkCredentials, LinkRole } from '../../../../src/transport/port.ts';
 import {
   authority,
   certify,

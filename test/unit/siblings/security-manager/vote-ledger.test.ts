@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { nodeId, term } from '../../../../src/protocol/ids.ts';
-import { MAX_BALLOT_TERMS } from '../../../../src/protocol/limits/security.ts';
+import { MAX_BALLOT_TERMS } from '../../../../src/base/limits/security.ts';
+import { nodeId, term } from '../../../../src/base/values/ids.ts';
 import { decodeBallots, encodeBallots, VoteLedger } from '../../../../src/siblings/security-manager/vote-ledger.ts';
 import { pack } from '../../../../src/swarm/client/wire.ts';
 

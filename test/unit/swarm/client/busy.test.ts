@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { requestedPauseMs } from '../../../../src/node/retry.ts';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { logIndex, term } from '../../../../src/protocol/ids.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { requestedPauseMs } from '../../../../src/base/time/request-retry.ts';
+import { logIndex, term } from '../../../../src/base/values/ids.ts';
+import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
 import { packError, unpackError } from '../../../../src/swarm/client/wire.ts';
-import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 
 const BUSY = new SwarmError('BUSY', 'too much to do', { retryAfterMs: 40, peer: 'n1' });
 

@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { MAX_COMMAND_BYTES } from '../../../../src/protocol/limits/log.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { MAX_COMMAND_BYTES } from '../../../../src/base/limits/log.ts';
+import { encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
+import type { SubmitCommand } from '../../../../src/consensus/tasks/commands/command.ts';
+import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
+import { toJson } from '../../../../src/consensus/tasks/task/task.ts';
 import type { Swarm } from '../../../../src/swarm/port.ts';
-import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
-import type { SubmitCommand } from '../../../../src/tasks/commands/command.ts';
-import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
-import { toJson } from '../../../../src/tasks/task/task.ts';
 import type { Log } from '../../../support/tasks/log.ts';
 
 /** A client that reaches the log with its first `commands` commands only. */

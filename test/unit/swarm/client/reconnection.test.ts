@@ -1,10 +1,10 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { swarmFolder } from '../../../../src/shell/state-layout.ts';
+import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
+import { STATUS_OK } from '../../../../src/consensus/transport/client-codec.ts';
 import { ClusterClient, type Dialler } from '../../../../src/swarm/client/client.ts';
 import { pack } from '../../../../src/swarm/client/wire.ts';
 import type { Notice } from '../../../../src/swarm/port.ts';
-import { STATUS_OK } from '../../../../src/transport/client-codec.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 
 const applied = (index: number): Notice => ({ type: 'applied', index, events: [], tasks: [] });

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { logIndex, term } from '../../../../src/protocol/ids.ts';
-import { MAX_SESSION_RESULTS } from '../../../../src/protocol/limits/tasks.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { MAX_SESSION_RESULTS } from '../../../../src/base/limits/tasks.ts';
+import { logIndex, term } from '../../../../src/base/values/ids.ts';
+import { encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
+import type { TaskCommand, TaskResult } from '../../../../src/consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
+import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
-import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
-import type { TaskCommand, TaskResult } from '../../../../src/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
-import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 
 /** A machine and the log in front of it, as far as a session sees them. */
 function openLog() {

@@ -1,14 +1,14 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { clusterId } from '../../../../src/protocol/ids.ts';
-import { swarmFolder } from '../../../../src/shell/state-layout.ts';
+import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
+import { clusterId } from '../../../../src/base/values/ids.ts';
+import { encodeResponses, PUSH_ID, STATUS_OK } from '../../../../src/consensus/transport/client-codec.ts';
+import { encodeHello } from '../../../../src/consensus/transport/hello.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { pack } from '../../../../src/swarm/client/wire.ts';
 import { loadRoster, loadToken, updateRoster, updateToken } from '../../../../src/swarm/data-dir/roster.ts';
 import type { Notice } from '../../../../src/swarm/port.ts';
-import { encodeResponses, PUSH_ID, STATUS_OK } from '../../../../src/transport/client-codec.ts';
-import { encodeHello } from '../../../../src/transport/hello.ts';
 import { idle, stand } from '../../../support/swarm/instances.ts';
 import { Recorder } from '../../../support/transport/recorder.ts';
 import { serveAs } from '../../../support/transport/stranger.ts';

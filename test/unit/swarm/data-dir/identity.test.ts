@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { nodeId } from '../../../../src/protocol/ids.ts';
-import { type SwarmFolder, swarmFolder } from '../../../../src/shell/state-layout.ts';
+import { type SwarmFolder, swarmFolder } from '../../../../src/base/state/state-layout.ts';
+import { nodeId } from '../../../../src/base/values/ids.ts';
 import { adoptIdentity, confirmIdentity, foundIdentity, standingOf } from '../../../../src/swarm/data-dir/identity.ts';
 
 const name = nodeId('n1');

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { locateProject } from '../../../../src/shell/state-layout.ts';
+import { locateProject } from '../../../../src/base/state/state-layout.ts';
 import { pathFrom, realPathOf, surroundingsOf } from '../../../../src/swarm/data-dir/discovery.ts';
 
 /**

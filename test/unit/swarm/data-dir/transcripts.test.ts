@@ -15,7 +15,7 @@ import {
   MAX_ATTEMPT_TRANSCRIPT_BYTES,
   MAX_TASK_TRANSCRIPT_BYTES,
   MAX_TRANSCRIPT_ENTRY_CHARS,
-} from '../../../../src/protocol/limits/local.ts';
+} from '../../../../src/base/limits/local.ts';
 import { readTranscriptFile, type UntimedEntry } from '../../../../src/swarm/data-dir/transcript-file.ts';
 import { historyName, TranscriptFolder } from '../../../../src/swarm/data-dir/transcript-folder.ts';
 import { TranscriptWriter } from '../../../../src/swarm/data-dir/transcript-writer.ts';

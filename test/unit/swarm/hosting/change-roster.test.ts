@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { DEFAULT_AGENT, PACKAGE_AGENTS } from '../../../../src/agents/places.ts';
+import { DEFAULT_AGENT, PACKAGE_AGENTS } from '../../../../src/definitions/agents/places.ts';
 import { executorOf } from '../../../../src/swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../../../../src/swarm/data-dir/state-folder.ts';
 import { BOOTSTRAP_DEFAULTS, planFromOptions } from '../../../../src/swarm/hosting/bootstrap.ts';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { loadAgentFile } from '../../../../src/agents/load.ts';
-import { PACKAGE_AGENTS } from '../../../../src/agents/places.ts';
-import type { NodeId } from '../../../../src/protocol/ids.ts';
-import type { SwarmFolder } from '../../../../src/shell/state-layout.ts';
+import type { SwarmFolder } from '../../../../src/base/state/state-layout.ts';
+import type { NodeId } from '../../../../src/base/values/ids.ts';
+import { loadAgentFile } from '../../../../src/definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '../../../../src/definitions/agents/places.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { loadRoster, updateRoster } from '../../../../src/swarm/data-dir/roster.ts';
 import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { PeerStatus } from '../../../../src/node/port.ts';
-import { nodeId } from '../../../../src/protocol/ids.ts';
-import { type Configuration, configuration } from '../../../../src/protocol/state.ts';
-import { applySimple, enterJoint, MembershipError } from '../../../../src/raft/membership.ts';
+import { type Configuration, configuration } from '../../../../src/base/protocol/state.ts';
+import { nodeId } from '../../../../src/base/values/ids.ts';
+import type { PeerStatus } from '../../../../src/consensus/node/port.ts';
+import { applySimple, enterJoint, MembershipError } from '../../../../src/consensus/raft/membership.ts';
 import { type AdmissionProgress, type AdmissionStep, nextStep } from '../../../../src/swarm/members/membership.ts';
 
 const a = nodeId('a');

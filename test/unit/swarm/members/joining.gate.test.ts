@@ -1,13 +1,13 @@
 import { rmSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { isVoter } from '../../../../src/base/protocol/state.ts';
+import type { SwarmFolder } from '../../../../src/base/state/state-layout.ts';
+import { retry } from '../../../../src/base/time/request-retry.ts';
+import type { NodeId } from '../../../../src/base/values/ids.ts';
 import { type RunningInstance, startInstance } from '../../../../src/compose.ts';
-import type { NodeStatus } from '../../../../src/node/port.ts';
-import { retry } from '../../../../src/node/retry.ts';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
-import type { NodeId } from '../../../../src/protocol/ids.ts';
-import { isVoter } from '../../../../src/protocol/state.ts';
-import type { SwarmFolder } from '../../../../src/shell/state-layout.ts';
+import type { NodeStatus } from '../../../../src/consensus/node/port.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 

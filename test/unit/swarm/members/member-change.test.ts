@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../../../src/protocol/ids.ts';
-import { type Configuration, configuration, isVoter, members } from '../../../../src/protocol/state.ts';
+import { type Configuration, configuration, isVoter, members } from '../../../../src/base/protocol/state.ts';
+import type { NodeId } from '../../../../src/base/values/ids.ts';
 import type { ClusterStatus, NodeJson } from '../../../../src/swarm/client/status.ts';
 import { changesFor, checkDanger, type MembershipRequest } from '../../../../src/swarm/members/membership.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { configuration } from '../../../../src/protocol/state.ts';
-import { SnapshotEncoder } from '../../../../src/storage/snapshot-file.ts';
+import { configuration } from '../../../../src/base/protocol/state.ts';
+import { SnapshotEncoder } from '../../../../src/consensus/storage/snapshot-file.ts';
 import { nameOf } from '../../../../src/swarm/data-dir/blob-store.ts';
 import type { Roster } from '../../../../src/swarm/data-dir/roster.ts';
 import { type Backup, decodeBackup, encodeBackup, initialStateOf } from '../../../../src/swarm/recovery/backup-file.ts';

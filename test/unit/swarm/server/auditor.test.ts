@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
+import type { Instance } from '../../../../src/consensus/tasks/machine/state.ts';
 import { Auditor, type HashReport } from '../../../../src/swarm/server/auditor.ts';
-import type { Instance } from '../../../../src/tasks/machine/state.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 
 const EVERY_MS = 1_000;

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
-import type { NodeId } from '../../../../src/protocol/ids.ts';
-import { type Configuration, configuration } from '../../../../src/protocol/state.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { type Configuration, configuration } from '../../../../src/base/protocol/state.ts';
+import type { NodeId } from '../../../../src/base/values/ids.ts';
 import { BlobStore, nameOf } from '../../../../src/swarm/data-dir/blob-store.ts';
 import { BlobExchange, type BlobPeer } from '../../../../src/swarm/server/blob-exchange.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { nodeId } from '../../../../src/protocol/ids.ts';
-import { present } from '../../../../src/protocol/present.ts';
+import { nodeId } from '../../../../src/base/values/ids.ts';
+import { present } from '../../../../src/base/values/present.ts';
 import { findDivergence, type HashReport } from '../../../../src/swarm/server/auditor.ts';
 
 /** `a=X b=Y/log c=-`: hash of the state, of the log, or silence. */

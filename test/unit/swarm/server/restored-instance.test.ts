@@ -1,12 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { Worker } from '../../../../src/attempt/worker/worker.ts';
-import type { Node } from '../../../../src/node/node.ts';
-import { logIndex, nodeId } from '../../../../src/protocol/ids.ts';
-import { configuration } from '../../../../src/protocol/state.ts';
-import { swarmFolder } from '../../../../src/shell/state-layout.ts';
+import { configuration } from '../../../../src/base/protocol/state.ts';
+import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
+import { logIndex, nodeId } from '../../../../src/base/values/ids.ts';
+import type { Node } from '../../../../src/consensus/node/node.ts';
+import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
+import type { ApplyResult } from '../../../../src/consensus/tasks/machine/machine.ts';
 import { Instance, type InstanceOptions } from '../../../../src/swarm/server/instance.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
-import type { ApplyResult } from '../../../../src/tasks/machine/machine.ts';
+import { Worker } from '../../../../src/work/attempt/worker/worker.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 const ID = nodeId('n1');

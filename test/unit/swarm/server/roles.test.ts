@@ -1,5 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
+import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
+import type { TaskCommand } from '../../../../src/consensus/tasks/commands/command.ts';
+import type { LinkRole } from '../../../../src/consensus/transport/port.ts';
 import { REQUEST } from '../../../../src/swarm/client/wire.ts';
 import {
   checkCommand,
@@ -8,9 +11,6 @@ import {
   checkQuery,
   checkRequest,
 } from '../../../../src/swarm/server/roles.ts';
-import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
-import type { TaskCommand } from '../../../../src/tasks/commands/command.ts';
-import type { LinkRole } from '../../../../src/transport/port.ts';
 
 const ROLES: readonly LinkRole[] = ['newcomer', 'read', 'work', 'operate', 'member'];
 

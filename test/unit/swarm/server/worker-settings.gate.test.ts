@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { DEFAULT_AGENT } from '../../../../src/agents/places.ts';
-import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
+import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
+import { DEFAULT_AGENT } from '../../../../src/definitions/agents/places.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
-import { openSwarm } from '../../api/swarms.ts';
+import { openSwarm } from '../../surfaces/api/swarms.ts';
 
 test.each([
   { why: 'the user named no agent', agents: () => undefined, shared: 'raft-manager', inWorktree: 'coder' },

@@ -1,0 +1,68 @@
+/** The log stores the reason of a failure only as text. Those that must be read again are written and read here alone. */
+import { MAX_LINE_CHARS } from '../limits/tasks.ts';
+import { clip, oneLine } from '../values/text.ts';
+
+export function exitReason(exitCode: number): string {
+  return `exit code ${exitCode}`;
+}
+
+/** Makes reasons equal that differ only in the number of their `exitReason`. */
+export function withoutExitCode(reason: string): string {
+  return reason.replace(/exit code \d+/, 'exit code');
+}
+
+export function timeoutReason(duration: string): string {
+  return `timed out after ${duration}`;
+}
+
+/** Why a `setup` or `verify` command failed. */
+export function stepReason({ cause, command }: Record<'cause' | 'command', string>): string {
+  return `"${command}" failed: ${cause}`;
+}
+
+/** True for a `stepReason` whose cause is a `timeoutReason`. */
+export function isStepTimeout(reason: string): boolean {
+  return reason.includes(`failed: ${timeoutReason('')}`);
+}
+
+const PORT_ADVICE = 'derive the ports of tests from $RAFT_SLOT';
+
+/** Agents read it too, so it does not suggest stopping the holder. */
+export function heldPortReason(port: number, holder: string): string {
+  return `port ${port} is held by ${holder}; ${PORT_ADVICE}`;
+}
+
+/** True if it ends with a `heldPortReason`. */
+export function hasHeldPort(reason: string): boolean {
+  return reason.endsWith(PORT_ADVICE);
+}
+
+export function conflictReason(files: readonly string[]): string {
+  return `merge conflict in ${files.join(', ')}`;
+}
+
+export function isConflictReason(reason: string): boolean {
+  return reason.startsWith(conflictReason([]));
+}
+
+const OUTAGE_START = 'waiting out an outage (';
+
+/** One line for an `Outage`. */
+export function outageReason({ cause, detail }: Record<'cause' | 'detail', string>): string {
+  return clip(`${OUTAGE_START}${cause}): ${oneLine(detail)}`, MAX_LINE_CHARS);
+}
+
+export function isOutageReason(reason: string | null | undefined): boolean {
+  return reason?.startsWith(OUTAGE_START) === true;
+}
+
+/** The last steps of remedies, which apply only to a worker. */
+export const AND_RESTART = 'and restart the swarm';
+export const AND_RETRY = 'and retry the task';
+
+export function withoutWorkerSteps(reason: string): string {
+  return reason.replace(` ${AND_RESTART}`, '').replace(` ${AND_RETRY}`, '');
+}
+
+/** Of a task that has released its agent for checks, and needs one again. */
+export const WAITING_FOR_AGENT = 'waiting for a free agent';

@@ -1,0 +1,62 @@
+/** Finds the kind of a failure in git's output. */
+import { type ErrorKind, externalError, hasKind, isBadInput, type SwarmError } from '../errors/errors.ts';
+import { NO_SPACE } from './full-disk.ts';
+import { networkErrorIn } from './network-errors.ts';
+
+/** The path of one of git's lock files, which is the same in every locale. Does not match `yarn.lock`. */
+const LOCK_FILE = /[^\s'"]*(?:\/(?:index|HEAD|packed-refs|config|shallow|tables\.list)|\/refs\/[^\s'"]+)\.lock\b/;
+/** As git reports the errors of curl, and as ssh reports its own. A hook may print the same causes about other hosts. */
+const CONNECTION_ERROR = /^(?:fatal: unable to access '\w+:|ssh: |error: RPC failed).*/gm;
+/** The connection broke before the remote had accepted or refused anything, as ssh, git and curl report that. */
+const DROPPED =
+  /^(?:(?:kex_exchange_identification|client_loop|ssh_dispatch_run_fatal): |Connection (?:to \S+ )?(?:closed|reset) by |Read from remote host |fatal: unable to (?:connect to|look up) |fatal: unable to access .*(?:SSL_ERROR_SYSCALL|non-properly terminated)|error: RPC failed; curl (?:18|55|56|92) )/m;
+
+export const REMOTE_COMMANDS = ['fetch', 'ls-remote', 'push'];
+
+/**
+ * The kind of the failure for which git printed `output`. Only one of the `REMOTE_COMMANDS` can be `unavailable`, for which
+ * callers wait for hours: a filter may report a host that a commit has named, and that does not exist.
+ */
+export function gitFailureKind(output: string, subcommand = ''): ErrorKind {
+  if (NO_SPACE.test(output)) return 'disk-full';
+  if (LOCK_FILE.test(output)) return 'contention';
+  if (!REMOTE_COMMANDS.includes(subcommand)) return 'git';
+  const isSilent = DROPPED.test(output) || output.match(CONNECTION_ERROR)?.some(networkErrorIn);
+  return isSilent ? 'unavailable' : 'git';
+}
+
+/** True if a remote has refused the login or does not have the repository, which waiting does not change. */
+export function isAccessRefused(output: string): boolean {
+  return /Authentication (?:failed|required)|Authorization error|could not read (?:Username|Password)|Permission (?:denied \(|to \S+ denied)|Host key verification failed|returned error: 40[134]|repository (?:'.*' )?not found/i.test(
+    output,
+  );
+}
+
+/** The error `SUMMARY: OUTPUT` for a git command whose caller has checked the exit code. */
+export function gitError(summary: string, { exitCode, output }: { exitCode: number; output: string }): SwarmError {
+  return externalError(gitFailureKind(output), `${summary}: ${output.trim()}`, { exitCode });
+}
+
+/** The error for git's `output` if it names a lock file. `action` is what failed, such as `update main`. */
+export function lockError(action: string, output: string): SwarmError | undefined {
+  const file = LOCK_FILE.exec(output)?.[0];
+  if (file === undefined) return undefined;
+  return externalError(
+    'contention',
+    `cannot ${action}: the lock ${file} exists; remove it if no git process is running`,
+  );
+}
+
+/** True if the content or state of a repository may have caused the error, and not the machine or the network. */
+export function isGitRefusal(error: unknown): error is SwarmError {
+  return isBadInput(error) || hasKind(error, 'git');
+}
+
+/** Git's output as one line, without its hints. */
+export function gitReason(output: string): string {
+  return output
+    .split(/[\r\n]+/)
+    .map((line) => line.trim())
+    .filter((line) => line !== '' && !line.startsWith('hint:'))
+    .join(' ');
+}

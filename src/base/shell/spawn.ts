@@ -1,0 +1,137 @@
+import {
+  type ChildProcess,
+  type SpawnSyncOptions,
+  type StdioOptions,
+  spawn,
+  spawnSync as spawnAndWait,
+} from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import type { Options } from 'execa';
+import { isSystemError } from '../errors/errors.ts';
+import { isHangupIgnored } from './hangup.ts';
+
+// Every process is started through this file; the architecture test checks that.
+
+/**
+ * A new process is in our process group until it calls setsid(2). A hangup at that moment kills it before its program has
+ * started, so it is started again, up to this many times in all.
+ */
+const MAX_STARTS = 10;
+
+/**
+ * For synchronous callers, which run short queries such as `git rev-parse` and `ps`. They cannot use execa: `execaSync` 9.6
+ * throws a TypeError when a real-time signal kills the process, and needs a static import, which would add some 30 ms of
+ * CPU time to every command and to every hook of Claude Code. `status` is null after any signal, real-time ones included.
+ */
+export const spawnSync = ((program: string, args: readonly string[], options: SpawnSyncOptions) => {
+  // A query can be repeated even if it had started. A pager or an editor, which gets our input, cannot.
+  const isInteractive = options.stdio === 'inherit' || options.stdio?.[0] === 0;
+  if (!isHangupIgnored() || isInteractive) return spawnAndWait(program, args, options);
+  const inNewSession = { ...options, detached: true };
+  for (let starts = 1; ; starts += 1) {
+    const result = spawnAndWait(program, args, inNewSession);
+    if (result.signal !== 'SIGHUP' || starts === MAX_STARTS) return result;
+  }
+}) as typeof spawnAndWait;
+
+/** A file descriptor of the new process. A `pipe` is a Unix socket. A number is a descriptor of this process; bytes are input. */
+type Descriptor = 'ignore' | 'pipe' | 'ipc' | number | Uint8Array;
+
+interface SpawnOptions {
+  readonly cwd: string;
+  /** The whole environment of the process. */
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly stdio: readonly Descriptor[];
+  /** `inherited`: it stays in the session and process group of this process. Default: `new`. */
+  readonly session?: 'new' | 'inherited';
+}
+
+/** Why a process could not be started. */
+export interface SpawnError {
+  /** As in errno(3), such as `ENOENT`. */
+  readonly code: string;
+  readonly message: string;
+}
+
+export type Spawned =
+  | {
+      readonly kind: 'running';
+      readonly pid: number;
+      /** Reports exit code 0 after a real-time signal, for which Node has no name. */
+      readonly child: ChildProcess;
+      /** Resolves when the process has exited and its pipes are closed. Never rejects. */
+      readonly closed: PromiseLike<unknown>;
+    }
+  | { readonly kind: 'failed'; readonly error: Promise<SpawnError> };
+
+/** Starts a program with its arguments in a new session, where signals from the terminal do not reach it. */
+export type Spawn = (command: readonly string[], options: SpawnOptions) => Spawned;
+
+/** Starts a process without execa, which costs more CPU time than a short git command. Bytes are not accepted as input. */
+export const spawnPlain: Spawn = survivingHangup(
+  ([program = '', ...args], { cwd, environment, session = 'new', stdio }) => {
+    const asSpawnError = ({ code = 'EINVAL', message }: NodeJS.ErrnoException): SpawnError => ({ code, message });
+    try {
+      const child = spawn(program, args, {
+        cwd,
+        env: environment,
+        stdio: stdio as StdioOptions,
+        detached: session === 'new',
+      });
+      const error = new Promise<Error>((done) => child.on('error', done)).then(asSpawnError);
+      if (child.pid === undefined) return { kind: 'failed', error };
+      return { kind: 'running', pid: child.pid, child, closed: new Promise((done) => child.once('close', done)) };
+    } catch (error) {
+      // Node emits a few errors, such as ENOENT, and throws the others.
+      return { kind: 'failed', error: Promise.resolve(asSpawnError(error as Error)) };
+    }
+  },
+);
+
+/** Loads execa on first use, because it would delay the start of an instance more than any other module. */
+export async function loadSpawn(): Promise<Spawn> {
+  const { execa } = await import('execa');
+  return survivingHangup(([program = '', ...args], { cwd, environment, session = 'new', stdio }) => {
+    const child = execa(program, args, {
+      cwd,
+      env: environment,
+      extendEnv: false,
+      stdio: stdio as NonNullable<Options['stdio']>,
+      // The format of IPC messages in all releases.
+      serialization: 'json',
+      detached: session === 'new',
+      buffer: false,
+      reject: false,
+    });
+    const { pid } = child;
+    if (pid !== undefined) return { kind: 'running', pid, child: child as ChildProcess, closed: child };
+    const error = child.then(({ code = 'EINVAL', originalMessage = '' }) => ({ code, message: originalMessage }));
+    return { kind: 'failed', error };
+  });
+}
+
+function survivingHangup(start: Spawn): Spawn {
+  return (command, options) => {
+    for (let starts = 1; ; starts += 1) {
+      const spawned = start(command, options);
+      const wasKilled = spawned.kind === 'running' && isHangupIgnored() && diedBeforeExec(spawned.pid);
+      if (!wasKilled || starts === MAX_STARTS) return spawned;
+    }
+  };
+}
+
+/** Among the flags of proc_pid_stat(5): the process has not called exec. */
+const PF_FORKNOEXEC = 0x40;
+
+/** Node's `spawn` returns when the child has called exec or has died. False without proc(5). */
+function diedBeforeExec(pid: number): boolean {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    const [, parent, , , , , flags] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    // In a sandbox, /proc may show another PID namespace.
+    return Number(parent) === process.pid && (Number(flags) & PF_FORKNOEXEC) !== 0;
+  } catch (error) {
+    if (isSystemError(error)) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * The validation of `schema.ts` for the types of `evidence.ts` and `goal.ts`. Text and lists from agents and test runners are
+ * truncated instead of rejected, because the end of an attempt must be recorded in any case.
+ */
+import * as z from 'zod';
+import {
+  MAX_CRITERIA,
+  MAX_DEPENDENCIES,
+  MAX_EVIDENCE_ITEMS,
+  MAX_GOAL_CHARS,
+  MAX_LINE_CHARS,
+  MAX_NOTE_CHARS,
+  MAX_PATTERN_CHARS,
+  MAX_REVIEW_COMMENT_CHARS,
+  MAX_STATEMENT_CHARS,
+  MAX_TASK_FILES,
+  MAX_WORK_CHARS,
+} from '../../../base/limits/tasks.ts';
+import { clip } from '../../../base/values/text.ts';
+import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
+import { normalisePattern } from '../machine/glob.ts';
+import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';
+
+export const objectId = z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/, 'expected a full commit id');
+
+const line = z.string().transform((text) => clip(text, MAX_LINE_CHARS));
+const paragraph = z.string().transform((text) => clip(text, MAX_NOTE_CHARS));
+const statement = z.string().transform((text) => clip(text, MAX_STATEMENT_CHARS));
+const count = z.int().min(0);
+const name = z.string().min(1).max(128);
+
+function firstOf<Item extends z.ZodType>(item: Item): z.ZodType<z.output<Item>[], z.input<Item>[]> {
+  return z.array(item).transform((items) => items.slice(0, MAX_EVIDENCE_ITEMS));
+}
+
+const agentChoice = z.strictObject({
+  agent: name.exactOptional(),
+  executor: z.string().min(1).max(MAX_WORK_CHARS).exactOptional(),
+  model: name.exactOptional(),
+});
+
+export const reviewSpec = agentChoice.extend({ when: z.enum(REVIEW_CONDITIONS).exactOptional() });
+
+export const taskRole = agentChoice.extend({ name: z.enum(ROLES), subject: name.exactOptional() });
+
+const criterion = z.strictObject({ id: name, text: z.string().min(1).max(MAX_STATEMENT_CHARS) });
+
+export const runGoal = z.strictObject({
+  text: z.string().min(1).max(MAX_GOAL_CHARS).exactOptional(),
+  title: line.exactOptional(),
+  criteria: z.array(criterion).max(MAX_CRITERIA),
+  assumptions: z.array(statement).max(MAX_CRITERIA),
+  tester: agentChoice.exactOptional(),
+  planner: agentChoice.exactOptional(),
+});
+
+const check = z.strictObject({
+  commit: objectId,
+  tree: objectId,
+  criteria: z.array(criterion.extend({ status: z.enum(CRITERION_STATUSES), evidence: statement })).max(MAX_CRITERIA),
+  uncovered: firstOf(statement),
+  resolvedConcerns: z.array(name),
+});
+
+export const pattern = z
+  .string()
+  .max(MAX_PATTERN_CHARS)
+  .transform((text, context) => {
+    const normal = normalisePattern(text);
+    if (normal !== undefined) return normal;
+    context.addIssue({
+      code: 'custom',
+      message: 'expected a path or glob inside the repository, relative to its root',
+    });
+    return z.NEVER;
+  });
+
+const proposedTask = z.strictObject({
+  id: name,
+  title: line,
+  prompt: z.string().min(1).max(MAX_WORK_CHARS),
+  dependsOn: z.array(name).max(MAX_DEPENDENCIES),
+  files: z.array(pattern).max(MAX_TASK_FILES).exactOptional(),
+  agentName: name.exactOptional(),
+});
+
+export const agentResult = z.strictObject({
+  status: z.enum(RESULT_STATUSES),
+  summary: paragraph,
+  testChanges: paragraph.exactOptional(),
+  concerns: firstOf(statement).exactOptional(),
+  check: check.exactOptional(),
+  proposed: z.array(proposedTask).exactOptional(),
+});
+
+export const deniedCommands = firstOf(paragraph);
+
+export const ungrantable = firstOf(z.strictObject({ command: paragraph, cause: line }));
+
+export const testCounts = z.strictObject({
+  passed: count,
+  failed: count,
+  skipped: count,
+  packages: z.int().positive().exactOptional(),
+});
+
+const holds = firstOf(z.strictObject({ kind: z.enum(HOLD_KINDS), text: line }));
+
+export const checks = z.strictObject({
+  holds: holds.exactOptional(),
+  earlierTests: z
+    .strictObject({
+      outcome: z.enum(EARLIER_OUTCOMES),
+      files: firstOf(line),
+      failing: firstOf(line),
+      onlyAdded: z.boolean().exactOptional(),
+    })
+    .exactOptional(),
+  verification: z
+    .strictObject({
+      command: z.string().max(MAX_WORK_CHARS),
+      tree: objectId,
+      batchSize: z.int().positive(),
+      tests: testCounts.exactOptional(),
+      parentTests: testCounts.exactOptional(),
+      flaky: line.exactOptional(),
+      setupReused: z.boolean().exactOptional(),
+    })
+    .exactOptional(),
+});
+
+const comment = z.strictObject({
+  file: line,
+  line: z.int().positive().exactOptional(),
+  text: z.string().transform((text) => clip(text, MAX_REVIEW_COMMENT_CHARS)),
+});
+
+export const review = z.strictObject({
+  diff: z.string().regex(/^[0-9a-f]{64}$/, 'expected the SHA-256 of a diff'),
+  start: objectId,
+  commit: objectId,
+  verdict: z.enum(REVIEW_VERDICTS),
+  summary: paragraph,
+  comments: firstOf(comment),
+  concerns: firstOf(statement).exactOptional(),
+  agent: line,
+  executor: line,
+  model: line.exactOptional(),
+  holds,
+});

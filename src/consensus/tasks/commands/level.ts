@@ -1,0 +1,278 @@
+import { SwarmError } from '../../../base/errors/errors.ts';
+import { accept, type Change } from '../machine/change.ts';
+import { RECORD_LEVEL } from '../machine/records.ts';
+import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
+import { QUEUE_LEVEL } from '../queue/queue-record.ts';
+import { RUN_LEVEL } from '../run/run.ts';
+import type { AgentResult } from '../task/evidence.ts';
+import { RETRY_PAUSED_LEVEL } from '../task/lifecycle.ts';
+import { STEERING_LEVEL } from '../task/messages.ts';
+import { NAMED_AGENT_LEVEL } from '../task/named-agent.ts';
+import { UNATTENDED_LEVEL } from '../task/unattended-level.ts';
+import type { Usage } from '../task/usage.ts';
+import type { AttemptResult, CommandOf, Envelope, TaskCommand, TaskResult, TaskSpec } from './command.ts';
+
+/** First level with members' ids and addresses in the log. */
+export const ANNOUNCE_LEVEL = 2;
+
+/** First level with turns, usage, budgets, and instances of capacity 0. */
+export const USAGE_LEVEL = 3;
+
+/** First level at which a task may have a `source`. */
+const SOURCE_LEVEL = 5;
+
+/** First level with `revise`, `prioritize` and `comment`. */
+const REVISE_LEVEL = 5;
+
+/** The level that introduced each kind of command. Default: 1. */
+const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
+  enrol: ANNOUNCE_LEVEL,
+  announce: ANNOUNCE_LEVEL,
+  retire: ANNOUNCE_LEVEL,
+  checkpoint: ANNOUNCE_LEVEL,
+  'save-turn': USAGE_LEVEL,
+  progress: USAGE_LEVEL,
+  record: RECORD_LEVEL,
+  revise: REVISE_LEVEL,
+  prioritize: REVISE_LEVEL,
+  comment: REVISE_LEVEL,
+  grant: RUN_LEVEL,
+  'record-delivery': STEERING_LEVEL,
+  'start-run': RUN_LEVEL,
+  'close-run': RUN_LEVEL,
+  'stop-run': RUN_LEVEL,
+  'report-run': UNATTENDED_LEVEL,
+  'renew-run': UNATTENDED_LEVEL,
+  'expire-run': UNATTENDED_LEVEL,
+  'finish-run': RUN_LEVEL,
+  'cancel-run': RUN_LEVEL,
+  'land-run': RUN_LEVEL,
+  'follow-run': UNATTENDED_LEVEL,
+  'delete-run': RUN_LEVEL,
+  'report-phase': QUEUE_LEVEL,
+  'report-capacity': UNATTENDED_LEVEL,
+  'start-review': QUEUE_LEVEL,
+  'record-review': QUEUE_LEVEL,
+  enqueue: QUEUE_LEVEL,
+  withdraw: QUEUE_LEVEL,
+  'start-queue': QUEUE_LEVEL,
+  'take-queue': QUEUE_LEVEL,
+  'report-queue': QUEUE_LEVEL,
+  'release-queue': QUEUE_LEVEL,
+  'expire-queue': QUEUE_LEVEL,
+  'decide-merge': QUEUE_LEVEL,
+  'record-merge': QUEUE_LEVEL,
+  'reject-merge': QUEUE_LEVEL,
+  'decide-landing': QUEUE_LEVEL,
+};
+
+/** First level with worktrees, holds on accounts, and answers of people. */
+export const WORKTREE_LEVEL = 5;
+
+/** First level at which a task may have `envFrom`. */
+const ENV_FROM_LEVEL = 5;
+
+/** First level at which usage may have `unpricedTokens` and `model`. */
+const MODEL_LEVEL = 5;
+
+/** First level at which `complete` may ask for the next task. */
+export const NEXT_TASK_LEVEL = 5;
+
+const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
+
+/**
+ * The highest level that this release understands. Levels up to 7 are released, and therefore closed. Level 8 is open:
+ * add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as
+ * `session.ts` does.
+ */
+export const LATEST_LEVEL = NAMED_AGENT_LEVEL;
+
+/**
+ * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach
+ * the same state. `raise-level` is always valid.
+ */
+export function isKnownAt(level: number, { session, body }: Envelope): boolean {
+  return levelOf(body) <= level && (session?.openedIndex === undefined || level >= EXACTLY_ONCE_LEVEL);
+}
+
+/** The lowest level at which the command with all its fields is valid. */
+export function levelOf(command: TaskCommand): number {
+  if (LEVELS[command.kind] === NAMED_AGENT_LEVEL || usesLevel8Fields(command)) return NAMED_AGENT_LEVEL;
+  if (LEVELS[command.kind] === UNATTENDED_LEVEL || usesUnattendedFields(command)) return UNATTENDED_LEVEL;
+  if (LEVELS[command.kind] === QUEUE_LEVEL) return QUEUE_LEVEL;
+  if ('interrupt' in command || 'steering' in command || 'commentsUpTo' in command) return STEERING_LEVEL;
+  return usesRunFields(command) || usesHistoryFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
+}
+
+function usesLevel8Fields(command: TaskCommand): boolean {
+  if ('result' in command && namesAgents(command.result)) return true;
+  switch (command.kind) {
+    case 'submit':
+      return command.tasks.some((spec) => 'agentName' in spec);
+    case 'revise':
+      return 'agentName' in command.task;
+    default:
+      return false;
+  }
+}
+
+function namesAgents(result: object | undefined): boolean {
+  const { proposed = [] }: Partial<AgentResult> = result ?? {};
+  return proposed.some((task) => 'agentName' in task);
+}
+
+function usesUnattendedFields(command: TaskCommand): boolean {
+  if ('work' in command && command.work?.checks?.earlierTests?.onlyAdded !== undefined) return true;
+  if ('setupReused' in command) return true;
+  if ('result' in command && ['check', 'concerns', 'proposed'].some((field) => field in (command.result ?? {})))
+    return true;
+  if ('work' in command && command.work?.checks?.verification?.setupReused !== undefined) return true;
+  switch (command.kind) {
+    case 'enqueue':
+      return (command.requested.files ?? command.requested.addedTests) !== undefined;
+    case 'decide-merge':
+      return 'passesEarlierTests' in command;
+    case 'reject-merge':
+      return 'isUnchecked' in command.rejection;
+    case 'submit':
+      return command.tasks.some(hasUnattendedFields);
+    case 'revise':
+      return hasUnattendedFields(command.task);
+    case 'configure':
+      return 'hardBudget' in command;
+    case 'start-run':
+      return 'hardBudget' in command || ['goal', 'attachments', 'sharing'].some((field) => field in command.plan);
+    case 'register':
+      return ['machine', 'isJoined', 'declined'].some((field) => field in command);
+    case 'record-review':
+      return command.review?.concerns !== undefined;
+    case 'report-phase':
+      return command.phase === 'review';
+    case 'report-queue':
+      return 'verifyTime' in command;
+    case 'land-run':
+      return 'setup' in command.result || 'machine' in command.result;
+    default:
+      return false;
+  }
+}
+
+function hasUnattendedFields(spec: TaskSpec): boolean {
+  return (
+    'stallMs' in spec || 'role' in spec || (spec.worktree?.review?.when ?? spec.worktree?.setupInputs) !== undefined
+  );
+}
+
+function usesRunFields(command: TaskCommand): boolean {
+  return 'runId' in command || 'runKey' in command;
+}
+
+function usesHistoryFields(command: TaskCommand): boolean {
+  if (command.kind === 'submit') return command.tasks.some(hasLaterFields);
+  if (command.kind === 'revise') return hasLaterFields(command.task);
+  if (command.kind !== 'complete' && command.kind !== 'fail') return false;
+  const { denied, result, ungrantable, work } = command;
+  return (denied ?? ungrantable ?? result ?? work?.diffstat ?? work?.archived ?? work?.checks) !== undefined;
+}
+
+function hasLaterFields({ continues, files, goal, sandbox, sandboxHosts, worktree }: TaskSpec): boolean {
+  const { base: _base, remote: _remote, run: _run, setup: _setup, verify: _verify, ...later } = worktree ?? {};
+  return (continues ?? files ?? goal ?? sandbox ?? sandboxHosts) !== undefined || Object.keys(later).length > 0;
+}
+
+/** The result as all members at `level` understand it. */
+export function resultAt<T extends Pick<AttemptResult, 'denied' | 'result' | 'ungrantable' | 'work'>>(
+  level: number,
+  reported: T,
+): T {
+  if (level >= UNATTENDED_LEVEL) return reported;
+  const { concerns, ...result } = reported.result ?? {};
+  if (level >= RUN_LEVEL) return concerns === undefined ? reported : { ...reported, result };
+  const { denied: _denied, result: _result, ungrantable: _ungrantable, work, ...rest } = reported;
+  const { archived: _archived, checks: _checks, diffstat: _diffstat, ...known } = work ?? {};
+  // Only optional fields are left out.
+  return (work === undefined ? rest : { ...rest, work: known }) as T;
+}
+
+function levelBeforeRuns(command: TaskCommand): number {
+  if (command.kind === 'submit' && command.tasks.some(({ source }) => source !== undefined)) return SOURCE_LEVEL;
+  if (command.kind === 'register' && command.capacity === 0) return USAGE_LEVEL;
+  if (command.kind === 'retry' && command.pausedUntil !== undefined) return RETRY_PAUSED_LEVEL;
+  if (command.kind === 'submit' && command.tasks.some(({ envFrom }) => envFrom !== undefined)) return ENV_FROM_LEVEL;
+  if ('usage' in command && hasModel(command.usage)) return MODEL_LEVEL;
+  if (command.kind === 'complete' && command.claimNext !== undefined) return NEXT_TASK_LEVEL;
+  if (usesWorktreeFields(command)) return WORKTREE_LEVEL;
+  return usesUsageFields(command) ? USAGE_LEVEL : (LEVELS[command.kind] ?? 1);
+}
+
+function usesWorktreeFields(command: TaskCommand): boolean {
+  switch (command.kind) {
+    case 'submit':
+      return command.tasks.some(({ worktree }) => worktree !== undefined);
+    case 'revise':
+      return command.task.worktree !== undefined;
+    case 'complete':
+    case 'fail':
+      return command.work !== undefined;
+    case 'release':
+      return command.hold !== undefined;
+    case 'retry':
+      return command.answer !== undefined;
+    case 'register':
+      return command.account !== undefined;
+    default:
+      return false;
+  }
+}
+
+function hasModel(usage: Usage | undefined): boolean {
+  return usage?.model !== undefined || usage?.unpricedTokens !== undefined;
+}
+
+/** The usage as all members at `level` understand it. */
+export function usageAt(level: number, usage: Usage): Usage {
+  if (level >= MODEL_LEVEL) return usage;
+  const { model: _model, unpricedTokens: _unpriced, ...known } = usage;
+  return known;
+}
+
+/** True for fields that releases before usage tracking do not know; they ignore the whole command. */
+function usesUsageFields(command: TaskCommand): boolean {
+  switch (command.kind) {
+    case 'submit':
+      return command.tasks.some((spec) => BUDGET_FIELDS.some((field) => spec[field] !== undefined));
+    case 'complete':
+    case 'release':
+      return command.usage !== undefined;
+    case 'fail':
+      return command.usage !== undefined || command.code !== undefined;
+    case 'configure':
+      return command.maxTokens !== undefined || command.maxCostMicros !== undefined;
+    default:
+      return false;
+  }
+}
+
+export function raiseLevel(change: Change, { level }: CommandOf<'raise-level'>): TaskResult<'raise-level'> {
+  const { state, hash, events } = change;
+  checkLevel(level);
+  if (level > state.level) {
+    state.level = level;
+    hash.integer(level);
+    events.push({ type: 'level', level });
+  }
+  return accept({ level: state.level });
+}
+
+/**
+ * Refuses a level above `LATEST_LEVEL`: this release would ignore commands that the others apply.
+ *
+ * @throws SwarmError WRONG_PROTOCOL
+ */
+export function checkLevel(level: number): void {
+  if (level <= LATEST_LEVEL) return;
+  throw new SwarmError(
+    'WRONG_PROTOCOL',
+    `the log is at level ${level}, but this release supports up to level ${LATEST_LEVEL}; install the same release as the other nodes`,
+  );
+}

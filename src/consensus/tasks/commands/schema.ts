@@ -1,0 +1,533 @@
+import * as z from 'zod';
+import { SwarmError } from '../../../base/errors/errors.ts';
+import { MAX_ARCHIVED_PATHS } from '../../../base/limits/local.ts';
+import {
+  MAX_ATTEMPTS,
+  MAX_BATCH,
+  MAX_BLOB_BYTES,
+  MAX_CAPABILITIES,
+  MAX_CAPACITY,
+  MAX_DEPENDENCIES,
+  MAX_ENV_CHARS,
+  MAX_ENV_VARIABLES,
+  MAX_EVIDENCE_ITEMS,
+  MAX_GOAL_CHARS,
+  MAX_HOOK_RECORDS,
+  MAX_LEASE_MS,
+  MAX_LINE_CHARS,
+  MAX_LIVE_TASKS,
+  MAX_MERGE_BATCH,
+  MAX_NOTE_CHARS,
+  MAX_OUTPUT_CHARS,
+  MAX_PATTERNS,
+  MAX_PROGRESS_CHARS,
+  MAX_RECORD_CHARS,
+  MAX_RECORD_WRITES,
+  MAX_REQUEST_FILES,
+  MAX_REWRITES,
+  MAX_RUN_SETTINGS_CHARS,
+  MAX_TASK_FILES,
+  MAX_TASKS_PER_SUBMISSION,
+  MAX_TIMEOUT_MS,
+  MAX_TURN_STATE_BYTES,
+  MAX_TURNS,
+  MAX_UNFINISHED_RUNS,
+  MAX_USAGE,
+  MAX_WORK_CHARS,
+  MIN_LEASE_MS,
+} from '../../../base/limits/tasks.ts';
+import { ID_PATTERN } from '../../../base/values/ids.ts';
+import { clip } from '../../../base/values/text.ts';
+import { GRANT_SCOPES, MAX_DENIALS, MAX_GRANTED_CHARS } from '../task/denial.ts';
+import { isDirectoryPath } from '../task/directory.ts';
+import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE, SANDBOX_MODES } from '../task/sandbox.ts';
+import { bareId, TASK_ID_PATTERN } from '../task/task-id.ts';
+import { type HookRecord, PRIORITIES, type TaskCommand } from './command.ts';
+import {
+  agentResult,
+  checks,
+  objectId as commitId,
+  deniedCommands,
+  pattern,
+  review,
+  reviewSpec,
+  runGoal,
+  taskRole,
+  testCounts,
+  ungrantable,
+} from './evidence-schema.ts';
+import { followRecord } from './follow-schema.ts';
+import { LATEST_LEVEL } from './level.ts';
+import { REJECTION_CODES } from './queue-command.ts';
+
+/** Validates client input completely, once. Commands from the log only get the cheap type checks of `codec.ts`. */
+
+const ID_RULE = 'expected 1 to 64 characters from A-Z a-z 0-9 . _ -';
+const id = z.string().regex(ID_PATTERN, ID_RULE);
+const taskId = z.string().regex(TASK_ID_PATTERN, ID_RULE);
+
+/** A single printable line: capabilities, reasons, titles. */
+const line = z.string().max(MAX_LINE_CHARS);
+const key = z.string().min(1).max(128);
+const index = z.int().positive();
+const count = z.int().min(0);
+const amount = count.max(MAX_USAGE);
+export const usageSchema = z.strictObject({
+  turns: amount,
+  inputTokens: amount,
+  outputTokens: amount,
+  cacheReadTokens: amount,
+  cacheWriteTokens: amount,
+  costMicros: amount,
+  unpricedTokens: amount.positive().exactOptional(),
+  model: key.exactOptional(),
+});
+const blob = z.strictObject({
+  sha256: z.string().regex(/^[0-9a-f]{64}$/, 'expected 64 lowercase hexadecimal digits'),
+  bytes: z.int().positive().max(MAX_BLOB_BYTES),
+});
+const turnState = z.instanceof(Uint8Array).refine((bytes) => bytes.length <= MAX_TURN_STATE_BYTES, {
+  error: `expected at most ${MAX_TURN_STATE_BYTES} bytes; store larger state in a blob`,
+});
+const leaseMs = z.int().min(MIN_LEASE_MS).max(MAX_LEASE_MS);
+const capabilities = z.array(key).max(MAX_CAPABILITIES);
+const envValue = z
+  .string()
+  .max(MAX_ENV_CHARS)
+  .refine((text) => !text.includes('\0'), 'environment values must not contain NUL characters');
+const variableName = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,127}$/, 'expected an environment variable name');
+const env = z.record(variableName, envValue).refine((map) => Object.keys(map).length <= MAX_ENV_VARIABLES, {
+  error: `expected at most ${MAX_ENV_VARIABLES} variables`,
+});
+const work = z.string().min(1).max(MAX_WORK_CHARS);
+/** Not an option of git, nor an address with a password. */
+const remoteName = z
+  .string()
+  .regex(/^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$/, 'expected the name of a git remote, such as origin');
+const output = z.string().transform((text) => clip(text, MAX_OUTPUT_CHARS));
+
+const taskSpec = z
+  .strictObject({
+    id: taskId,
+    title: line.exactOptional(),
+    source: line.min(1).exactOptional(),
+    prompt: work.exactOptional(),
+    run: work.exactOptional(),
+    requires: capabilities.default([]),
+    priority: z.enum(PRIORITIES).default('normal'),
+    dependsOn: z.array(taskId).max(MAX_DEPENDENCIES).default([]),
+    timeoutMs: z.int().positive().exactOptional(),
+    stallMs: z.int().nonnegative().max(MAX_TIMEOUT_MS).exactOptional(),
+    retries: z
+      .int()
+      .min(0)
+      .max(MAX_ATTEMPTS - 1)
+      .exactOptional(),
+    env: env.default({}),
+    envFrom: z.array(variableName).max(MAX_ENV_VARIABLES).exactOptional(),
+    gate: line.min(1).exactOptional(),
+    continues: line.min(1).exactOptional(),
+    role: taskRole.exactOptional(),
+    agentName: key.exactOptional(),
+    goal: z.string().min(1).max(MAX_GOAL_CHARS).exactOptional(),
+    files: z.array(pattern).max(MAX_TASK_FILES).exactOptional(),
+    sandbox: z.enum(SANDBOX_MODES).exactOptional(),
+    sandboxHosts: z.array(z.string().refine(isSandboxHost, SANDBOX_HOST_RULE)).max(MAX_SANDBOX_HOSTS).exactOptional(),
+    model: key.exactOptional(),
+    maxTurns: z.int().positive().max(MAX_TURNS).exactOptional(),
+    maxTokens: amount.positive().exactOptional(),
+    maxCostMicros: amount.positive().exactOptional(),
+    worktree: z
+      .strictObject({
+        run: id,
+        base: commitId,
+        directory: z
+          .string()
+          .refine(isDirectoryPath, 'expected a relative path inside the repository, such as packages/web')
+          .exactOptional(),
+        setup: work.exactOptional(),
+        setupInputs: z.union([z.array(pattern).min(1).max(MAX_TASK_FILES), z.literal(false)]).exactOptional(),
+        verify: work.exactOptional(),
+        remote: remoteName.exactOptional(),
+        history: z.enum(['linear', 'merge']).exactOptional(),
+        maxFileBytes: z.int().positive().exactOptional(),
+        batch: z.int().positive().max(MAX_MERGE_BATCH).exactOptional(),
+        reverts: commitId.exactOptional(),
+        testChanges: z.literal('allow').exactOptional(),
+        checkChanges: z.literal('allow').exactOptional(),
+        testReport: line.min(1).exactOptional(),
+        review: reviewSpec.exactOptional(),
+      })
+      .exactOptional(),
+  })
+  .transform((spec) => ({ ...spec, title: spec.title ?? bareId(spec.id) }));
+
+const hookRecord = z.strictObject({
+  hook: z.enum(['pre', 'post']),
+  outcome: z.enum(['succeeded', 'failed', 'timed-out', 'denied']),
+  exitCode: z.int().exactOptional(),
+  durationMs: count,
+  stdout: output,
+  stderr: output,
+});
+
+const fenced = { taskId, fence: index };
+const fencedReservation = { reservationId: id, fence: index };
+const worktreeResult = z.strictObject({
+  branch: line,
+  commit: commitId.exactOptional(),
+  merged: z.boolean(),
+  verified: z.boolean(),
+  diffstat: z.strictObject({ files: count, insertions: count, deletions: count }).exactOptional(),
+  archived: z
+    .strictObject({ location: line, files: count, bytes: count, paths: z.array(line).max(MAX_ARCHIVED_PATHS) })
+    .exactOptional(),
+  checks: checks.exactOptional(),
+});
+const attemptResult = {
+  exitCode: z.int().exactOptional(),
+  output: output.default(''),
+  hooks: z.array(hookRecord).max(MAX_HOOK_RECORDS).default([]).transform(shareRoom),
+  usage: usageSchema.exactOptional(),
+  work: worktreeResult.exactOptional(),
+  result: agentResult.exactOptional(),
+  denied: deniedCommands.exactOptional(),
+  ungrantable: ungrantable.exactOptional(),
+};
+
+const accountHold = z.strictObject({
+  code: z.enum(['USAGE_LIMIT', 'LOGIN']),
+  until: count,
+  reason: line.min(1),
+});
+
+const memberName = z.string().regex(/^[A-Za-z0-9._-]{1,48}$/, 'expected 1 to 48 characters from A-Z a-z 0-9 . _ -');
+const memberUrl = line.regex(/^wss?:\/\/[^\s/]+:\d{1,5}$/, 'expected an address of the form ws://host:port');
+
+const recordWrite = z.strictObject({
+  namespace: z.string().regex(/^[a-z-]{1,32}$/, 'expected 1 to 32 characters from a-z -'),
+  key: z.string().regex(/^[A-Za-z0-9._:@-]{1,128}$/, 'expected 1 to 128 characters from A-Z a-z 0-9 . _ : @ -'),
+  value: z.string().max(MAX_RECORD_CHARS).exactOptional(),
+  expect: count.exactOptional(),
+});
+
+const budget = {
+  maxTokens: amount.positive().nullable().exactOptional(),
+  maxCostMicros: amount.positive().nullable().exactOptional(),
+  hardBudget: z.boolean().exactOptional(),
+};
+const fencedRun = { runId: id, fence: index };
+const runPlan = z.strictObject({
+  file: work.exactOptional(),
+  base: commitId.exactOptional(),
+  into: line.min(1).exactOptional(),
+  leaseMs: leaseMs.exactOptional(),
+  sharesBudget: z.boolean().exactOptional(),
+  goal: runGoal.exactOptional(),
+  attachments: work.exactOptional(),
+  sharing: z.strictObject({ host: line.min(1), helpers: z.enum(['joined', 'all']) }).exactOptional(),
+  settings: z.string().max(MAX_RUN_SETTINGS_CHARS),
+});
+const runResult = z.strictObject({
+  into: line.exactOptional(),
+  machine: line.exactOptional(),
+  pullRequest: line.exactOptional(),
+  error: output.exactOptional(),
+  setup: output.exactOptional(),
+});
+
+const fencedQueue = { queue: id, fence: index };
+const rewrite = { from: commitId, to: commitId };
+const queueCommands = [
+  z.strictObject({
+    kind: z.literal('report-phase'),
+    ...fenced,
+    phase: z.enum(['setup', 'working', 'review']),
+    waitsFor: line.exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('report-capacity'),
+    ...fenced,
+    use: z.enum(['checks', 'none', 'round']),
+    usage: usageSchema.exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('enqueue'),
+    ...fenced,
+    ...attemptResult,
+    work: worktreeResult,
+    requested: z.strictObject({
+      commit: commitId,
+      start: commitId,
+      onto: commitId.exactOptional(),
+      reviewed: commitId.exactOptional(),
+      tests: z.enum(['may-rename', 'may-lose']).exactOptional(),
+      obsoleteTests: z.int().positive().exactOptional(),
+      addedTests: z.array(line).min(1).max(MAX_EVIDENCE_ITEMS).exactOptional(),
+      files: z.array(line).max(MAX_REQUEST_FILES).exactOptional(),
+    }),
+    commentsUpTo: count,
+  }),
+  z.strictObject({
+    kind: z.literal('start-review'),
+    ...fenced,
+    commit: commitId,
+    output,
+    result: attemptResult.result,
+    usage: attemptResult.usage,
+    commentsUpTo: count,
+  }),
+  z.strictObject({
+    kind: z.literal('record-review'),
+    ...fenced,
+    call: key,
+    usage: attemptResult.usage,
+    review: review.exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('withdraw'), ...fenced }),
+  z.strictObject({
+    kind: z.literal('start-queue'),
+    queue: id,
+    head: commitId,
+    task: z.strictObject(fenced).exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('take-queue'), queue: id, holder: key }),
+  z.strictObject({
+    kind: z.literal('report-queue'),
+    ...fencedQueue,
+    verifying: z.array(taskId).max(MAX_LIVE_TASKS).exactOptional(),
+    waitsFor: line.exactOptional(),
+    verifyTime: z.strictObject({ taskId, durationMs: z.int().min(0) }).exactOptional(),
+    base: z.strictObject({ commit: commitId, failure: line.exactOptional() }).exactOptional(),
+    output: z.string().min(1).max(MAX_PROGRESS_CHARS).exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('release-queue'), ...fencedQueue }),
+  z.strictObject({ kind: z.literal('expire-queue'), ...fencedQueue, renewedAt: index }),
+  z.strictObject({
+    kind: z.literal('decide-merge'),
+    ...fencedQueue,
+    ...rewrite,
+    tasks: z.array(z.strictObject({ taskId, index, commit: commitId })).max(MAX_MERGE_BATCH),
+    rewritten: z.array(z.strictObject(rewrite)).max(MAX_REWRITES),
+    verified: z.boolean(),
+    output: output.exactOptional(),
+    flaky: line.exactOptional(),
+    setupReused: z.boolean().exactOptional(),
+    tree: commitId.exactOptional(),
+    tests: testCounts.exactOptional(),
+    parentTests: testCounts.exactOptional(),
+    passesEarlierTests: z.literal(true).exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('record-merge'), ...fencedQueue, head: commitId, notice: output.exactOptional() }),
+  z.strictObject({
+    kind: z.literal('reject-merge'),
+    ...fencedQueue,
+    taskId,
+    index,
+    rejection: z.strictObject({
+      code: z.enum(REJECTION_CODES),
+      reason: line,
+      output,
+      head: commitId,
+      ignored: z.array(line).max(MAX_BATCH).exactOptional(),
+      isBaseRed: z.literal(true).exactOptional(),
+      isUnchecked: z.literal(true).exactOptional(),
+    }),
+  }),
+  z.strictObject({ kind: z.literal('decide-landing'), ...fencedQueue, into: line.min(1), to: commitId }),
+] as const;
+
+const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
+  z.strictObject({
+    kind: z.literal('submit'),
+    key,
+    tasks: z.array(taskSpec).min(1).max(MAX_TASKS_PER_SUBMISSION),
+  }),
+  z.strictObject({
+    kind: z.literal('assign'),
+    assignments: z.array(z.strictObject({ taskId, instanceId: id })).max(MAX_BATCH),
+  }),
+  z.strictObject({
+    kind: z.literal('claim'),
+    requestId: key,
+    claimant: z.strictObject({ id, capabilities }),
+    taskId: taskId.exactOptional(),
+    runId: id.exactOptional(),
+    leaseMs: leaseMs.exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('start'), ...fenced }),
+  z.strictObject({
+    kind: z.literal('renew'),
+    tasks: z.array(z.strictObject(fenced)).max(MAX_BATCH).default([]),
+    reservations: z.array(z.strictObject(fencedReservation)).max(MAX_BATCH).default([]),
+  }),
+  z.strictObject({ kind: z.literal('note'), ...fenced, text: z.string().min(1).max(MAX_NOTE_CHARS) }),
+  z.strictObject({
+    kind: z.literal('save-turn'),
+    ...fenced,
+    turn: z.int().positive().max(MAX_TURNS),
+    usage: usageSchema,
+    state: turnState.exactOptional(),
+    blob: blob.exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('progress'),
+    ...fenced,
+    text: z.string().min(1).max(MAX_PROGRESS_CHARS),
+  }),
+  z.strictObject({
+    kind: z.literal('complete'),
+    ...fenced,
+    ...attemptResult,
+    claimNext: z.strictObject({ capabilities: capabilities.exactOptional() }).exactOptional(),
+    commentsUpTo: count.exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('fail'),
+    ...fenced,
+    ...attemptResult,
+    reason: line,
+    next: z.enum(['retry', 'final', 'park']).default('retry'),
+    code: z
+      .string()
+      .regex(/^[A-Z][A-Z0-9_]{0,63}$/, 'expected a name such as RATE_LIMITED')
+      .exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('release'),
+    ...fenced,
+    reason: line.default(''),
+    usage: usageSchema.exactOptional(),
+    hold: accountHold.exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('cancel'), taskId, reason: line.default('') }),
+  z.strictObject({
+    kind: z.literal('retry'),
+    taskId,
+    pausedUntil: count.exactOptional(),
+    answer: z.strictObject({ by: line.min(1), text: z.string().min(1).max(MAX_NOTE_CHARS) }).exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('revise'), task: taskSpec }),
+  z.strictObject({ kind: z.literal('prioritize'), taskId, priority: z.enum(PRIORITIES) }),
+  z.strictObject({
+    kind: z.literal('comment'),
+    taskId,
+    by: line.min(1),
+    text: z.string().min(1).max(MAX_NOTE_CHARS),
+    interrupt: z.literal(true).exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('record-delivery'), ...fenced, commentsUpTo: count }),
+  z.strictObject({ kind: z.literal('approve'), taskId, by: line.min(1) }),
+  z.strictObject({
+    kind: z.literal('grant'),
+    taskId,
+    by: line.min(1),
+    commands: z.array(z.string().min(1).max(MAX_GRANTED_CHARS)).min(1).max(MAX_DENIALS),
+    scope: z.enum(GRANT_SCOPES),
+  }),
+  z.strictObject({ kind: z.literal('expire'), ...fenced, renewedAt: index }),
+  z.strictObject({
+    kind: z.literal('register'),
+    instanceId: id,
+    agent: line.min(1),
+    capabilities,
+    capacity: z.int().min(0).max(MAX_CAPACITY),
+    life: key,
+    account: key.exactOptional(),
+    steering: z.literal(true).exactOptional(),
+    runKey: id.exactOptional(),
+    machine: line.min(1).exactOptional(),
+    isJoined: z.literal(true).exactOptional(),
+    declined: z.array(index).max(MAX_UNFINISHED_RUNS).exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('unregister'),
+    instanceId: id,
+    life: key,
+    cause: z.enum(['stopped', 'lost']),
+  }),
+  z.strictObject({ kind: z.literal('pause'), reason: line.default(''), runId: id.exactOptional() }),
+  z.strictObject({ kind: z.literal('resume'), runId: id.exactOptional() }),
+  z.strictObject({
+    kind: z.literal('configure'),
+    maxActive: z.int().positive().max(MAX_LIVE_TASKS).exactOptional(),
+    attempts: z.int().positive().max(MAX_ATTEMPTS).exactOptional(),
+    leaseMs: leaseMs.exactOptional(),
+    runId: id.exactOptional(),
+    ...budget,
+  }),
+  z.strictObject({
+    kind: z.literal('reserve'),
+    reservationId: id,
+    holder: id,
+    paths: z.array(pattern).min(1).max(MAX_PATTERNS),
+    mode: z.enum(['exclusive', 'shared']).default('exclusive'),
+    task: z.strictObject(fenced).exactOptional(),
+    leaseMs: leaseMs.exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('release-reservation'), ...fencedReservation }),
+  z.strictObject({ kind: z.literal('expire-reservation'), ...fencedReservation, renewedAt: index }),
+  z.strictObject({ kind: z.literal('session-open'), sessionId: id }),
+  z.strictObject({ kind: z.literal('session-expire'), sessionId: id, lastIndex: index }),
+  z.strictObject({ kind: z.literal('enrol'), name: memberName }),
+  z.strictObject({ kind: z.literal('announce'), memberId: id, url: memberUrl }),
+  z.strictObject({ kind: z.literal('retire'), memberId: id }),
+  z.strictObject({ kind: z.literal('raise-level'), level: index.max(LATEST_LEVEL) }),
+  z.strictObject({
+    kind: z.literal('record'),
+    writes: z.array(recordWrite).min(1).max(MAX_RECORD_WRITES),
+  }),
+  z.strictObject({ kind: z.literal('checkpoint'), full: z.boolean().default(false) }),
+  z.strictObject({
+    kind: z.literal('start-run'),
+    key: id,
+    // Leaves room for a number.
+    name: id.max(56),
+    taken: z.array(id).default([]),
+    plan: runPlan,
+    adopt: z.boolean().exactOptional(),
+    paused: line.exactOptional(),
+    ...budget,
+  }),
+  z.strictObject({ kind: z.literal('close-run'), ...fencedRun }),
+  z.strictObject({ kind: z.literal('stop-run'), ...fencedRun }),
+  z.strictObject({ kind: z.literal('report-run'), ...fencedRun, reason: line }),
+  z.strictObject({ kind: z.literal('renew-run'), ...fencedRun }),
+  z.strictObject({ kind: z.literal('expire-run'), ...fencedRun, renewedAt: index }),
+  z.strictObject({ kind: z.literal('finish-run'), ...fencedRun }),
+  z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
+  z.strictObject({ kind: z.literal('land-run'), runId: id, result: runResult }),
+  z.strictObject({ kind: z.literal('follow-run'), runId: id, follow: followRecord }),
+  z.strictObject({ kind: z.literal('delete-run'), runId: id }),
+  ...queueCommands,
+]);
+
+/**
+ * Validates a client's command and fills in its defaults.
+ *
+ * @throws SwarmError `BAD_INPUT` naming the path of each problem and what was expected there.
+ */
+export function parseCommand(input: unknown): TaskCommand {
+  const parsed = taskCommand.safeParse(input);
+  if (parsed.success) return parsed.data;
+  const faults = parsed.error.issues.map(({ path, message }) => ({ path: pathText(path), message }));
+  const told = faults.slice(0, MAX_FAULTS_TOLD).map(({ path, message }) => `${path}: ${message}`);
+  const more = faults.length - told.length;
+  throw new SwarmError('BAD_INPUT', told.join('; ') + (more > 0 ? `; and ${more} more` : ''), { faults });
+}
+
+const MAX_FAULTS_TOLD = 5;
+
+function pathText(path: readonly PropertyKey[]): string {
+  const text = path.map((part) => (typeof part === 'number' ? `[${part}]` : `.${String(part)}`)).join('');
+  return text === '' ? 'command' : text.replace(/^\./, '');
+}
+
+/**
+ * Limits the output of all hooks to four full streams. Together with the task's output that is at most 320 Ki
+ * characters, which fit `MAX_COMMAND_BYTES` in any script, so that an attempt can always be reported.
+ */
+function shareRoom(hooks: readonly HookRecord[]): HookRecord[] {
+  const room = Math.min(MAX_OUTPUT_CHARS, Math.floor((2 * MAX_OUTPUT_CHARS) / hooks.length));
+  return hooks.map((hook) => ({ ...hook, stdout: clip(hook.stdout, room), stderr: clip(hook.stderr, room) }));
+}

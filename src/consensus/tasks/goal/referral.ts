@@ -1,0 +1,144 @@
+/** Sends a task that cannot continue to the planner instead of to a user, and applies the answer. */
+import { MAX_GOAL_ROUNDS, MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
+import { clip, listText, oneLine } from '../../../base/values/text.ts';
+import type { CommandOf, TaskSpec } from '../commands/command.ts';
+import { extendChains } from '../machine/chain.ts';
+import { addNote, type Change, putTask } from '../machine/change.ts';
+import { taskExhaustion } from '../machine/controls.ts';
+import { isFinal } from '../run/completion.ts';
+import { runExhaustion, tasksOfRun } from '../run/run.ts';
+import { dependentsOf } from '../task/decision.ts';
+import { queueTask, updateDependents } from '../task/dependencies.ts';
+import { finishTask } from '../task/lease.ts';
+import { hasMessageAfter } from '../task/note.ts';
+import { withReviewsFor } from '../task/review.ts';
+import { newRecord } from '../task/submission.ts';
+import { isPrompt, type TaskRecord, toJson } from '../task/task.ts';
+import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
+import { LANDING_SOURCE, type ProposedTask, type RunGoal } from './goal.ts';
+import { settingsOf, specOf, subjectOf } from './proposal.ts';
+import { countNotMet, isCheck, roundsIn, verdictsIn } from './status.ts';
+
+const MAX_LISTED_IDS = 5;
+
+/** Adds a task for the planner if `record`, whose attempt has just ended with `failure`, is entitled to one. */
+export function referIfDue(change: Change, record: TaskRecord, failure: CommandOf<'fail'>): void {
+  const { index, state } = change;
+  const { phase, reason, spec } = record;
+  const run = state.runs.get(record.runId ?? '');
+  const goal = run?.plan.goal;
+  if (run === undefined || goal?.planner === undefined || goal.criteria.length === 0) return;
+  if (phase.state !== 'failed' && phase.state !== 'parked') return;
+  if ((runExhaustion(state, run) ?? taskExhaustion(record)) !== undefined) return;
+  const tasks = tasksOfRun(state, run.id);
+  if (!(isCheck(record) ? hasRoundLeft(record, goal, tasks) : needsOtherPlan(record, failure))) return;
+  const subject = bareId(record.id);
+  const id = qualifiedId(run.id, unusedId('replan', tasks));
+  const title = isCheck(record) ? 'Plan tasks for the unmet criteria' : `Revise the plan for ${subject}`;
+  const { gate: _gate, ...settings } = settingsOf(spec);
+  const role = { ...goal.planner, name: 'planner', subject } as const;
+  queue(change, newRecord(change, { ...settings, id, title, prompt: title, priority: 'high', role }));
+  const waiting = { ...waitingFor(record, [id]), referral: { index, state: phase.state, reason } };
+  queue(change, waiting, `sent to the planner: ${reason}`);
+}
+
+/** A user's answer is worth a round of its own. */
+function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskRecord[]): boolean {
+  const report = check.last?.result?.check;
+  if (!verdictsIn(goal, report).some(({ status }) => status === 'unmet')) return false;
+  // Other work may meet them, and the check is repeated after it.
+  const others = tasks.filter(({ id }) => id !== check.id).map(toJson);
+  const startedAt = check.last?.fence ?? 0;
+  if (!isFinal(others) || others.some(({ changedIndex = 0, merged }) => merged && changedIndex > startedAt))
+    return false;
+  if (hasMessageAfter(check.notes, check.referral?.index ?? 0)) return true;
+  const previous = tasks.findLast((task) => isCheck(task) && task.id !== check.id);
+  const before = previous?.referral === undefined ? 0 : countNotMet(goal, previous.last?.result?.check);
+  return roundsIn(tasks) < MAX_GOAL_ROUNDS && (before === 0 || countNotMet(goal, report) < before);
+}
+
+/** A question, a denied command, a hold, or a failure of the base or of `setup` is not the plan's fault. */
+function needsOtherPlan(record: TaskRecord, { code, next }: CommandOf<'fail'>): boolean {
+  const { merge, referral, replannedFor, spec } = record;
+  if ((merge ?? referral ?? spec.role ?? spec.worktree?.reverts) !== undefined || replannedFor === 'task') return false;
+  if (!isPrompt(spec) || spec.worktree === undefined || spec.source === LANDING_SOURCE) return false;
+  if (code === 'BLOCKED') return true;
+  if (spec.retries === 0 || ['MISSING_VARIABLE', 'SANDBOX_UNAVAILABLE', 'SETUP_FAILED'].includes(code ?? ''))
+    return false;
+  return next === 'retry' || code === 'VERIFY_FAILED';
+}
+
+/** Lets the subject of a planner that has ended continue. `proposed` has no `proposalErrors`. */
+export function endReferral(change: Change, planner: TaskRecord, proposed: readonly ProposedTask[]): void {
+  const waiting = subjectOf({ planner, tasks: tasksOfRun(change.state, planner.runId ?? '') });
+  if (waiting?.referral === undefined) return;
+  const { reason, state } = waiting.referral;
+  const dependsOn = waiting.spec.dependsOn.filter((id) => id !== planner.id);
+  const subject = { ...waiting, spec: { ...waiting.spec, dependsOn } };
+  if (proposed.length > 0) {
+    const changes = applyProposal(change, subject, proposed);
+    putTask(change, { ...planner, reason: changes });
+    return isCheck(subject)
+      ? finishTask(change, subject, { state: 'completed', reason })
+      : note(
+          change,
+          subject.id,
+          `The plan was revised after the last attempt: ${changes}. Earlier notes may no longer apply.`,
+        );
+  }
+  const said = planner.reason || oneLine(planner.last?.result?.summary ?? '');
+  const outcome = clip(`no change to the plan${said === '' ? '' : `: ${said}`}`, MAX_LINE_CHARS);
+  putTask(change, { ...planner, reason: outcome });
+  // The planner may have found that a criterion is wrong.
+  const explained = isCheck(subject) ? clip(`${reason}; ${outcome}`, MAX_LINE_CHARS) : reason;
+  if (state === 'failed') finishTask(change, subject, { state, reason });
+  else putTask(change, { ...subject, phase: { state, cause: 'asked' }, reason: explained });
+  updateDependents(change, subject.id);
+  note(change, subject.id, outcome);
+}
+
+/** Returns a description of the changes. */
+function applyProposal(change: Change, subject: TaskRecord, proposed: readonly ProposedTask[]): string {
+  const { state } = change;
+  const { runId = '' } = subject;
+  const replannedFor = isCheck(subject) ? 'criteria' : 'task';
+  const changes: Record<'added' | 'replaced', string[]> = { added: [], replaced: [] };
+  queue(change, subject);
+  for (const task of proposed) {
+    const former = state.tasks.get(qualifiedId(runId, task.id));
+    const spec = specOf(task, subject, former);
+    queue(change, { ...(former === undefined ? newRecord(change, spec) : withOtherWork(former, spec)), replannedFor });
+    changes[former === undefined ? 'added' : 'replaced'].push(spec.id);
+  }
+  if (!isCheck(subject)) {
+    const later = dependentsOf(subject.id, tasksOfRun(state, runId).map(toJson));
+    const { pendingReview: _outdated, ...latest } = state.tasks.get(subject.id) ?? subject;
+    const first = changes.added.filter((id) => !later.includes(id));
+    queue(change, { ...waitingFor(latest, first), failures: 0, losses: 0, replannedFor });
+  }
+  extendChains(change, [...changes.added, ...changes.replaced, subject.id]);
+  const parts = Object.entries(changes).filter(([, ids]) => ids.length > 0);
+  return clip(
+    parts.map(([verb, ids]) => `${verb} ${listText(ids.map(bareId), MAX_LISTED_IDS)}`).join('; '),
+    MAX_LINE_CHARS,
+  );
+}
+
+/** The conversation about the former work is dropped, and so is what a user has approved. */
+function withOtherWork({ approvedCommit: _commit, saved: _saved, ...record }: TaskRecord, spec: TaskSpec): TaskRecord {
+  return { ...withReviewsFor(spec, record), spec, approved: false };
+}
+
+function waitingFor(record: TaskRecord, ids: readonly string[]): TaskRecord {
+  return { ...record, spec: { ...record.spec, dependsOn: [...new Set([...record.spec.dependsOn, ...ids])] } };
+}
+
+function queue(change: Change, record: TaskRecord, reason = ''): void {
+  queueTask(change, record, { notBefore: 0, reason: clip(reason, MAX_LINE_CHARS) });
+  updateDependents(change, record.id);
+}
+
+function note(change: Change, id: string, text: string): void {
+  const record = change.state.tasks.get(id);
+  if (record !== undefined) addNote(change, record, { agent: 'planner', text });
+}

@@ -1,0 +1,226 @@
+import { present } from '../../../base/values/present.ts';
+import type { AccountHold, CommandOf, Refusal, TaskResult } from '../commands/command.ts';
+import { hasEnded, runExhaustion, usageWithoutRuns } from '../run/run.ts';
+import type { RunRecord } from '../run/run-record.ts';
+import { queueTask } from '../task/dependencies.ts';
+import type { TaskRecord } from '../task/task.ts';
+import {
+  addUsage,
+  exhaustion,
+  furthest,
+  hardBudgetError,
+  isBound,
+  NO_USAGE,
+  type Usage,
+  type UsageLimits,
+  usageSince,
+} from '../task/usage.ts';
+import { accept, type Change, type Held, putRun, refuse, unknownRun } from './change.ts';
+import type { MachineState } from './state.ts';
+
+// What holds back new work: a pause, budgets, and accounts on hold.
+
+/** Starts no new work until `resume`; running attempts continue. If already paused, replaces the reason. */
+export function pause(change: Change, { reason, runId }: CommandOf<'pause'>): TaskResult<'pause'> {
+  const { state, hash, events } = change;
+  if (runId !== undefined && !state.runs.has(runId)) return unknownRun(runId);
+  for (const run of affectedRuns(state, runId)) {
+    if (run.paused !== reason) events.push({ type: 'paused', reason, runId: run.id });
+    putRun(change, { ...run, paused: reason });
+  }
+  if (runId !== undefined) return accept({ paused: true });
+  if (state.paused !== reason) events.push({ type: 'paused', reason });
+  state.paused = reason;
+  hash.value(reason);
+  return accept({ paused: true });
+}
+
+/** Also lets accounts work again that were on hold. */
+export function resume(change: Change, { runId }: CommandOf<'resume'>): TaskResult<'resume'> {
+  const { state, hash, events } = change;
+  if (runId !== undefined && !state.runs.has(runId)) return unknownRun(runId);
+  for (const { paused, ...run } of affectedRuns(state, runId)) {
+    if (paused !== undefined) events.push({ type: 'resumed', runId: run.id });
+    putRun(change, run);
+  }
+  if (runId === undefined) {
+    if (state.paused !== undefined) events.push({ type: 'resumed' });
+    state.paused = undefined;
+    hash.value(undefined);
+  }
+  endHolds(change);
+  return accept({ paused: false });
+}
+
+function affectedRuns({ runs }: MachineState, runId: string | undefined): readonly RunRecord[] {
+  return [...runs.values()].filter(({ id, phase }) => (runId === undefined ? phase === 'running' : id === runId));
+}
+
+export function configure(change: Change, command: CommandOf<'configure'>): TaskResult<'configure'> {
+  const { state, hash, events } = change;
+  const { runId } = command;
+  const run = runId === undefined ? undefined : state.runs.get(runId);
+  if (runId !== undefined && run === undefined) return unknownRun(runId);
+  const error = hardBudgetError(command, run?.budget ?? state.settings);
+  if (error !== undefined) return refuse('BAD_INPUT', error);
+  const { maxActive, attempts, leaseMs } = state.settings;
+  const before = budgetsAffectedBy(state, run);
+  const shared = {
+    maxActive: command.maxActive ?? maxActive,
+    attempts: command.attempts ?? attempts,
+    leaseMs: command.leaseMs ?? leaseMs,
+  };
+  const budget = limitsAfter(run?.budget ?? state.settings, command);
+  state.settings = { ...shared, ...(run === undefined ? budget : limitsAfter(state.settings, {})) };
+  if (run !== undefined) putRun(change, { ...run, budget });
+  hash.value(state.settings);
+  events.push({ type: 'configured' });
+  emitBudgetEvents(change, before);
+  return accept({ ...shared, ...budget });
+}
+
+/** The state contains no null: a removed limit is stored as 0. A budget stays hard while it has a limit. */
+export function limitsAfter(before: RunRecord['budget'], changed: UsageLimits): RunRecord['budget'] {
+  const {
+    maxTokens = before.maxTokens,
+    maxCostMicros = before.maxCostMicros,
+    hardBudget = before.hardBudget,
+  } = changed;
+  return {
+    ...(maxTokens === undefined ? {} : { maxTokens: maxTokens ?? 0 }),
+    ...(maxCostMicros === undefined ? {} : { maxCostMicros: maxCostMicros ?? 0 }),
+    ...(hardBudget === true && (isBound(maxTokens) || isBound(maxCostMicros)) && { hardBudget }),
+  };
+}
+
+/** Why the budget of a run, or else of the swarm, allows no new work; undefined while some is left. */
+export function exhaustionOf(state: MachineState, runId: string | undefined): string | undefined {
+  const run = runId === undefined ? undefined : state.runs.get(runId);
+  return run === undefined ? exhaustion(usageWithoutRuns(state), state.settings) : runExhaustion(state, run);
+}
+
+/** Why no task of a run, or no task without a run, may start now; undefined if one may. */
+export function whyHeldBack(state: MachineState, runId: string | undefined): Refusal | undefined {
+  const run = runId === undefined ? undefined : state.runs.get(runId);
+  if (runId !== undefined && run?.phase !== 'running') return refuse('NOT_CLAIMABLE', `run ${runId} is not running`);
+  const name = run === undefined ? 'the swarm' : `run ${runId}`;
+  const paused = run === undefined ? state.paused : run.paused;
+  if (paused !== undefined) return refuse('PAUSED', `${name} is paused (${paused}); claim again once it is resumed`);
+  const exhausted = exhaustionOf(state, runId);
+  if (exhausted === undefined) return undefined;
+  return refuse('BUDGET_EXHAUSTED', `${name}'s budget is used up (${exhausted}); claim again once it is raised`);
+}
+
+/** Why the task's budget allows no further attempt. Usage before the last `retry` does not count. */
+export function taskExhaustion({ spec, usage = NO_USAGE, usageBefore }: TaskRecord): string | undefined {
+  return exhaustion(usageBefore === undefined ? usage : usageSince(usageBefore, usage), spec);
+}
+
+/**
+ * Adds the usage of the attempt under `fence` to the record, which the caller stores. Attempts report their total
+ * each time, so repeated reports are not counted twice.
+ */
+export function countUsage(
+  change: Change,
+  record: TaskRecord,
+  { fence, usage }: { readonly fence: number; readonly usage: Usage },
+): TaskRecord {
+  const known = record.progress?.fence === fence ? record.progress : undefined;
+  const before = known?.usage ?? NO_USAGE;
+  const after = furthest(before, usage);
+  const counted = addToTotals(change, record, usageSince(before, after));
+  return { ...counted, progress: { fence, turn: known?.turn ?? 0, usage: after } };
+}
+
+/** Adds usage to the swarm, to the task's run and to the record, which the caller stores. */
+export function addToTotals(change: Change, record: TaskRecord, added: Usage): TaskRecord {
+  const { state } = change;
+  const { runId } = record;
+  const run = runId === undefined ? undefined : state.runs.get(runId);
+  const budgets = budgetsAffectedBy(state, run);
+  state.usage = addUsage(state.usage ?? NO_USAGE, added);
+  if (run !== undefined) {
+    state.allRunUsage = addUsage(state.allRunUsage ?? NO_USAGE, added);
+    if (run.plan.sharesBudget !== true) state.runUsage = addUsage(state.runUsage ?? NO_USAGE, added);
+    putRun(change, { ...run, usage: addUsage(run.usage, added) });
+  }
+  emitBudgetEvents(change, budgets);
+  return { ...record, usage: addUsage(record.usage ?? NO_USAGE, added) };
+}
+
+/** Whether each budget is used up, by run id; undefined is the swarm. */
+type BudgetStates = ReadonlyMap<string | undefined, boolean>;
+
+/** The budgets that can change with the usage or the limits of `run`, or else of the swarm. */
+function budgetsAffectedBy(state: MachineState, run: RunRecord | undefined): BudgetStates {
+  const isSeparate = run !== undefined && run.plan.sharesBudget !== true;
+  const sharing = isSeparate ? [] : [...state.runs.values()].filter(({ plan }) => plan.sharesBudget === true);
+  const ids = isSeparate ? [run.id] : [undefined, ...sharing.flatMap(({ id, phase }) => (hasEnded(phase) ? [] : id))];
+  return new Map(ids.map((id) => [id, exhaustionOf(state, id) !== undefined]));
+}
+
+/** Notifies watchers when a budget is used up, or available again. */
+function emitBudgetEvents({ state, events }: Change, before: BudgetStates): void {
+  for (const [runId, wasExhausted] of before) {
+    const exhausted = exhaustionOf(state, runId);
+    if ((exhausted !== undefined) !== wasExhausted) events.push({ type: 'budget', exhausted, ...present({ runId }) });
+  }
+}
+
+// Accounts that cannot work for now: a usage limit is reached, or a login has expired.
+
+/** After a hold, one more task may start at each interval. If the limit still holds, only one task fails. */
+const RESTART_INTERVAL_MS = 5_000;
+/** Time after the end of a hold from which the account has no limit. */
+const RESTART_MS = 5 * 60_000;
+
+/** Puts the account on hold that an attempt is using: its reviewer's, its role's or its instance's. Claimants have no account. */
+export function holdAccount({ state, at, hash, events }: Change, { lease, record }: Held, hold: AccountHold): void {
+  const ofReviewer = record.stage === 'review' ? record.spec.worktree?.review?.executor : undefined;
+  const account = ofReviewer ?? record.spec.role?.executor ?? state.instances.get(lease.holder)?.account;
+  if (account === undefined) return;
+  for (const [name, { until }] of state.holds) if (until + RESTART_MS < at) state.holds.delete(name);
+  const known = state.holds.get(account);
+  if (known !== undefined && known.until >= hold.until) return;
+  const { code, until, reason } = hold;
+  state.holds.set(account, { account, code, until, reason });
+  hash.value(hold);
+  events.push({ type: 'account', account, hold: { code, until, reason } });
+}
+
+/** Ends all holds, and the pauses of tasks that were released because of them. */
+export function endHolds(change: Change): void {
+  const { state, hash, events } = change;
+  for (const account of [...state.holds.keys()]) {
+    state.holds.delete(account);
+    hash.value(account);
+    events.push({ type: 'account', account, hold: undefined });
+  }
+  for (const { id } of [...state.index.paused()]) {
+    const record = state.tasks.get(id);
+    const isHeld = record?.last?.outcome === 'released';
+    if (isHeld) queueTask(change, record, { notBefore: 0, reason: '' });
+  }
+}
+
+/** Number of further prompts that the account may work on at `at`; undefined: no limit. */
+export function roomOf(state: MachineState, account: string | undefined, at: number): number | undefined {
+  const hold = account === undefined ? undefined : state.holds.get(account);
+  if (hold === undefined || at >= hold.until + RESTART_MS) return undefined;
+  if (at < hold.until) return 0;
+  let active = 0;
+  for (const { id, account: theirs } of state.instances.values()) {
+    if (theirs === account) active += state.index.merges.loadOf(id);
+  }
+  return Math.max(0, 1 + Math.floor((at - hold.until) / RESTART_INTERVAL_MS) - active);
+}
+
+/** The next time after `at` at which an account may work on more prompts than at `at`. */
+export function nextRoomAt(state: MachineState, at: number): number | undefined {
+  const times = [...state.holds.values()].flatMap(({ until }) => {
+    if (at < until) return until;
+    if (at >= until + RESTART_MS) return [];
+    return until + (1 + Math.floor((at - until) / RESTART_INTERVAL_MS)) * RESTART_INTERVAL_MS;
+  });
+  return times.length === 0 ? undefined : Math.min(...times);
+}

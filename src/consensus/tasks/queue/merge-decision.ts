@@ -1,0 +1,190 @@
+/** The commands with which the holder of a merge queue decides: merge, reject and land. */
+import { MAX_NOTE_CHARS } from '../../../base/limits/tasks.ts';
+import { present } from '../../../base/values/present.ts';
+import { clip } from '../../../base/values/text.ts';
+import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
+import type { RequestId, Rewrite } from '../commands/queue-command.ts';
+import { isGoalOpen } from '../goal/goal.ts';
+import { accept, addNote, type Change, putQueue, putTask, refuse } from '../machine/change.ts';
+import type { MachineState } from '../machine/state.ts';
+import { goalOfRun, hasEnded, tasksOfRun } from '../run/run.ts';
+import type { Verification } from '../task/evidence.ts';
+import { completeMerged } from '../task/lease.ts';
+import { leaseOf, type TaskRecord } from '../task/task.ts';
+import { bareId } from '../task/task-id.ts';
+import { returnWork } from './merge-request.ts';
+import { fenceOf, findQueue, type HeldQueue, type Requester, requestersOf } from './queue-lease.ts';
+import { isMergeable, type MergeDecision, type QueueRecord } from './queue-record.ts';
+
+type Decide = CommandOf<'decide-merge'>;
+
+export function decideMerge(change: Change, command: Decide): TaskResult<'decide-merge'> {
+  const { state } = change;
+  const held = findQueue(state, command);
+  if ('ok' in held) return held;
+  const { flaky, from, rewritten, tasks, to, verified } = command;
+  const refusal = whyNotAtHead(held, from) ?? whyNotMergeable(state, command);
+  if (refusal !== undefined) return refusal;
+  const moved = [
+    ...applyRewrites(change, held.name, rewritten),
+    ...tasks.flatMap((one) => decide(change, one, command)),
+  ];
+  const { failure, ...queue } = held;
+  const replaced = rewritten.length > 0 ? from : undefined;
+  const names = tasks.map(({ taskId }) => bareId(taskId)).join(', ') || 'the result';
+  const notice = flaky === undefined ? undefined : `flaky: with ${names}, ${flaky}, then passed on the same files`;
+  // Work without a `verify` says nothing about whether the head still fails.
+  const health = { verified, ...present({ failure: verified ? undefined : failure, replaced }) };
+  const remotes = moved.flatMap(({ taskId }) => state.tasks.get(taskId)?.spec.worktree?.remote ?? []);
+  const decision = { from, to, tasks: moved, ...present({ remote: remotes[0] }) };
+  putQueue(change, { ...queue, ...health, head: to, decision }, present({ notice }));
+  if (verified || to !== from) wakeStandby(change, held.name);
+  return accept(fenceOf(command));
+}
+
+function whyNotAtHead({ decision, head, name }: HeldQueue, commit: string): Refusal | undefined {
+  if (decision !== undefined) return refuse('WRONG_STATE', `the previous merge of ${name} is not recorded yet`);
+  return commit === head ? undefined : refuse('WRONG_STATE', `the head of ${name} is ${head}, not ${commit}`);
+}
+
+function whyNotMergeable(
+  state: MachineState,
+  { passesEarlierTests, queue, tasks, verified }: Decide,
+): Refusal | undefined {
+  if (new Set(tasks.map(({ taskId }) => taskId)).size < tasks.length) {
+    return refuse('BAD_INPUT', 'a task can be merged only once');
+  }
+  for (const request of tasks) {
+    const record = findRequester(state, queue, request);
+    if ('ok' in record) return record;
+    if (!verified && record.spec.worktree?.verify !== undefined) {
+      return refuse('WRONG_STATE', `${record.id} must pass its verify command before it is merged`);
+    }
+    if (record.merge.work.addedTests !== undefined && passesEarlierTests !== true) {
+      return refuse('WRONG_STATE', `${record.id} must pass its earlier tests before it is merged`);
+    }
+  }
+  return undefined;
+}
+
+function findRequester({ tasks }: MachineState, queue: string, { index, taskId }: RequestId): Requester | Refusal {
+  const record = tasks.get(taskId);
+  const merge = record?.merge;
+  if (record?.spec.worktree?.run === queue && merge?.index === index && isMergeable(merge)) return { ...record, merge };
+  return refuse('WRONG_STATE', `${taskId} has left the merge queue`);
+}
+
+function decide(change: Change, { commit, taskId }: Decide['tasks'][0], command: Decide): MergeDecision['tasks'] {
+  const record = change.state.tasks.get(taskId);
+  if (record?.merge === undefined) return [];
+  const { flaky, output, verified } = command;
+  const { result, work } = record.merge;
+  const verification = verificationOf(record, command);
+  const files = work.addedTests;
+  const earlierTests = files && ({ outcome: 'passed', files, failing: [], onlyAdded: true } as const);
+  const checks =
+    verification === undefined
+      ? result.work.checks
+      : { ...result.work.checks, ...present({ earlierTests }), verification };
+  // A task without changes was only verified.
+  const landed = result.work.commit === undefined ? {} : { commit, merged: true };
+  const merge = {
+    ...record.merge,
+    status: 'decided',
+    result: { ...result, work: { ...result.work, ...landed, verified, ...present({ checks }) } },
+    ...present({ output: output === undefined ? undefined : clip(output, MAX_NOTE_CHARS) }),
+  } as const;
+  const phase = record.phase.state === 'parked' ? ({ state: 'queued', notBefore: 0 } as const) : record.phase;
+  const decided = { ...record, merge, phase, reason: '' };
+  if (flaky === undefined) putTask(change, decided);
+  else addNote(change, decided, { agent: 'merge queue', text: `flaky: ${flaky}, then passed on the same files` });
+  return [{ taskId, from: work.commit, to: commit }];
+}
+
+function verificationOf(
+  { spec }: TaskRecord,
+  { flaky, parentTests, setupReused, tasks, tests, tree }: Decide,
+): Verification | undefined {
+  const command = spec.worktree?.verify;
+  if (command === undefined || tree === undefined) return undefined;
+  return { command, tree, batchSize: tasks.length, ...present({ tests, parentTests, flaky, setupReused }) };
+}
+
+/** Gives merged tasks the ids of their restacked commits. */
+function applyRewrites(change: Change, name: string, rewritten: readonly Rewrite[]): MergeDecision['tasks'] {
+  if (rewritten.length === 0) return [];
+  const { state } = change;
+  const replacements = new Map(rewritten.map(({ from, to }) => [from, to]));
+  const records = state.runs.has(name) ? tasksOfRun(state, name) : [...state.tasks.values()];
+  return records.flatMap((record) => {
+    const work = record.merge?.result.work ?? record.last?.work;
+    const from = record.spec.worktree?.run === name && work?.merged === true ? work.commit : undefined;
+    const to = replacements.get(from ?? '');
+    if (work === undefined || from === undefined || to === undefined) return [];
+    putTask(change, withWork(record, { ...work, commit: to }));
+    change.events.push({ type: 'phase', taskId: record.id, phase: null });
+    return [{ taskId: record.id, from, to }];
+  });
+}
+
+function withWork(record: TaskRecord, work: Requester['merge']['result']['work']): TaskRecord {
+  const { last, merge } = record;
+  if (merge !== undefined) return { ...record, merge: { ...merge, result: { ...merge.result, work } } };
+  return { ...record, last: last && { ...last, work } };
+}
+
+/** The head may pass now, so work that was parked because it failed gets another try, without its agent. */
+function wakeStandby(change: Change, name: string): void {
+  for (const record of requestersOf(change.state, name)) {
+    if (record.merge.status !== 'standby') continue;
+    const merge = { ...record.merge, status: 'waiting' } as const;
+    putTask(change, { ...record, merge, phase: { state: 'queued', notBefore: 0 }, reason: '' });
+  }
+}
+
+export function recordMerge(change: Change, command: CommandOf<'record-merge'>): TaskResult<'record-merge'> {
+  const held = findQueue(change.state, command);
+  if ('ok' in held) return held;
+  if (held.decision?.to === command.head) settleDecision(change, held, command.notice);
+  return accept(fenceOf(command));
+}
+
+function settleDecision(change: Change, queue: QueueRecord, notice?: string): void {
+  const { decision, isAhead: _replaced, ...rest } = queue;
+  if (decision === undefined) return;
+  const isNew = notice !== undefined && !queue.notices.includes(notice);
+  putQueue(change, notice === undefined ? rest : { ...rest, isAhead: true }, isNew ? { notice } : {});
+  for (const { taskId } of decision.tasks) markMerged(change, taskId);
+}
+
+/** Completes a task with decided work if its attempt has ended. Otherwise the attempt completes it. */
+export function markMerged(change: Change, taskId: string): void {
+  const record = change.state.tasks.get(taskId);
+  if (record?.merge?.status !== 'decided') return;
+  if (leaseOf(record) === undefined) completeMerged(change, record);
+  else putTask(change, { ...record, merge: { ...record.merge, status: 'merged' }, reason: '' });
+}
+
+export function rejectMerge(change: Change, command: CommandOf<'reject-merge'>): TaskResult<'reject-merge'> {
+  const held = findQueue(change.state, command);
+  if ('ok' in held) return held;
+  const record = whyNotAtHead(held, command.rejection.head) ?? findRequester(change.state, held.name, command);
+  if ('ok' in record) return record;
+  if (record.merge.status !== 'standby') returnWork(change, record, command.rejection);
+  return accept(fenceOf(command));
+}
+
+export function decideLanding(change: Change, command: CommandOf<'decide-landing'>): TaskResult<'decide-landing'> {
+  const held = findQueue(change.state, command);
+  if ('ok' in held) return held;
+  const { into, to } = command;
+  const refusal = whyNotAtHead(held, to);
+  if (refusal !== undefined) return refusal;
+  const run = change.state.runs.get(held.name);
+  // Only a user lands a run that has ended.
+  if (run !== undefined && !hasEnded(run.phase) && isGoalOpen(goalOfRun(change.state, run))) {
+    return refuse('WRONG_STATE', `the goal of run ${run.id} was not shown to work in ${to}`);
+  }
+  putQueue(change, { ...held, landing: { into, to } }, {});
+  return accept(fenceOf(command));
+}

@@ -1,0 +1,156 @@
+/** The commands that create a merge queue and give it a holder. */
+import { MAX_PROGRESS_CHARS, MAX_QUEUE_LEASE_MS } from '../../../base/limits/tasks.ts';
+import { present } from '../../../base/values/present.ts';
+import { clip } from '../../../base/values/text.ts';
+import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
+import type { QueueFence } from '../commands/queue-command.ts';
+import { accept, type Change, findHeld, putQueue, putTask, refuse } from '../machine/change.ts';
+import type { MachineState } from '../machine/state.ts';
+import { leaseOf, type TaskRecord } from '../task/task.ts';
+import { BASE_FAILS, isInQueue, type MergeRequest, type QueueRecord } from './queue-record.ts';
+
+export type HeldQueue = QueueRecord & Required<Pick<QueueRecord, 'lease'>>;
+export type Requester = TaskRecord & { readonly merge: MergeRequest };
+
+export function startQueue(change: Change, { head, queue, task }: CommandOf<'start-queue'>): TaskResult<'start-queue'> {
+  const { state } = change;
+  const known = state.queues.get(queue);
+  if (known !== undefined) return accept({ head: known.head });
+  // A stale attempt may have read the result branch long ago.
+  const held = task === undefined ? undefined : findHeld(state, task);
+  if (held?.ok === false) return held;
+  if (!state.runs.has(queue) && held?.record.spec.worktree?.run !== queue) return unknownQueue(queue);
+  putQueue(change, { name: queue, head, verified: false, notices: [] }, {});
+  return accept({ head });
+}
+
+export function takeQueue(change: Change, { holder, queue: name }: CommandOf<'take-queue'>): TaskResult<'take-queue'> {
+  const { index: fence, state } = change;
+  const queue = state.queues.get(name);
+  if (queue === undefined) return unknownQueue(name);
+  if (queue.lease !== undefined && queue.lease.holder !== holder) {
+    return refuse('RESERVED', `the merge queue of ${name} is held by ${queue.lease.holder}`);
+  }
+  const leaseMs = Math.min(MAX_QUEUE_LEASE_MS, state.runs.get(name)?.plan.leaseMs ?? state.settings.leaseMs);
+  markVerifying(change, name, []);
+  putQueue(change, { ...queue, lease: { holder, fence, renewedAt: fence, durationMs: leaseMs } }, {});
+  return accept({ queue: name, fence, leaseMs });
+}
+
+export function reportQueue(change: Change, command: CommandOf<'report-queue'>): TaskResult<'report-queue'> {
+  const held = findQueue(change.state, command);
+  if ('ok' in held) return held;
+  const { base, output, verifying, verifyTime, waitsFor = held.waitsFor ?? '' } = command;
+  if (verifying !== undefined) markVerifying(change, held.name, verifying);
+  if (output !== undefined) emitOutput(change, held, output);
+  const isDelayNew = waitsFor !== (held.waitsFor ?? '');
+  if (isDelayNew) explainDelay(change, held.name, waitsFor);
+  const { waitsFor: _replaced, ...rest } = held;
+  const queue = { ...rest, ...present({ verifyTime, waitsFor: waitsFor || undefined }) };
+  const renewed = { ...queue, lease: { ...held.lease, renewedAt: change.index } };
+  if (base?.commit === held.head) putBase(change, renewed, base.failure);
+  else putQueue(change, renewed, isDelayNew ? {} : undefined);
+  return accept(fenceOf(command));
+}
+
+function putBase(change: Change, { failure: known, ...queue }: QueueRecord, failure: string | undefined): void {
+  const isNew = failure !== undefined && failure !== known;
+  const notice = `${BASE_FAILS}: ${failure}. Only work that makes it pass is merged`;
+  // Tasks can have different commands, so a head that has passed one may fail another.
+  const verified = queue.verified || failure === undefined;
+  putQueue(change, { ...queue, verified, ...present({ failure }) }, isNew ? { notice } : {});
+}
+
+function markVerifying(change: Change, name: string, taskIds: readonly string[]): void {
+  const verifying = new Set(taskIds);
+  for (const record of requestersOf(change.state, name)) {
+    const { id, merge } = record;
+    const status = verifying.has(id) ? 'verifying' : 'waiting';
+    if (merge.status === status || (merge.status !== 'waiting' && merge.status !== 'verifying')) continue;
+    putTask(change, { ...record, merge: { ...merge, status } });
+  }
+}
+
+function explainDelay(change: Change, name: string, reason: string): void {
+  for (const record of requestersOf(change.state, name)) {
+    if (isInQueue(record.merge)) putTask(change, { ...record, reason });
+  }
+}
+
+function emitOutput({ events, state }: Change, { lease, name }: HeldQueue, output: string): void {
+  const text = clip(output, MAX_PROGRESS_CHARS);
+  for (const record of requestersOf(state, name)) {
+    if (record.merge.status !== 'verifying') continue;
+    const { fence, holder: agent } = leaseOf(record) ?? lease;
+    events.push({ type: 'output', taskId: record.id, agent, fence, text });
+  }
+}
+
+export function releaseQueue(change: Change, command: CommandOf<'release-queue'>): TaskResult<'release-queue'> {
+  const held = findQueue(change.state, command);
+  if ('ok' in held) return held;
+  vacate(change, held);
+  return accept(fenceOf(command));
+}
+
+/** Rejected after a later renewal, like the expiry of a task's lease. */
+export function expireQueue(change: Change, command: CommandOf<'expire-queue'>): TaskResult<'expire-queue'> {
+  const held = findQueue(change.state, command);
+  if ('ok' in held) return held;
+  const { renewedAt } = held.lease;
+  if (renewedAt !== command.renewedAt) {
+    return refuse('STALE_EXPIRY', `the queue was renewed at index ${renewedAt}, after ${command.renewedAt}`);
+  }
+  vacate(change, held, `${held.lease.holder} stopped responding; another worker takes over the merge queue`);
+  return accept(fenceOf(command));
+}
+
+/** Releases the queues of an instance that has stopped or is lost. */
+export function releaseQueuesOf(change: Change, holder: string): void {
+  for (const queue of [...change.state.queues.values()]) if (queue.lease?.holder === holder) vacate(change, queue);
+}
+
+/** A holder from before the latest start of a run is a process of its earlier host. */
+export function releaseQueueOfRun(change: Change, runId: string): void {
+  const queue = change.state.queues.get(runId);
+  if (queue?.lease !== undefined) vacate(change, queue);
+}
+
+function vacate(change: Change, { lease: _ended, ...queue }: QueueRecord, notice?: string): void {
+  markVerifying(change, queue.name, []);
+  putQueue(change, queue, present({ notice }));
+}
+
+/** The reason for a delay outlives its holder only while work waits. Runs after every command. */
+export function endIdleDelays(change: Change): void {
+  if (change.events.length === 0) return;
+  for (const queue of change.state.queues.values()) {
+    if (queue.waitsFor === undefined || queue.lease !== undefined || queue.decision !== undefined) continue;
+    const { waitsFor: _ended, ...idle } = queue;
+    if (!requestersOf(change.state, queue.name).some(({ merge }) => isInQueue(merge))) putQueue(change, idle, {});
+  }
+}
+
+/** The tasks of a queue that have a request, in the order of their requests. */
+export function requestersOf({ index, tasks }: MachineState, name: string): readonly Requester[] {
+  const records = [...index.merges.requestsIn(name)].map((id) => tasks.get(id));
+  return records
+    .filter((record): record is Requester => record?.merge !== undefined)
+    .sort((a, b) => a.merge.index - b.merge.index);
+}
+
+/** The queue that is held under this fence. Otherwise STALE_FENCE, so that the old holder stops. */
+export function findQueue({ queues }: MachineState, { fence, queue: name }: QueueFence): HeldQueue | Refusal {
+  const queue = queues.get(name);
+  if (queue?.lease?.fence === fence) return { ...queue, lease: queue.lease };
+  const holder = queue?.lease === undefined ? 'has no holder' : `is held by ${queue.lease.holder}`;
+  return refuse('STALE_FENCE', `fence ${fence} is not valid: the merge queue of ${name} ${holder}`);
+}
+
+export function unknownQueue(name: string): Refusal {
+  return refuse('WRONG_STATE', `${name} has no merge queue, because none of its tasks is in progress`);
+}
+
+export function fenceOf({ fence, queue }: QueueFence): QueueFence {
+  return { queue, fence };
+}

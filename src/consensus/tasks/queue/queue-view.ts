@@ -1,0 +1,131 @@
+/** What readers of the log see of a merge queue. */
+
+import { isOutageReason } from '../../../base/errors/reasons.ts';
+import { present } from '../../../base/values/present.ts';
+import type { TaskSpec } from '../commands/command.ts';
+import type { RequestId } from '../commands/queue-command.ts';
+import { MERGE } from '../machine/glob.ts';
+import type { MachineState } from '../machine/state.ts';
+import { type SandboxSpec, sandboxSpecOf } from '../task/sandbox.ts';
+import { leaseOf, type TaskRecord } from '../task/task.ts';
+import type { WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
+import { requestersOf } from './queue-lease.ts';
+import { type MergeRequest, type QueueRecord, type RequestStatus, validNotices } from './queue-record.ts';
+
+/** What is needed to run the `setup` and `verify` of a task. */
+export interface CheckedTask extends Pick<TaskSpec, 'env' | 'envFrom'>, SandboxSpec {
+  readonly taskId: string;
+  readonly runId?: string;
+  readonly attempts: number;
+  readonly worktree: WorktreeSpec;
+  /** The lease of its attempt; absent if that has ended. */
+  readonly lease?: { readonly holder: string; readonly fence: number };
+}
+
+export interface RequestView extends CheckedTask, RequestId, Omit<MergeRequest, 'result' | 'slot'> {
+  /** What the task is completed with. */
+  readonly outcome: WorktreeResult;
+  /** While `deferred`: the repair that it waits for. */
+  readonly waitsFor?: string;
+}
+
+/** A queue as its holder and its attempts read it. */
+export interface QueueView extends QueueRecord {
+  /** In the order in which they were made. */
+  readonly requests: readonly RequestView[];
+  /** The first task with an attempt in progress. Absent: no request is to be expected. */
+  readonly active?: CheckedTask;
+  /** Who has reserved `merge`, which pauses the queue. Absent if that is a claimant whose work waits in it. */
+  readonly reservedBy?: string;
+  /** The log level. Absent in the answer of a release that does not know level 7, as are the following. */
+  readonly level?: number;
+  /** Tasks whose agents have finished, and whose checks are under way. */
+  readonly checking?: readonly CheckedTask[];
+  /** Ids of the tasks whose attempts wait for capacity. */
+  readonly awaitingAgent?: readonly string[];
+  /** The task of `verifyTime`. */
+  readonly timed?: CheckedTask;
+}
+
+/** A queue as printed by `--json`. */
+export interface QueueJson {
+  /** The run, or else the name of the branches: `raft/NAME/result`. */
+  readonly name: string;
+  readonly head: string;
+  /** `head` has passed `verify` in a clean checkout. */
+  readonly verified: boolean;
+  /** How `head` fails `verify`; null if it is not known to. */
+  readonly baseFailure: string | null;
+  /** The instance or process that merges. */
+  readonly holder: string | null;
+  /** Task ids, oldest request first, as are the next three. */
+  readonly waiting: readonly string[];
+  readonly verifying: readonly string[];
+  /** Rejected, and waiting for a free agent. */
+  readonly returned: readonly string[];
+  /** Parked until the head passes. */
+  readonly standby: readonly string[];
+  /** Why the queue cannot progress. */
+  readonly waitsFor: string | null;
+  /** Flaky tests, foreign commits and the like, oldest first. */
+  readonly notices: readonly string[];
+}
+
+/** Undefined if the queue does not exist. */
+export function viewOfQueue(state: MachineState, name: string): QueueView | undefined {
+  const queue = state.queues.get(name);
+  if (queue === undefined) return undefined;
+  const requests = requestersOf(state, name).flatMap((record) => {
+    const { result, slot: _slot, ...request } = record.merge;
+    const delay = request.status === 'deferred' && { waitsFor: record.reason };
+    return checkedTask(record).map((task): RequestView => ({ ...task, ...request, ...delay, outcome: result.work }));
+  });
+  const leased = [...state.index.leased()]
+    .flatMap((id) => state.tasks.get(id) ?? [])
+    .filter(({ spec }) => spec.worktree?.run === name)
+    .sort((a, b) => a.order - b.order);
+  const awaitsAgent = ({ id }: TaskRecord): boolean => state.index.merges.awaitingAgent.has(id);
+  const awaitingAgent = leased.filter(awaitsAgent).map(({ id }) => id);
+  const checking = leased.filter((record) => isChecking(record) && !awaitsAgent(record)).flatMap(checkedTask);
+  const [timed] = checkedTask(state.tasks.get(queue.verifyTime?.taskId ?? ''));
+  const lock = [...state.reservations.values()].find(({ paths }) => paths.includes(MERGE))?.holder;
+  const isOwn = !state.instances.get(lock ?? '')?.capacity && requests.some(({ lease }) => lease?.holder === lock);
+  const [active] = checkedTask(leased[0]);
+  const optional = present({ active, timed, reservedBy: isOwn ? undefined : lock });
+  return { ...queue, level: state.level, awaitingAgent, checking, requests, ...optional };
+}
+
+/** A claimant reports only its review. */
+function isChecking({ capacity, reason, stage }: TaskRecord): boolean {
+  return (capacity === undefined ? stage === 'review' : capacity.use !== 'round') && !isOutageReason(reason);
+}
+
+function checkedTask(record: TaskRecord | undefined): readonly CheckedTask[] {
+  if (record === undefined) return [];
+  const { attempts, id: taskId, runId } = record;
+  const { env, envFrom, worktree } = record.spec;
+  const held = leaseOf(record);
+  const lease = held && { holder: held.holder, fence: held.fence };
+  if (worktree === undefined) return [];
+  return [{ taskId, attempts, env, worktree, ...present({ envFrom, lease, runId }), ...sandboxSpecOf(record.spec) }];
+}
+
+/** `shown`: how task ids appear. */
+export function toQueueJson(state: MachineState, queue: QueueRecord, shown = (id: string): string => id): QueueJson {
+  const requesters = requestersOf(state, queue.name);
+  const having = (...statuses: readonly RequestStatus[]): readonly string[] =>
+    requesters.filter(({ merge }) => statuses.includes(merge.status)).map(({ id }) => shown(id));
+  return {
+    name: queue.name,
+    head: queue.head,
+    verified: queue.verified,
+    baseFailure: queue.failure ?? null,
+    holder: queue.lease?.holder ?? null,
+    waiting: having('waiting', 'deferred'),
+    verifying: having('verifying', 'decided'),
+    returned: having('returned'),
+    standby: having('standby'),
+    waitsFor: queue.waitsFor ?? null,
+    notices: validNotices(queue),
+  };
+}

@@ -1,0 +1,245 @@
+/** A run: a set of tasks with its own workers, branches and budget. */
+
+import { isOutageReason } from '../../../base/errors/reasons.ts';
+import { present } from '../../../base/values/present.ts';
+import type { GoalJson, RunGoal } from '../goal/goal.ts';
+import { toGoalJson } from '../goal/status.ts';
+import type { MachineState } from '../machine/state.ts';
+import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';
+import { waitsForPerson } from '../task/decision.ts';
+import { isSettled, type StateCounts, type TaskRecord, toJson } from '../task/task.ts';
+import { bareId } from '../task/task-id.ts';
+import {
+  exhaustion,
+  isBound,
+  microsOf,
+  NO_USAGE,
+  type Usage,
+  type UsageLimits,
+  usageSince,
+  usdOf,
+} from '../task/usage.ts';
+import { canProgress, isActive } from './completion.ts';
+import type { FollowRecord, FollowStatus } from './follow.ts';
+import type { RunPhase, RunRecord } from './run-record.ts';
+import type { RunResult } from './run-result.ts';
+import { helps, type SharingJson } from './sharing.ts';
+
+/** First level with runs. */
+export const RUN_LEVEL = 6;
+
+/** `needs-review` and `interrupted` runs have no workers until they are resumed. */
+export type RunState = (typeof RUN_STATES)[number];
+export const RUN_STATES = ['running', 'needs-review', 'interrupted', 'finished', 'cancelled'] as const;
+
+/** A run as the log reports it. */
+export interface RunJson {
+  readonly id: string;
+  /** Names its directory, and is `SWARM_ID` for its tasks. */
+  readonly key: string;
+  /** The task file; null if the tasks were given inline. */
+  readonly file: string | null;
+  readonly state: RunState;
+  /** An outage that it waits out, or why its host has stopped it. Absent otherwise. */
+  readonly reason?: string;
+  /** Absent if its plan has no criteria, assumptions or title. */
+  readonly goal?: GoalJson;
+  readonly counts: StateCounts;
+  readonly usage: Usage;
+  readonly budget: {
+    readonly maxTokens: number | null;
+    readonly maxCostUsd: number | null;
+    /** Set if running agents stop at the limits too. */
+    readonly hard?: true;
+    /** The limit that is reached. */
+    readonly exhausted: string | null;
+  };
+  /** The reason for the pause. */
+  readonly paused: string | null;
+  /** The commit at which its branches start; null for a run without worktrees, as is `branch`. */
+  readonly base: string | null;
+  /** The result branch. It is deleted once it has landed. */
+  readonly branch: string | null;
+  /** Its merge queue, with bare task ids; null until a task has started in a worktree. Absent in archives of earlier releases. */
+  readonly queue?: QueueJson | null;
+  /** Present if members on other machines work for it. */
+  readonly sharing?: SharingJson;
+  /** The commands that a user has granted for all of its tasks. Absent if there are none. */
+  readonly grantedCommands?: readonly string[];
+  /** The branch that the result is to be merged into. */
+  readonly into: string | null;
+  /** The outcome of the latest attempt to land; null if there was none. */
+  readonly result: {
+    readonly into: string | null;
+    readonly pullRequest: string | null;
+    readonly error: string | null;
+    /** The script that the user should run at the top of their checkout, if the landing has changed dependency files. */
+    readonly setup?: string;
+    /** Of a shared run: the machine in whose clone it has landed. */
+    readonly machine?: string;
+  } | null;
+  /** Absent unless its pull request has been followed. */
+  readonly follow?: FollowStatus;
+  /** The rest of the record of `follow`. */
+  readonly follower?: Omit<FollowRecord, 'status'>;
+  /** Wall clock in ms. */
+  readonly createdAt: number;
+  /** When it last stopped; null while it is running. */
+  readonly endedAt: number | null;
+  /** Log index of its latest start. */
+  readonly fence: number;
+  /** The log index at which it ended, or else at which a task last settled; 0 if none has. */
+  readonly settledIndex: number;
+  /** How its workers are started, as JSON. */
+  readonly settings: string;
+  /** The goal as it was started, with the choice of its agents. */
+  readonly plannedGoal?: RunGoal;
+}
+
+/** A run as printed by `--json`. */
+export type PublicRun = Omit<RunJson, 'fence' | 'follower' | 'plannedGoal' | 'settings' | 'settledIndex'>;
+
+/** Leaves out what only the run service uses. */
+export function publicRun({
+  fence: _fence,
+  follower: _follower,
+  plannedGoal: _goal,
+  settings: _settings,
+  settledIndex: _settled,
+  ...run
+}: RunJson): PublicRun {
+  return run;
+}
+
+/** Whether a run can never have another task or attempt. */
+export function hasEnded(state: RunPhase | RunState): state is 'finished' | 'cancelled' {
+  return state === 'finished' || state === 'cancelled';
+}
+
+/** Whether a run has finished with merged work that has neither landed nor become a pull request. */
+export function awaitsLanding({ base, counts, queue, result, state }: RunJson): boolean {
+  const hasWork = base !== null && counts.completed > 0 && queue?.head !== base;
+  return state === 'finished' && hasWork && result?.into == null && result?.pullRequest == null;
+}
+
+/** The budget of a run, as a command sets it. */
+export function limitsOfRun({ budget: { hard, maxCostUsd, maxTokens } }: RunJson): Required<UsageLimits> {
+  return { maxTokens, maxCostMicros: maxCostUsd === null ? null : microsOf(maxCostUsd), hardBudget: hard === true };
+}
+
+/** In order of submission. */
+export function tasksOfRun({ index, tasks }: MachineState, runId: string): readonly TaskRecord[] {
+  return [...index.ofRun(runId).ids].flatMap((id) => tasks.get(id) ?? []);
+}
+
+export function runWithKey({ runs }: MachineState, key: string): RunRecord | undefined {
+  for (const run of runs.values()) if (run.key === key) return run;
+  return undefined;
+}
+
+/** What counts against the swarm's budget, including the usage of tasks that were removed from the history. */
+export function usageWithoutRuns({ runUsage, usage = NO_USAGE }: MachineState): Usage {
+  return runUsage === undefined ? usage : usageSince(runUsage, usage);
+}
+
+/** Why the run's budget, or the swarm's if it shares that, allows no new work; undefined while some is left. */
+export function runExhaustion(state: MachineState, { budget, plan, usage }: RunRecord): string | undefined {
+  const shared = plan.sharesBudget === true ? exhaustion(usageWithoutRuns(state), state.settings) : undefined;
+  return exhaustion(usage, budget) ?? (shared && `${shared} in the swarm`);
+}
+
+/** The limits that apply to a task of `run` besides its own. Where both have one, that of the run is returned. */
+export function budgetOver(run: RunRecord | undefined, swarm: RunRecord['budget']): RunRecord['budget'] {
+  if (run === undefined) return swarm;
+  if (run.plan.sharesBudget !== true) return run.budget;
+  const { maxCostMicros, maxTokens } = run.budget;
+  return present({ maxTokens: maxTokens || swarm.maxTokens, maxCostMicros: maxCostMicros || swarm.maxCostMicros });
+}
+
+/** The run, if it has limits of its own. Otherwise those of `budgetOver` are the swarm's. */
+export function budgetOwner(run: RunRecord | undefined): { readonly runId?: string } {
+  return run !== undefined && [run.budget.maxTokens, run.budget.maxCostMicros].some(isBound) ? { runId: run.id } : {};
+}
+
+export function toRunJson(state: MachineState, run: RunRecord): RunJson {
+  const { budget, plan, result } = run;
+  const runState = stateOf(state, run);
+  const queue = state.queues.get(run.id);
+  const tasks = hasEnded(run.phase) ? [] : tasksOfRun(state, run.id);
+  return {
+    id: run.id,
+    key: run.key,
+    file: plan.file ?? null,
+    state: runState,
+    ...present({ reason: run.reason ?? (run.phase === 'running' ? outageAmong(tasks) : undefined) }),
+    ...present({ goal: goalOfRun(state, run) }),
+    counts: { ...state.index.ofRun(run.id).counts },
+    usage: run.usage,
+    budget: {
+      maxTokens: isBound(budget.maxTokens) ? budget.maxTokens : null,
+      maxCostUsd: isBound(budget.maxCostMicros) ? usdOf(budget.maxCostMicros) : null,
+      ...present({ hard: budget.hardBudget }),
+      exhausted: runExhaustion(state, run) ?? null,
+    },
+    paused: run.paused ?? null,
+    base: plan.base ?? null,
+    branch: plan.base === undefined ? null : `raft/${run.id}/result`,
+    queue: queue === undefined ? null : toQueueJson(state, queue, bareId),
+    ...present({ sharing: sharingOf(state, run, tasks), grantedCommands: run.granted }),
+    into: plan.into ?? null,
+    result: result === undefined ? null : resultJson(result),
+    ...followJson(run.follow),
+    createdAt: run.createdAt,
+    endedAt: runState === 'running' ? null : run.changedAt,
+    fence: run.fence,
+    settledIndex: hasEnded(run.phase) ? run.changedIndex : settledIndexOf(tasks),
+    settings: plan.settings,
+    ...present({ plannedGoal: plan.goal }),
+  };
+}
+
+function sharingOf(state: MachineState, run: RunRecord, tasks: readonly TaskRecord[]): SharingJson | undefined {
+  const { paused, phase, plan, renewedAt } = run;
+  if (plan.sharing === undefined) return undefined;
+  const isHostLost = (phase === 'running' || phase === 'landing') && renewedAt === undefined;
+  const hasHelper = [...state.instances.values()].some((one) => one.capacity > 0 && helps(one, run));
+  if (phase !== 'running' || !hasHelper) return { ...plan.sharing, isHostLost, isHelped: false };
+  const mayStart = (paused ?? runExhaustion(state, run)) === undefined && canProgress(tasks.map(toJson));
+  return { ...plan.sharing, isHostLost, isHelped: mayStart || tasks.some((task) => isActive(task.phase.state)) };
+}
+
+/** Undefined if its plan has none. */
+export function goalOfRun(state: MachineState, { finalHead, id, plan }: RunRecord): GoalJson | undefined {
+  return (
+    plan.goal && toGoalJson(plan.goal, tasksOfRun(state, id), finalHead ?? state.queues.get(id)?.head ?? plan.base)
+  );
+}
+
+/** The reason of the first task that waits out an outage. */
+export function outageAmong(tasks: readonly TaskRecord[]): string | undefined {
+  return tasks.find(({ phase, reason }) => !isSettled(phase.state) && isOutageReason(reason))?.reason;
+}
+
+export function resultJson({ error, into, machine, pullRequest, setup }: RunResult): RunJson['result'] {
+  return { into: into ?? null, pullRequest: pullRequest ?? null, error: error ?? null, ...present({ setup, machine }) };
+}
+
+export function followJson(record: FollowRecord | undefined): Pick<RunJson, 'follow' | 'follower'> {
+  if (record === undefined) return {};
+  const { status, ...follower } = record;
+  return { follow: status, follower };
+}
+
+function settledIndexOf(tasks: readonly TaskRecord[]): number {
+  return tasks.reduce(
+    (last, { changedIndex = 0, phase }) => Math.max(last, isSettled(phase.state) ? changedIndex : 0),
+    0,
+  );
+}
+
+function stateOf(state: MachineState, { id, phase }: RunRecord): RunState {
+  if (phase === 'landing') return 'running';
+  if (phase !== 'stopped') return phase;
+  const tasks = tasksOfRun(state, id).map(toJson);
+  return !canProgress(tasks) && tasks.some((task) => waitsForPerson(task, 'run')) ? 'needs-review' : 'interrupted';
+}

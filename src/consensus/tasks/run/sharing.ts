@@ -1,0 +1,53 @@
+/** Which instances work for a run. A shared run also has the workers of other machines. From log level 7. */
+
+import type { Millis } from '../../../base/values/ids.ts';
+
+/** What a host says about a run whose branches go through a remote. */
+export interface Sharing {
+  /** The name of the machine that hosts the run. */
+  readonly host: string;
+  /** `joined`: the host has its own workers, so only members in other clones help. `all`: it has none. */
+  readonly helpers: 'joined' | 'all';
+}
+
+/** What the log knows about a shared run. */
+export interface SharingJson extends Sharing {
+  /** The host has not responded within its lease. Any member may resume the run. */
+  readonly isHostLost: boolean;
+  /** A task can progress, and a member is there to work on it even without the host. */
+  readonly isHelped: boolean;
+}
+
+/** The part of an instance's registration that decides whose tasks it takes. */
+export interface WorkerRole {
+  /** The key of the run whose tasks it takes. Absent: it takes the tasks without a run, and helps shared runs. */
+  readonly runKey?: string;
+  /** It has joined from another clone than the one that founded the swarm. */
+  readonly isJoined?: true;
+  /** The fences of the shared runs whose tasks it cannot do. A resumed run has a new fence, and tries it again. */
+  readonly declined?: readonly number[];
+}
+
+type Shared = { readonly sharing?: Sharing };
+
+/** A `RunRecord` or a `RunJson`. */
+type StaffedRun = { readonly key: string; readonly fence: number } & (Shared | { readonly plan: Shared });
+
+const MAX_HOST_LEASE_MS: Millis = 30_000;
+
+/** How long the host of a shared run may be silent before another member may resume the run. */
+export function hostLeaseMs({ leaseMs = MAX_HOST_LEASE_MS }: { readonly leaseMs?: number }): Millis {
+  return Math.min(leaseMs, MAX_HOST_LEASE_MS);
+}
+
+/** Whether the instance takes tasks of `run`. Undefined: the tasks without a run. */
+export function worksFor(worker: WorkerRole, run: StaffedRun | undefined): boolean {
+  return worker.runKey === run?.key || (run !== undefined && helps(worker, run));
+}
+
+/** Whether it works for `run` without belonging to its host. */
+export function helps({ declined, isJoined, runKey }: WorkerRole, run: StaffedRun): boolean {
+  const { sharing } = 'plan' in run ? run.plan : run;
+  if (runKey !== undefined || sharing === undefined || declined?.includes(run.fence)) return false;
+  return isJoined === true || sharing.helpers === 'all';
+}

@@ -1,0 +1,278 @@
+import { MAX_LOSSES, MAX_OUTPUT_CHARS, RETRY_BASE_MS, RETRY_CAP_MS } from '../../../base/limits/tasks.ts';
+import { present } from '../../../base/values/present.ts';
+import { clip } from '../../../base/values/text.ts';
+import type { AccountHold, AttemptResult, CommandOf, TaskResult } from '../commands/command.ts';
+import { accept, type Change, dropQueue, findHeld, type Held, putTask, refuse } from '../machine/change.ts';
+import { countUsage, taskExhaustion } from '../machine/controls.ts';
+import { releaseUnder, renewReservation } from '../machine/reservation.ts';
+import { hasOtherTaker, siteOf } from '../machine/takers.ts';
+import { requestersOf } from '../queue/queue-lease.ts';
+import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from '../queue/queue-record.ts';
+import type { Attempt } from './attempt-record.ts';
+import { queueTask, updateDependents } from './dependencies.ts';
+import { AGENT_UNAVAILABLE } from './named-agent.ts';
+import { type Lease, type TaskPhase, type TaskRecord, withLast, withoutRequest } from './task.ts';
+import type { Usage } from './usage.ts';
+
+/** First level at which a task keeps its earlier attempts. */
+const HISTORY_LEVEL = 5;
+
+/** Grants the lease on a ready task. An assigned worker starts later; a claimant has started already. */
+export function grantLease(
+  change: Change,
+  record: TaskRecord,
+  grant: { readonly holder: string; readonly durationMs: number; readonly as: 'assigned' | 'running' },
+): void {
+  const { index, at } = change;
+  const { durationMs, holder } = grant;
+  const machine = change.state.instances.get(holder)?.machine;
+  const lease: Lease = { fence: index, renewedAt: index, holder, durationMs, ...present({ machine }) };
+  const phase: TaskPhase =
+    grant.as === 'running' ? { state: 'running', lease, startedAt: at } : { state: 'assigned', lease };
+  const earlier = change.state.level < HISTORY_LEVEL ? undefined : withLast(record);
+  const history = earlier === undefined ? {} : { earlier };
+  const revising = record.merge === undefined ? {} : { merge: { ...record.merge, status: 'revising' as const } };
+  const hasStages = change.state.level >= QUEUE_LEVEL && record.spec.worktree !== undefined;
+  const stage = hasStages ? { stage: 'setup' as const } : {};
+  putTask(change, { ...record, ...history, ...revising, ...stage, phase, attempts: record.attempts + 1, reason: '' });
+}
+
+export function renewed(phase: TaskPhase, index: number): TaskPhase {
+  if (phase.state !== 'assigned' && phase.state !== 'running') return phase;
+  return { ...phase, lease: { ...phase.lease, renewedAt: index } };
+}
+
+export function renew(change: Change, command: CommandOf<'renew'>): TaskResult<'renew'> {
+  const done: string[] = [];
+  const stale: { id: string; why: string }[] = [];
+  for (const item of command.tasks) {
+    const held = findHeld(change.state, item);
+    if (!held.ok) {
+      stale.push({ id: item.taskId, why: held.message });
+      continue;
+    }
+    putTask(change, { ...held.record, phase: renewed(held.record.phase, change.index) });
+    done.push(item.taskId);
+  }
+  for (const item of command.reservations) {
+    const refused = renewReservation(change, item);
+    if (refused === undefined) done.push(item.reservationId);
+    else stale.push({ id: item.reservationId, why: refused.message });
+  }
+  return accept({ renewed: done, stale });
+}
+
+/** Ends a lease that was not renewed. Refused if the proposer missed the latest renewal, for example after a pause. */
+export function expire(change: Change, command: CommandOf<'expire'>): TaskResult<'expire'> {
+  const held = findHeld(change.state, command);
+  if (!held.ok) return held;
+  const { taskId, fence, renewedAt } = command;
+  if (held.lease.renewedAt !== renewedAt) {
+    const message = `the lease on ${taskId} was renewed at index ${held.lease.renewedAt}, after ${renewedAt}`;
+    return refuse('STALE_EXPIRY', message);
+  }
+  loseLease(change, held, `the lease of ${held.lease.holder} ran out`);
+  return accept({ taskId, fence });
+}
+
+/**
+ * Returns the task of a lost worker to the queue, without counting a failure. After `MAX_LOSSES` losses the task is
+ * parked, as it may be crashing its workers.
+ */
+export function loseLease(change: Change, held: Held, reason: string): void {
+  const ended = endLease(change, held, { outcome: 'lost' });
+  if (outlivesAttempt(change, ended)) return;
+  const losses = ended.losses + (held.record.merge?.status === 'returned' ? 0 : 1);
+  if (losses < MAX_LOSSES) {
+    requeue(change, { ...ended, losses }, { notBefore: 0, reason });
+    return;
+  }
+  const phase: TaskPhase = { state: 'parked', cause: 'losses' };
+  putTask(change, { ...ended, losses, phase, reason: `lost ${losses} workers; latest: ${reason}` });
+}
+
+/** The worker returns the task in good order. After a `hold` it waits as long as the account. */
+export function returnLease(
+  change: Change,
+  held: Held,
+  reason: string,
+  { hold, usage }: { readonly hold?: AccountHold; readonly usage?: Usage } = {},
+): void {
+  const code = hold === undefined ? {} : { code: hold.code };
+  const ended = endLease(change, held, { outcome: 'released', ...code, ...(usage === undefined ? {} : { usage }) });
+  if (!outlivesAttempt(change, ended)) requeue(change, ended, { notBefore: hold?.until ?? 0, reason });
+}
+
+/** Returns the task to the queue for the other workers, without counting a failure. Parks it if none is left. */
+export function declineLease(change: Change, held: Held, reason: string): 'queued' | 'parked' {
+  const { declinedBy: earlier = [], ...ended } = endLease(change, held, {
+    outcome: 'released',
+    code: AGENT_UNAVAILABLE,
+  });
+  if (outlivesAttempt(change, ended)) return 'queued';
+  const instance = change.state.instances.get(held.lease.holder);
+  const declined = {
+    ...ended,
+    declinedBy: [...new Set([...earlier, instance ? siteOf(instance) : held.lease.holder])],
+  };
+  if (hasOtherTaker(change.state, declined)) return requeue(change, declined, { notBefore: 0, reason });
+  return park(change, { ...withoutRequest(ended), phase: { state: 'parked', cause: 'asked' }, reason }, ended.merge);
+}
+
+/** Submitted work stays in the merge queue when its attempt ends, at no cost to the task. False if there is none. */
+function outlivesAttempt(change: Change, ended: TaskRecord): boolean {
+  if (ended.merge?.status === 'merged') completeMerged(change, ended);
+  else if (isInQueue(ended.merge)) putTask(change, { ...ended, phase: { state: 'queued', notBefore: 0 } });
+  else return false;
+  return true;
+}
+
+/** Completes a task whose work is merged and whose attempt has ended, with what that attempt submitted. */
+export function completeMerged(change: Change, record: TaskRecord): void {
+  if (record.last === undefined || record.merge === undefined) return;
+  const { agent, fence, hooks: ran, machine, startedAt } = record.last;
+  const { denied, exitCode, hooks, output, result: reported, work } = record.merge.result;
+  const result = {
+    exitCode,
+    output,
+    hooks: ran.length > 0 ? ran : hooks,
+    work,
+    ...present({ result: reported, denied, machine }),
+  };
+  const last: Attempt = { fence, agent, outcome: 'completed', startedAt, endedAt: change.at, ...result };
+  finishTask(change, { ...record, last }, { state: 'completed', reason: '' });
+}
+
+/** Queues the task again unless its budget is used up. */
+function requeue(
+  change: Change,
+  record: TaskRecord,
+  queue: { readonly notBefore: number; readonly reason: string },
+): 'queued' | 'parked' {
+  const exhausted = taskExhaustion(record);
+  if (exhausted === undefined) {
+    queueTask(change, record, queue);
+    return 'queued';
+  }
+  const reason = queue.reason === '' ? exhausted : `${exhausted}; ${queue.reason}`;
+  putTask(change, { ...record, phase: { state: 'parked', cause: 'budget' }, reason });
+  return 'parked';
+}
+
+/** Counts a failed attempt, and queues the task again after a delay or ends it. */
+export function failLease(
+  change: Change,
+  held: Held,
+  failure: {
+    readonly result: AttemptResult;
+    readonly reason: string;
+    readonly next: 'retry' | 'final' | 'park';
+    readonly code?: string;
+  },
+): 'queued' | 'failed' | 'parked' {
+  const { code, result } = failure;
+  const ended = endLease(change, held, {
+    outcome: 'failed',
+    result,
+    ...(code === undefined ? {} : { code }),
+  });
+  if (isDecided(ended.merge) && outlivesAttempt(change, ended)) return 'queued';
+  const record = { ...withoutRequest(ended), failures: ended.failures + 1 };
+  const allowed = record.spec.retries === undefined ? change.state.settings.attempts : record.spec.retries + 1;
+  if (failure.next === 'park') {
+    const cause = taskExhaustion(record) === undefined ? 'asked' : 'budget';
+    return park(change, { ...record, phase: { state: 'parked', cause }, reason: failure.reason }, ended.merge);
+  }
+  if (failure.next === 'retry' && record.failures < allowed) {
+    const reason = `attempt ${record.failures} of ${allowed} failed: ${failure.reason}`;
+    return requeue(change, record, { notBefore: change.at + retryDelayMs(record.failures), reason });
+  }
+  finishTask(change, record, { state: 'failed', reason: failure.reason });
+  return 'failed';
+}
+
+/**
+ * Work that was rejected on a failing head stays on standby. It first returns to the queue if the head has moved since, or
+ * if there is other work, which the holder could not try together with it while its attempt had it.
+ */
+function park(change: Change, parked: TaskRecord, request: TaskRecord['merge']): 'queued' | 'parked' {
+  const { last, spec } = parked;
+  const isUnchanged = last?.work?.commit === request?.result.work.commit && last?.code === request?.rejection?.code;
+  if (request?.rejection?.isBaseRed !== true || !isUnchanged) {
+    putTask(change, parked);
+    return 'parked';
+  }
+  const name = spec.worktree?.run ?? '';
+  const rejection = { ...request.rejection, reason: parked.reason };
+  const hasOthers = requestersOf(change.state, name).some((one) => one.id !== parked.id && isMergeable(one.merge));
+  if (!hasOthers && change.state.queues.get(name)?.head === rejection.head) {
+    putTask(change, { ...parked, merge: { ...request, rejection, status: 'standby' } });
+    return 'parked';
+  }
+  const merge = { ...request, rejection, status: 'waiting' } as const;
+  putTask(change, { ...parked, merge, phase: { state: 'queued', notBefore: 0 }, reason: '' });
+  return 'queued';
+}
+
+/** Moves a task to its final state and updates its dependents. */
+export function finishTask(
+  change: Change,
+  record: TaskRecord,
+  end: { readonly state: 'completed' | 'failed' | 'cancelled'; readonly reason: string },
+): void {
+  const phase: TaskPhase = { state: end.state, endedAt: change.at, finishedIndex: change.index };
+  // The saved state is dropped: a later `retry` starts from the beginning.
+  const { pendingReview: _pending, saved: _dropped, ...rest } = withoutRequest(record);
+  putTask(change, { ...rest, phase, reason: end.reason });
+  updateDependents(change, record.id);
+  if (record.spec.worktree !== undefined) dropQueueIfDone(change, record.spec.worktree.run);
+}
+
+/** Without a run or unfinished tasks, the result branch is the user's: the next queue starts wherever it is then. */
+function dropQueueIfDone(change: Change, name: string): void {
+  const { index, queues, runs } = change.state;
+  if (runs.has(name) || index.merges.unfinishedIn(name) > 0) return;
+  const { decision, isAhead } = queues.get(name) ?? {};
+  if (decision === undefined && isAhead !== true) dropQueue(change, name);
+}
+
+/** Adds the ended attempt and releases the lease's reservations. The caller sets the phase and stores the record. */
+export function endLease(
+  change: Change,
+  { record, lease }: Held,
+  end: {
+    readonly outcome: Attempt['outcome'];
+    readonly result?: AttemptResult;
+    readonly usage?: Usage;
+    readonly code?: string;
+  },
+): TaskRecord {
+  const { fence } = lease;
+  releaseUnder(change, { taskId: record.id, fence });
+  const { result, outcome, code, usage = result?.usage } = end;
+  const last: Attempt = {
+    fence,
+    agent: lease.holder,
+    outcome,
+    startedAt: record.phase.state === 'running' ? record.phase.startedAt : undefined,
+    endedAt: change.at,
+    exitCode: result?.exitCode,
+    output: clip(result?.output ?? '', MAX_OUTPUT_CHARS),
+    hooks: result?.hooks ?? [],
+    ...present({ code, work: result?.work, result: result?.result, denied: result?.denied }),
+    ...present({ ungrantable: result?.ungrantable, machine: lease.machine }),
+  };
+  const {
+    stage: _ended,
+    capacity: _unused,
+    ...counted
+  } = usage === undefined ? record : countUsage(change, record, { fence, usage });
+  if (counted.merge?.status !== 'revising') return { ...counted, last };
+  const { slot: _freed, ...merge } = counted.merge;
+  return { ...counted, last, merge: { ...merge, status: 'returned' } };
+}
+
+/** Pause after the given number of failures. Without jitter, since every replica must compute the same. */
+function retryDelayMs(failures: number): number {
+  return Math.min(RETRY_CAP_MS, RETRY_BASE_MS * 2 ** (failures - 1));
+}

@@ -1,0 +1,109 @@
+/** Records reviews, and keeps work that needs one out of the merge queue until it is approved. */
+import { MAX_EVIDENCE_ITEMS, MAX_OUTPUT_CHARS } from '../../../base/limits/tasks.ts';
+import { present } from '../../../base/values/present.ts';
+import { clip } from '../../../base/values/text.ts';
+import type { CommandOf, Refusal, TaskResult, TaskSpec } from '../commands/command.ts';
+import type { RequestedWork } from '../commands/queue-command.ts';
+import { accept, type Change, findHeld, type Held, putTask, refuse } from '../machine/change.ts';
+import { addToTotals, countUsage } from '../machine/controls.ts';
+import type { MachineState } from '../machine/state.ts';
+import { isDecided, isInQueue } from '../queue/queue-record.ts';
+import type { Review, ReviewSpec } from './evidence.ts';
+import { renewed } from './lease.ts';
+import { type TaskRecord, withoutPendingReview } from './task.ts';
+import { addUsage, furthest, NO_USAGE, type Usage, usageSince } from './usage.ts';
+
+/** Also renews the lease. */
+export function startReview(change: Change, command: CommandOf<'start-review'>): TaskResult<'start-review'> {
+  const held = findReviewed(change.state, command);
+  if (!held.ok) return held;
+  const { commentsUpTo, commit, fence, output, result, usage } = command;
+  const counted = usage === undefined ? held.record : countUsage(change, held.record, { fence, usage });
+  const { index } = change;
+  const pendingReview = { index, commit, output: clip(output, MAX_OUTPUT_CHARS), commentsUpTo, ...present({ result }) };
+  const phase = renewed(counted.phase, index);
+  putTask(change, { ...counted, pendingReview, phase, stage: 'review', reason: '' });
+  return accept({ spent: spentBy(counted) });
+}
+
+/** Also renews the lease. */
+export function recordReview(change: Change, command: CommandOf<'record-review'>): TaskResult<'record-review'> {
+  const held = findReviewed(change.state, command);
+  if (!held.ok) return held;
+  const { call, review, usage = NO_USAGE } = command;
+  const { pendingReview, reviewSpending: spending, reviews = [], stage } = held.record;
+  // A verdict ends the phase, so this command is a repeated one, or it has no `start-review`.
+  if (stage !== 'review' || pendingReview === undefined) {
+    if (spending?.call === call) return accept({ spent: spentBy(held.record) });
+    return refuse('WRONG_STATE', `no review of ${command.taskId} has started`);
+  }
+  const known = spending?.call === call ? spending.ofCall : NO_USAGE;
+  const ofCall = furthest(known, usage);
+  const added = usageSince(known, ofCall);
+  const record: TaskRecord = {
+    ...(command.usage === undefined ? held.record : addToTotals(change, held.record, added)),
+    reviewSpending: { ...spending, total: addUsage(spending?.total ?? NO_USAGE, added), call, ofCall },
+    phase: renewed(held.record.phase, change.index),
+  };
+  if (review === undefined) putTask(change, record);
+  else {
+    putTask(change, {
+      ...(review.verdict === 'approve' ? record : withoutPendingReview(record)),
+      reviews: [...reviews, { ...review, index: pendingReview.index }].slice(-MAX_EVIDENCE_ITEMS),
+      stage: 'working',
+    });
+  }
+  return accept({ spent: spentBy(record) });
+}
+
+function findReviewed(state: MachineState, command: CommandOf<'record-review' | 'start-review'>): Held | Refusal {
+  const held = findHeld(state, command);
+  if (!held.ok) return held;
+  const { id, merge, spec } = held.record;
+  if (spec.worktree?.review === undefined) return refuse('WRONG_STATE', `${id} has no reviewer`);
+  return isInQueue(merge) || isDecided(merge) ? refuse('WRONG_STATE', `${id} is already in the merge queue`) : held;
+}
+
+/**
+ * Whether even work without findings needs a review. Under `when: findings` it does once the task has a verdict, or its
+ * agent could pass over requested changes by removing the finding.
+ */
+export function isReviewRequired(spec: ReviewSpec | undefined, reviews: readonly Review[] = []): boolean {
+  return spec !== undefined && (spec.when !== 'findings' || reviews.length > 0);
+}
+
+/** The rejection of work that needs a review, and that neither the reviewer nor a user has approved. */
+export function whyUnreviewed(record: TaskRecord, { commit, reviewed, start }: RequestedWork): Refusal | undefined {
+  const { approvals = [], id, reviews = [], spec } = record;
+  if (!isReviewRequired(spec.worktree?.review, reviews) || commit === start) return undefined;
+  if (reviews.findLast(({ diff }) => diff === reviewed)?.verdict === 'approve') return undefined;
+  if (approvals.some((approval) => approval.commit === commit || approval.commit === reviewed)) return undefined;
+  return refuse('WRONG_STATE', `${id} requires a review, and commit ${commit.slice(0, 12)} was not approved`);
+}
+
+/** Keeps finished work unless `revised` asks for other work, and verdicts unless it also names another reviewer. */
+export function withReviewsFor(revised: TaskSpec, former: TaskRecord): TaskRecord {
+  const record = withReviewDropped(revised, former);
+  const { reviews: _dropped, ...unreviewed } = record;
+  const { prompt, run, worktree } = record.spec;
+  if (prompt !== revised.prompt || run !== revised.run) return withoutPendingReview(unreviewed);
+  const [before, after] = [worktree?.review, revised.worktree?.review];
+  const isSame = (['agent', 'executor', 'model'] as const).every((key) => before?.[key] === after?.[key]);
+  return after === undefined || isSame ? record : unreviewed;
+}
+
+/** Records that `revised` removes the reviewer, until a later revision adds one. */
+function withReviewDropped(revised: TaskSpec, { reviewDropped, ...record }: TaskRecord): TaskRecord {
+  const wasRequired = reviewDropped === true || record.spec.worktree?.review !== undefined;
+  return wasRequired && revised.worktree?.review === undefined ? { ...record, reviewDropped: true } : record;
+}
+
+function spentBy({ usage = NO_USAGE, usageBefore = NO_USAGE }: TaskRecord): Usage {
+  return usageSince(usageBefore, usage);
+}
+
+/** What the task's own agent has used since the last `retry`. Clients compare it with the totals of their sessions. */
+export function spentByAgent(record: TaskRecord): Usage {
+  const { before = NO_USAGE, total } = record.reviewSpending ?? {};
+  return total === undefined ? spentBy(record) : usageSince(usageSince(before, total), spentBy(record));
+}

@@ -1,0 +1,496 @@
+import { MAX_EARLIER_ATTEMPTS } from '../../../base/limits/tasks.ts';
+import { present } from '../../../base/values/present.ts';
+import type { BlobName, HookRecord, TaskSpec } from '../commands/command.ts';
+import type { GoalMarks, TaskRole } from '../goal/goal.ts';
+import {
+  type CapacityRecord,
+  isDecided,
+  isInQueue,
+  isQueuedForMerge,
+  type MergeRequest,
+} from '../queue/queue-record.ts';
+import type { Attempt, EarlierAttempt } from './attempt-record.ts';
+import type { Ungrantable } from './denial.ts';
+import type { AgentResult, Approval, Evidence, Review } from './evidence.ts';
+import { hasMessageAfter, type MessageJson, messagesIn, type Note } from './note.ts';
+import type { PlanContext } from './planned.ts';
+import type { PendingReview, ReviewSpending } from './review-record.ts';
+import { type Usage, usdOf } from './usage.ts';
+import type { ArchivedFiles, Diffstat, WorktreeSpec } from './worktree.ts';
+
+/** The exclusive right to work on a task. A worker with another fence is told to stop. */
+export interface Lease {
+  /** Log index at which it was granted. */
+  readonly fence: number;
+  /** An instance or a claimant. */
+  readonly holder: string;
+  /** The name of the holder's machine. Absent for a claimant, and below log level 7. */
+  readonly machine?: string;
+  /** Log index of the latest renewal; at first equal to `fence`. An expiry based on an older value is refused. */
+  readonly renewedAt: number;
+  /** How long the coordinator waits for a renewal, by its own clock. */
+  readonly durationMs: number;
+}
+
+export type TaskState = TaskPhase['state'];
+
+/**
+ * A task's state, with the fields that belong to it.
+ *
+ * - `queued`: waits for dependencies, for `notBefore`, or for a free instance.
+ * - `blocked`: a dependency has failed, was cancelled, or is blocked itself.
+ * - `parked`: waits for a person or for CI.
+ */
+export type TaskPhase =
+  | { readonly state: 'queued' /** Wall clock in ms; 0: at once. */; readonly notBefore: number }
+  | { readonly state: 'assigned'; readonly lease: Lease }
+  | { readonly state: 'running'; readonly lease: Lease; readonly startedAt: number }
+  | {
+      readonly state: 'completed' | 'failed' | 'cancelled';
+      readonly endedAt: number;
+      readonly finishedIndex: number;
+    }
+  | { readonly state: 'blocked'; readonly by: string }
+  | { readonly state: 'parked'; readonly cause: 'gate' | 'losses' | 'asked' | 'budget' };
+
+/**
+ * What an unfinished task is doing, in more detail than its state.
+ *
+ * - `setup`: its worktree is being prepared.
+ * - `working`: its agent or command is running, or is about to revise rejected work.
+ * - `review`: a reviewer agent is reading its commit.
+ * - `queued-for-merge`: its commit waits in the merge queue.
+ * - `verifying`: its commit is being verified and merged.
+ */
+export type WorkPhase = 'setup' | 'working' | 'review' | 'queued-for-merge' | 'verifying';
+
+/** The last reported progress of the attempt under `fence`. */
+interface Progress {
+  readonly fence: number;
+  /** 0: only usage was reported. */
+  readonly turn: number;
+  /** Total of this attempt. */
+  readonly usage: Usage;
+}
+
+/** State from which the next attempt can continue, in the log or in a blob. */
+export interface SavedState {
+  readonly turn: number;
+  readonly state?: Uint8Array;
+  readonly blob?: BlobName;
+}
+
+/** One task. Records are replaced, never changed in place. */
+export interface TaskRecord extends GoalMarks {
+  readonly id: string;
+  readonly spec: TaskSpec;
+  readonly phase: TaskPhase;
+  /** Position in the order of submission of all tasks. */
+  readonly order: number;
+  readonly submittedIndex: number;
+  readonly submittedAt: number;
+  /** Number of leases so far. */
+  readonly attempts: number;
+  /** Failed attempts since the last `retry`. */
+  readonly failures: number;
+  /** Lost workers since the last `retry`. */
+  readonly losses: number;
+  readonly approved: boolean;
+  /** Why the task is in this state, for people; may be empty. */
+  readonly reason: string;
+  /** Of all attempts, oldest first; at most `MAX_NOTES`. */
+  readonly notes: readonly Note[];
+  /** The latest ended attempt. */
+  readonly last: Attempt | undefined;
+  // Absent, not undefined, until the log contains usage: members of older releases hash exactly the fields that
+  // exist.
+  /** Before `last`, the oldest first; at most `MAX_EARLIER_ATTEMPTS`. */
+  readonly earlier?: readonly EarlierAttempt[];
+  /** Total of all attempts. */
+  readonly usage?: Usage;
+  /** Usage at the last `retry`. */
+  readonly usageBefore?: Usage;
+  /** Of the last attempt that reported any. */
+  readonly progress?: Progress;
+  /** Kept until the task is finished. */
+  readonly saved?: SavedState;
+  /** The commit that a person has approved for merging. */
+  readonly approvedCommit?: string;
+  /** Oldest first; the latest `MAX_EVIDENCE_ITEMS`, as are `reviews`. */
+  readonly approvals?: readonly Approval[];
+  readonly reviews?: readonly Review[];
+  /** It required a review until `revise` removed its reviewer. */
+  readonly reviewDropped?: true;
+  readonly pendingReview?: PendingReview;
+  readonly reviewSpending?: ReviewSpending;
+  /** The commands that a user has granted for this task. */
+  readonly granted?: readonly string[];
+  /** Absent: it belongs to no run. */
+  readonly runId?: string;
+  /** For a task of a run: the log index at which it entered its state. */
+  readonly changedIndex?: number;
+  /** Of an attempt in a worktree that began at level 6, outside the merge queue. */
+  readonly stage?: 'setup' | 'working' | 'review';
+  readonly capacity?: CapacityRecord;
+  readonly merge?: MergeRequest;
+  /** Tasks in the longest chain of its dependents, at most `MAX_CHAIN_LENGTH`. Absent: none was submitted at level 6. */
+  readonly chain?: number;
+  /** The sites (`siteOf`) that cannot provide the agent that it names. Forgotten when it is parked for that. */
+  readonly declinedBy?: readonly string[];
+}
+
+/** One attempt at a task. `null`: not known (yet). */
+export interface AttemptJson {
+  readonly fence: number;
+  /** An instance or a claimant. */
+  readonly agent: string;
+  /** The name of the machine that ran it. Absent for a claimant, and below log level 7. */
+  readonly machine?: string;
+  /** Null while it lasts. */
+  readonly outcome: Attempt['outcome'] | null;
+  /** Wall clock in ms. */
+  readonly startedAt: number | null;
+  readonly endedAt: number | null;
+  readonly code: string | null;
+  /** What it had used when it last reported that. */
+  readonly usage: Usage | null;
+}
+
+/** A task as printed by `--json`. `null`: not known (yet). */
+export interface TaskJson {
+  readonly id: string;
+  /** The run that it belongs to; null: none. Absent in responses of releases before log level 6. */
+  readonly runId?: string | null;
+  readonly title: string;
+  /** The item that it was imported from. */
+  readonly source: string | null;
+  /** Present if the run has added it to check its goal or to revise its plan. */
+  readonly role?: TaskRole['name'];
+  readonly state: TaskState;
+  /** Null unless an attempt or the merge queue has it. Absent in responses of releases before log level 6. */
+  readonly phase?: WorkPhase | null;
+  /** Present if the log has it as assigned or running, but its run or swarm has stopped. */
+  readonly interrupted?: true;
+  readonly agent: string | null;
+  /** The name of the machine of `agent`, if the log has it. */
+  readonly machine?: string;
+  readonly attempts: number;
+  readonly failures: number;
+  readonly losses: number;
+  readonly fence: number | null;
+  readonly exitCode: number | null;
+  readonly startedAt: number | null;
+  readonly endedAt: number | null;
+  readonly output: string;
+  readonly reason: string;
+  readonly notBefore: number | null;
+  readonly priority: TaskSpec['priority'];
+  /** Its work is a prompt, and so can be commented on. Absent in answers of the first release. */
+  readonly isPrompt?: boolean;
+  readonly requires: readonly string[];
+  readonly dependsOn: readonly string[];
+  readonly hooks: readonly HookRecord[];
+  readonly notes: readonly Note[];
+  /** The users' messages among `notes`, with their delivery. Absent if there are none, and below log level 6. */
+  readonly messages?: readonly MessageJson[];
+  readonly submittedIndex: number;
+  /** Wall clock in ms. Absent in answers of the first release, as is `history`. */
+  readonly submittedAt?: number;
+  readonly finishedIndex: number | null;
+  /** For a task of a run: the log index at which it entered its state. */
+  readonly changedIndex?: number;
+  /** The latest attempts, the oldest first, with the present one. */
+  readonly history?: readonly AttemptJson[];
+  /** Machine-readable outcome of the latest attempt. */
+  readonly code: string | null;
+  /** Total of all attempts. */
+  readonly usage: Usage | null;
+  /** The part of `usage` that reviewers have used. Absent until one was called. */
+  readonly reviewUsage?: Usage;
+  /** Completed turns of the last attempt that reported any. */
+  readonly turn: number | null;
+  /** Of a task in a worktree, once its work is in the merge queue or an attempt has ended; also `commit`. */
+  readonly branch: string | null;
+  readonly commit: string | null;
+  readonly merged: boolean;
+  readonly verified: boolean;
+  /** Of the changes up to `commit`. Absent if none was recorded. */
+  readonly diffstat?: Diffstat | null;
+  /** The ignored files that its agent wrote. Absent if there are none, and until the task is completed. */
+  readonly archived?: ArchivedFiles;
+  /** What the agent of the latest attempt reported. Absent if it reported no result. */
+  readonly result?: AgentResult;
+  /** The commands that the agent of the latest attempt was not permitted to run. Absent if there are none. */
+  readonly deniedCommands?: readonly string[];
+  /** Those of `deniedCommands` that cannot be granted, with the cause. Absent if there are none. */
+  readonly ungrantable?: readonly Ungrantable[];
+  /** The commands that a user has granted for this task alone. Absent if there are none. */
+  readonly grantedCommands?: readonly string[];
+  /** How its work was checked. Absent for a task without a worktree, and until there is something to report. */
+  readonly evidence?: Evidence;
+}
+
+/** A conversation of a coding agent, which exists on one machine. */
+export interface AgentSession {
+  /** The executor, such as `claude-code`. */
+  readonly client: string;
+  readonly id: string;
+  /** Where it works. */
+  readonly folder: string;
+  /** Folder of the client's settings; empty for the default. */
+  readonly configFolder: string;
+}
+
+/** A task with its complete work, for the agent that claims it. */
+export interface TaskDetail
+  extends TaskJson,
+    PlanContext,
+    Pick<GoalMarks, 'replannedFor'>,
+    Pick<TaskSpec, 'agentName' | 'files' | 'sandbox' | 'sandboxHosts' | 'stallMs'> {
+  /** Instructions for a model. */
+  readonly prompt: string | null;
+  /** A shell command. */
+  readonly run: string | null;
+  /** Timeout of one attempt; null: chosen by the worker. */
+  readonly timeoutMs: number | null;
+  readonly model: string | null;
+  readonly maxTurns: number | null;
+  /** Budget of all attempts; null: only the swarm's budget applies. */
+  readonly maxTokens: number | null;
+  readonly maxCostUsd: number | null;
+  /** Null: works in the folder that all share. */
+  readonly worktree: WorktreeSpec | null;
+  /** Duration of the current lease; absent without one, and in answers of earlier releases. */
+  readonly leaseMs?: number;
+  /** The commit that a user has approved for merging, if there is one. */
+  readonly approvedCommit?: string;
+  /** Present if the next attempt need not call the agent, as long as this commit is the tip of the task's branch. */
+  readonly pendingReview?: PendingReview;
+  /** What the next attempt continues; null: nothing. Absent in answers of the first release. */
+  readonly session?: AgentSession | null;
+}
+
+export function leaseOf(record: TaskRecord): Lease | undefined {
+  const { phase } = record;
+  return phase.state === 'assigned' || phase.state === 'running' ? phase.lease : undefined;
+}
+
+/** Null unless an attempt or the merge queue has the task. */
+export function workPhaseOf(record: TaskRecord): WorkPhase | null {
+  const { merge, stage = 'working' } = record;
+  if (isQueuedForMerge(merge)) return 'queued-for-merge';
+  if (isInQueue(merge) || isDecided(merge)) return 'verifying';
+  return leaseOf(record) === undefined ? null : stage;
+}
+
+export function withoutRequest({ merge: _dropped, ...record }: TaskRecord): TaskRecord {
+  return record;
+}
+
+export function withoutPendingReview({ pendingReview: _dropped, ...record }: TaskRecord): TaskRecord {
+  return record;
+}
+
+/** Undefined once a user has written a comment that the agent must receive first. */
+function pendingReviewOf({ notes, pendingReview: pending }: TaskRecord): PendingReview | undefined {
+  return pending && !hasMessageAfter(notes, pending.commentsUpTo) ? pending : undefined;
+}
+
+/** The capability to carry out a `prompt`. Outside claimants always have it; instances must register it. */
+export const PROMPT_WORK = 'prompt-work';
+
+/** The capability to work in a worktree and merge it. Instances have it; a claimant may name it. */
+export const WORKTREE_WORK = 'worktree-work';
+
+/** True if the task is work for the model of the worker that takes it. */
+export function usesWorkerModel(spec: TaskSpec): boolean {
+  return isPrompt(spec) && spec.role?.executor === undefined;
+}
+
+export function needsOf(spec: TaskSpec): readonly string[] {
+  const needs = usesWorkerModel(spec) ? [...spec.requires, PROMPT_WORK] : spec.requires;
+  return spec.worktree === undefined ? needs : [...needs, WORKTREE_WORK];
+}
+
+/** True for work of a model. */
+export function isPrompt({ prompt, run }: TaskSpec): boolean {
+  return prompt !== undefined && run === undefined;
+}
+
+export const TASK_STATES = [
+  ...(['queued', 'assigned', 'running', 'completed'] as const),
+  ...(['failed', 'cancelled', 'blocked', 'parked'] as const),
+] as const satisfies readonly TaskState[];
+
+export type StateCounts = Readonly<Record<TaskState, number>>;
+
+export function noTasks(): Record<TaskState, number> {
+  return Object.fromEntries(TASK_STATES.map((state) => [state, 0])) as Record<TaskState, number>;
+}
+
+/** `3 queued, 1 running`; empty without tasks. */
+export function countsText(counts: Readonly<Record<string, number>>): string {
+  const some = Object.entries(counts).filter(([, count]) => count > 0);
+  return some.map(([state, count]) => `${count} ${state}`).join(', ');
+}
+
+/** True when only a person or a recovered dependency can change the task's state. */
+export function isSettled(state: TaskState): boolean {
+  return isFinished(state) || state === 'blocked' || state === 'parked';
+}
+
+/** True while any task has work left, or waits for its turn. */
+export function hasOpenTasks(counts: Readonly<Record<TaskState, number>>): boolean {
+  return Object.entries(counts).some(([state, count]) => count > 0 && !isSettled(state as TaskState));
+}
+
+/** True when only a `retry` can change the task's state. */
+export function isFinished(state: TaskState): boolean {
+  return state === 'completed' || state === 'failed' || state === 'cancelled';
+}
+
+/**
+ * The record as flat JSON for scripts. During a lease `agent`, `fence` and the start time are those of the current
+ * attempt, otherwise of the latest one.
+ */
+export function toJson(record: TaskRecord): TaskJson {
+  const { spec, phase, runId = null } = record;
+  const lease = leaseOf(record);
+  const last = lease === undefined ? record.last : undefined;
+  const startedAt = phase.state === 'running' ? phase.startedAt : last?.startedAt;
+  return {
+    id: record.id,
+    runId,
+    title: spec.title,
+    source: spec.source ?? null,
+    ...present({ role: spec.role?.name }),
+    state: phase.state,
+    phase: workPhaseOf(record),
+    agent: lease?.holder ?? last?.agent ?? null,
+    ...machineOf(record),
+    attempts: record.attempts,
+    failures: record.failures,
+    losses: record.losses,
+    fence: lease?.fence ?? last?.fence ?? null,
+    exitCode: last?.exitCode ?? null,
+    startedAt: startedAt ?? null,
+    endedAt: 'endedAt' in phase ? phase.endedAt : (last?.endedAt ?? null),
+    output: last?.output ?? '',
+    reason: record.reason,
+    notBefore: phase.state === 'queued' && phase.notBefore > 0 ? phase.notBefore : null,
+    priority: spec.priority,
+    isPrompt: isPrompt(spec),
+    requires: spec.requires,
+    dependsOn: spec.dependsOn,
+    hooks: last?.hooks ?? [],
+    notes: record.notes,
+    ...present({ messages: messagesIn(record.notes) }),
+    submittedIndex: record.submittedIndex,
+    submittedAt: record.submittedAt,
+    finishedIndex: 'finishedIndex' in phase ? phase.finishedIndex : null,
+    ...present({ changedIndex: record.changedIndex }),
+    history: historyOf(record),
+    ...meterOf(record),
+    code: last?.code ?? null,
+    ...workOf(record, last),
+    ...present({ ungrantable: last?.ungrantable, grantedCommands: record.granted }),
+    ...present({ result: last?.result, deniedCommands: last?.denied, evidence: evidenceOf(record, last) }),
+  };
+}
+
+function historyOf(record: TaskRecord): readonly AttemptJson[] {
+  const { earlier = [], last, phase } = record;
+  const lease = leaseOf(record);
+  const usageUnder = (fence: number): Usage | null => (record.progress?.fence === fence ? record.progress.usage : null);
+  const ended = last === undefined || earlier.at(-1)?.fence === last.fence ? earlier : [...earlier, last];
+  const history = ended.map((one): AttemptJson => {
+    const { agent, code = null, endedAt, fence, machine, outcome, startedAt = null } = one;
+    const usage = ('usage' in one ? one.usage : undefined) ?? usageUnder(fence);
+    return { fence, agent, ...present({ machine }), outcome, startedAt, endedAt, code, usage };
+  });
+  if (lease === undefined) return history;
+  const current: AttemptJson = {
+    fence: lease.fence,
+    agent: lease.holder,
+    ...present({ machine: lease.machine }),
+    outcome: null,
+    startedAt: phase.state === 'running' ? phase.startedAt : null,
+    endedAt: null,
+    code: null,
+    usage: usageUnder(lease.fence),
+  };
+  return [...history, current];
+}
+
+/** When it could begin: submitted, and its dependencies completed. Wall clock in ms. */
+export function readyAtOf(
+  { dependsOn, submittedAt = 0 }: TaskJson,
+  find: (id: string) => Pick<TaskJson, 'endedAt'> | undefined,
+): number {
+  return Math.max(submittedAt, ...dependsOn.map((id) => find(id)?.endedAt ?? 0));
+}
+
+/** The list of earlier attempts when the next one begins. */
+export function withLast({ earlier = [], last, progress }: TaskRecord): readonly EarlierAttempt[] | undefined {
+  if (last === undefined) return undefined;
+  const { agent, code, endedAt, fence, machine, outcome, startedAt } = last;
+  const usage = progress?.fence === fence ? progress.usage : undefined;
+  const short = {
+    fence,
+    agent,
+    outcome,
+    startedAt,
+    endedAt,
+    ...present({ code, usage, machine }),
+  };
+  return [...earlier, short].slice(-MAX_EARLIER_ATTEMPTS);
+}
+
+function workOf(
+  { merge }: TaskRecord,
+  last: Attempt | undefined,
+): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified' | 'diffstat' | 'archived'> {
+  // A task that was completed without changes has nothing on its branch.
+  const isUnchanged = last?.outcome === 'completed' && last.work?.commit === undefined;
+  const work = merge?.result.work ?? (isUnchanged ? undefined : last?.work);
+  const { branch = null, commit = null, merged = false, verified = false, diffstat } = work ?? {};
+  return { branch, commit, merged, verified, ...present({ diffstat, archived: last?.work?.archived }) };
+}
+
+function evidenceOf(
+  { approvals = [], merge, reviewDropped, reviews = [] }: TaskRecord,
+  last: Attempt | undefined,
+): Evidence | undefined {
+  const checks = (isInQueue(merge) || isDecided(merge) ? merge?.result : (last ?? merge?.result))?.work?.checks;
+  return (checks ?? reviewDropped) === undefined && approvals.length + reviews.length === 0
+    ? undefined
+    : { ...checks, reviews, approvals, ...present({ reviewDropped }) };
+}
+
+function meterOf({ usage, progress, reviewSpending }: TaskRecord): Pick<TaskJson, 'reviewUsage' | 'usage' | 'turn'> {
+  return { usage: usage ?? null, ...present({ reviewUsage: reviewSpending?.total }), turn: progress?.turn ?? null };
+}
+
+/** The flat record with its complete work, which may be long. */
+export function toDetail(record: TaskRecord): TaskDetail {
+  const { prompt, run, timeoutMs, model, maxTurns, maxTokens, maxCostMicros, worktree } = record.spec;
+  const { agentName, files, goal, sandbox, sandboxHosts, stallMs } = record.spec;
+  return {
+    ...toJson(record),
+    prompt: prompt ?? null,
+    run: run ?? null,
+    timeoutMs: timeoutMs ?? null,
+    model: model ?? null,
+    maxTurns: maxTurns ?? null,
+    maxTokens: maxTokens ?? null,
+    maxCostUsd: maxCostMicros === undefined ? null : usdOf(maxCostMicros),
+    worktree: worktree ?? null,
+    ...present({ leaseMs: leaseOf(record)?.durationMs, approvedCommit: record.approvedCommit }),
+    ...present({ replannedFor: record.replannedFor }),
+    ...present({ agentName, files, goal, sandbox, sandboxHosts, stallMs, pendingReview: pendingReviewOf(record) }),
+  };
+}
+
+function machineOf(record: TaskRecord): Pick<TaskJson, 'machine'> {
+  return present({ machine: (leaseOf(record) ?? record.last)?.machine });
+}

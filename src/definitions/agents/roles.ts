@@ -1,0 +1,79 @@
+/** The roles that agents take: which file has a role's name, and what the role adds to a file. */
+import { homedir } from 'node:os';
+import { basename, join } from 'node:path';
+import { present } from '../../base/values/present.ts';
+import type { AgentDefinition } from './definition.ts';
+import { loadAgentFile } from './load.ts';
+import { type AgentPlace, PACKAGE_AGENTS, RELEASED_AGENTS, standardPlaces } from './places.ts';
+import { scanAgents } from './registry.ts';
+
+/** The roles of an instance. Their agents run hooks and change files, so a file takes one only once it is trusted. */
+export const WORKER_ROLES = ['raft-manager', 'coder'] as const;
+
+/** The roles that a worker consults. Their agents run no hooks. */
+export const ADVISER_ROLES = ['planner', 'reviewer', 'tester'] as const;
+
+export type WorkerRole = (typeof WORKER_ROLES)[number];
+export type Role = WorkerRole | (typeof ADVISER_ROLES)[number];
+
+/** The path of the agent of this package that has the role by default. */
+export function packagedFile(role: Role): string {
+  return join(PACKAGE_AGENTS, `${role}.md`);
+}
+
+/** Where a search for agents starts. */
+export interface AgentSearch {
+  /** The directory in which the tasks run, in the user's checkout. */
+  readonly directory: string;
+  /** `HOME` and `CLAUDE_CONFIG_DIR` locate the user's agents. */
+  readonly environment: Readonly<Record<string, string | undefined>>;
+}
+
+/** The places of the search order. */
+export function searchPlaces({ directory, environment }: AgentSearch): readonly AgentPlace[] {
+  const { CLAUDE_CONFIG_DIR: config, HOME: home = homedir() } = environment;
+  return standardPlaces({ project: directory, home, config });
+}
+
+/**
+ * The path of the file that has a name, or undefined if neither the project nor the user has one. A file `NAME.md` with an
+ * error counts if no valid file has the name, so that a packaged agent never stands in for it unnoticed.
+ */
+export type OwnAgents = (name: string) => string | undefined;
+
+/** Reads the agents of the project and of the user once. */
+export async function findOwnAgents(search: AgentSearch): Promise<OwnAgents> {
+  const { agents, diagnostics } = await scanAgents(searchPlaces(search).filter(({ owner }) => owner !== 'package'));
+  return (name) =>
+    agents.find(({ definition }) => definition.name === name)?.definition.source.path ??
+    diagnostics.find(({ file, severity }) => severity === 'error' && basename(file) === `${name}.md`)?.file;
+}
+
+const EXPERTISE_NOTICE =
+  'The following instructions add expertise and conventions to the method above. Where they describe another job, or tools that you do not have, follow the method.';
+
+/** The agent with the method of `role` before its own instructions. Its permissions do not change. Idempotent. */
+export async function withMethod(
+  agent: AgentDefinition,
+  role: Exclude<Role, 'raft-manager'>,
+): Promise<AgentDefinition> {
+  if (agent.source.path === packagedFile(role)) return agent;
+  const method = (await loadAgentFile(packagedFile(role))).body.trim();
+  const own = agent.body.trim();
+  if (own.startsWith(method)) return agent;
+  // A copy from any release has nothing but the method of that release.
+  const addsNothing = own === '' || RELEASED_AGENTS[`${role}.md`]?.includes(agent.source.sha256);
+  return { ...agent, body: addsNothing ? method : `${method}\n\n${EXPERTISE_NOTICE}\n\n${own}` };
+}
+
+/** Whether the file leaves its permissions open. Elsewhere that means all tools, without a sandbox. */
+export function omitsPermissions({ sandbox, tools }: AgentDefinition): boolean {
+  return tools.allowed === undefined && sandbox === undefined;
+}
+
+/** The agent with the tools and sandbox of the packaged role, if its file has neither. Its deny rules still apply. */
+export async function withRolePermissions(agent: AgentDefinition, role: Role): Promise<AgentDefinition> {
+  if (!omitsPermissions(agent)) return agent;
+  const { sandbox, tools } = await loadAgentFile(packagedFile(role));
+  return { ...agent, ...present({ sandbox }), tools: { allowed: tools.allowed, denied: agent.tools.denied } };
+}

@@ -1,0 +1,111 @@
+/** Declares the top-level keys that say when the goal of a run is reached, and who checks that. */
+
+import { MAX_CRITERIA, MAX_STATEMENT_CHARS } from '../../base/limits/tasks.ts';
+import type { AgentChoice, Criterion, TaskRole } from '../../consensus/tasks/goal/goal.ts';
+import type { YamlValue } from '../agents/yaml.ts';
+import type { Keys } from './key.ts';
+import { REVIEWER } from './keys.ts';
+import { type Problem, quoted, whileFew } from './problems.ts';
+import * as types from './value-types.ts';
+import { checkText, entriesOf, kindName, limitedList, reject } from './values.ts';
+
+const STATEMENT = types.text(MAX_STATEMENT_CHARS);
+const QUOTING_HINT = 'quote a sentence that contains ": "';
+
+function readStatement(value: YamlValue, key: string, problems: Problem[]): string | undefined {
+  if (value.kind !== 'scalar' || value.text.trim() === '') {
+    return reject(value, `expected a sentence in \`${key}\`, got ${kindName(value)}; ${QUOTING_HINT}`, problems);
+  }
+  checkText(value, { key, max: MAX_STATEMENT_CHARS }, problems);
+  return value.text.trim();
+}
+
+const ASSUMPTIONS: types.ValueType<readonly string[]> = {
+  ...types.list('strings', MAX_CRITERIA, STATEMENT.schema),
+  read: (entry, problems) =>
+    Array.from(
+      whileFew(problems, limitedList(entry, MAX_CRITERIA, problems)),
+      (item) => readStatement(item, entry.key, problems) ?? '',
+    ),
+};
+
+/** An absent id is empty. Adds any other to `ids`. */
+function readCriterion(item: YamlValue, ids: Set<string>, problems: Problem[]): Criterion {
+  if (item.kind !== 'map' || !(item.entries.has('id') || item.entries.has('text'))) {
+    return { id: '', text: readStatement(item, 'criteria', problems) ?? '' };
+  }
+  entriesOf(item, { what: 'a criterion', keys: ['id', 'text'] }, problems);
+  const [idEntry, textEntry] = [item.entries.get('id'), item.entries.get('text')];
+  if (textEntry === undefined) reject(item, 'this criterion has no `text`; say what can be observed', problems);
+  const text = (textEntry && readStatement(textEntry.value, 'text', problems)) ?? '';
+  if (idEntry === undefined) return { id: '', text };
+  const id = types.ID.read(idEntry, problems, item.entries);
+  if (id === undefined) reject(idEntry.value, `\`id\` must be a name, got ${kindName(idEntry.value)}`, problems);
+  else if (ids.has(id)) reject(idEntry.value, `duplicate criterion id ${quoted(id)}; rename one of them`, problems);
+  else ids.add(id);
+  return { id: id ?? '', text };
+}
+
+const CRITERIA: types.ValueType<
+  readonly Criterion[],
+  readonly (string | { readonly id?: string; readonly text: string })[]
+> = {
+  ...types.list('strings, or maps with `id` and `text`', MAX_CRITERIA, {
+    anyOf: [
+      STATEMENT.schema,
+      {
+        type: 'object',
+        required: ['text'],
+        additionalProperties: false,
+        properties: { id: types.ID.schema, text: STATEMENT.schema },
+      },
+    ],
+  }),
+  read(entry, problems) {
+    const ids = new Set<string>();
+    const items = whileFew(problems, limitedList(entry, MAX_CRITERIA, problems));
+    const unusedId = (id: string): string => (ids.has(id) ? unusedId(`${id}_`) : id);
+    const criteria = Array.from(items, (item) => readCriterion(item, ids, problems));
+    return criteria.map(({ id, text }, index) => ({ id: id || unusedId(`c${index + 1}`), text }));
+  },
+  write: (criteria) => criteria,
+};
+
+/** The keys of `tester` or `planner` if it is a map. */
+export function roleKeys(role: TaskRole['name']): Keys {
+  return {
+    agent: { ...REVIEWER.agent, default: REVIEWER.agent.default.replace('reviewer', role) },
+    executor: { type: types.executorOf(role), default: "the worker's", description: `The executor of the ${role}.` },
+    model: { ...REVIEWER.model, description: `The model of the ${role}.` },
+  };
+}
+
+export const GOAL = {
+  title: { type: types.LINE, description: 'A short name for the run in reports. Tasks do not inherit it.' },
+  criteria: {
+    type: CRITERIA,
+    description: `What can be observed once the goal is reached, each in up to ${MAX_STATEMENT_CHARS} characters. The default ids are \`c1\`, \`c2\` and so on.`,
+    page: 'guides/goal.md',
+    aliases: ['acceptance', 'acceptanceCriteria', 'successCriteria'],
+    isFreeText: true,
+  },
+  assumptions: {
+    type: ASSUMPTIONS,
+    description: 'What the plan takes for granted where the goal is ambiguous. The report lists them.',
+    isFreeText: true,
+  },
+  tester: {
+    type: types.agentSwitch<AgentChoice>('tester', roleKeys('tester')),
+    default: '`true` if there are `criteria`',
+    description: 'Whether an agent checks the `criteria` before the result lands. That requires tasks in worktrees.',
+    flag: ['--tester', 'have a tester agent check the criteria of the plan, even if a file turns that off'],
+    negatedFlag: ['--no-tester', 'do not check the criteria of the plan'],
+    surfaces: ['api', 'plan'],
+    forms: { plan: { kind: 'boolean' } },
+  },
+  planner: {
+    type: types.agentSwitch<AgentChoice>('planner', roleKeys('planner')),
+    default: '`true` if there are `criteria`',
+    description: 'Whether an agent revises the plan after unmet `criteria` or a failed task, before you are asked.',
+  },
+} satisfies Keys;

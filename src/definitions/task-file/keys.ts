@@ -1,0 +1,468 @@
+/**
+ * Declares the keys of the task file, with `execution-keys.ts` and `goal-keys.ts`. The reader, the JSON Schema, the
+ * reference, the flags, the schemas of the other surfaces and the stored defaults of a run are derived from these rows.
+ */
+
+import { DEFAULT_OUTAGE_LIMIT_MS } from '../../base/errors/outage.ts';
+import { DEFAULT_INSTANCES, MAX_LOCAL_INSTANCES } from '../../base/limits/local.ts';
+import {
+  DEFAULT_ATTEMPTS,
+  DEFAULT_MAX_FILE_BYTES,
+  DEFAULT_STALL_MS,
+  MAX_ATTEMPTS,
+  MAX_CAPABILITIES,
+  MAX_DEPENDENCIES,
+  MAX_GOAL_CHARS,
+  MAX_MERGE_BATCH,
+  MAX_USAGE,
+} from '../../base/limits/tasks.ts';
+import { PRIORITIES } from '../../consensus/tasks/commands/command.ts';
+import { REVIEW_CONDITIONS, type ReviewSpec } from '../../consensus/tasks/task/evidence.ts';
+import { SANDBOX_MODES } from '../../consensus/tasks/task/sandbox.ts';
+import { EXECUTION } from './execution-keys.ts';
+import type { Keys } from './key.ts';
+import * as types from './value-types.ts';
+
+/** The keys of `review` if it is a map. */
+export const REVIEWER = {
+  agent: {
+    type: types.REVIEWER_AGENT,
+    isFreeText: true,
+    default: "the project's or your own agent named `reviewer`, otherwise the packaged one",
+    description: "The name of an agent in the project's or your own `.claude/agents`.",
+  },
+  executor: {
+    type: types.executorOf('reviewer'),
+    default: "that of the task's worker",
+    description: 'The executor that runs the reviewer.',
+  },
+  model: {
+    type: types.REVIEWER_MODEL,
+    default: "that of the agent file, otherwise the worker's if the executor is the same",
+    description: 'The model of the reviewer.',
+  },
+  when: {
+    type: types.choice(REVIEW_CONDITIONS),
+    default: '`always`',
+    description: '`findings` calls the reviewer only for work that a check would hold for your approval.',
+    flag: ['--review-when <when>', 'like --review; "findings" reviews only work that a check would hold'],
+  },
+} satisfies Keys;
+
+/** Keys that only the top level has. */
+export const FILE_ONLY = {
+  tasks: {
+    type: types.TASKS,
+    required: true,
+    description: 'The tasks of the run. They run concurrently, unless `dependsOn` orders them.',
+  },
+  executor: {
+    type: types.EXECUTOR,
+    default: 'the installed client for prompts if there is a `goal` or a project file, otherwise `command`',
+    description: 'The agent that works on prompts. `--executor` and the executor of an agent file take precedence.',
+    page: 'guides/executors.md',
+  },
+  into: {
+    type: types.LINE,
+    default: 'the work stays on the result branch',
+    description: 'The branch that the result is merged into when all tasks are completed.',
+    page: 'guides/landing.md',
+    worktree: 'setting',
+    aliases: ['branch'],
+    flag: ['--into <branch>', 'merge the result into this branch (default: leave it on the result branch)'],
+    surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'plan'],
+    forms: { api: { kind: 'text' }, plan: { kind: 'text' } },
+    hint: 'branch to land on at the end',
+  },
+  remote: {
+    type: types.LINE,
+    default: 'the run stays on this machine',
+    description:
+      'The git remote through which members on other machines work for the run. Its branches are pushed there.',
+    page: 'operations/several-machines.md',
+    worktree: 'setting',
+    flag: [
+      '--remote <name>',
+      'let members on other machines work for the run, and share its branches through this git remote',
+    ],
+    surfaces: ['api'],
+    forms: { api: { kind: 'text' } },
+  },
+  history: {
+    type: types.choice(['linear', 'merge']),
+    default: '`linear`',
+    description: "`linear` makes one commit per task. `merge` keeps each task's commits and adds a merge commit.",
+    page: 'reference/git.md#what-is-committed',
+    worktree: 'setting',
+    flag: ['--history <style>', 'one commit per task (linear, the default), or merge commits'],
+    surfaces: ['api', 'mcpRun'],
+  },
+  batch: {
+    type: types.integer(1, MAX_MERGE_BATCH),
+    default: 'adaptive, starting at 32',
+    description: 'The most tasks that the merge queue verifies together. With 1, each task is verified by itself.',
+    page: 'internals/merge-queue.md',
+    worktree: 'setting',
+    flag: ['--batch <n>', 'maximum number of tasks to verify together; 1 verifies every commit'],
+    surfaces: ['api', 'mcpRun'],
+  },
+  outageLimit: {
+    type: types.DURATION,
+    default: `\`${DEFAULT_OUTAGE_LIMIT_MS / 3_600_000}h\``,
+    description:
+      'How long the run waits for a model API, registry, remote or full disk. It then stops, and can be resumed.',
+    page: 'reference/outages.md',
+    field: 'outageLimitMs',
+    flag: [
+      '--outage-limit <time>',
+      `stop the run, resumably, after an outage of this length (default: ${DEFAULT_OUTAGE_LIMIT_MS / 3_600_000}h)`,
+    ],
+    surfaces: ['api', 'mcpRun'],
+  },
+  pr: {
+    type: types.BOOLEAN,
+    default: '`false`',
+    description: 'Whether the result is pushed and opened as a pull request, with `into` as its base.',
+    page: 'guides/landing.md',
+    worktree: 'setting',
+    aliases: ['pullRequest'],
+    flag: ['--pr', 'push the result and open or update a pull request with gh; --into sets its base'],
+    negatedFlag: ['--no-pr', 'open no pull request, even if a file asks for one'],
+    surfaces: ['api', 'board', 'mcpRun'],
+  },
+  follow: {
+    type: types.BOOLEAN,
+    default: '`false`',
+    description: 'Whether the pull request is repaired and answered until it is merged or closed. It requires `pr`.',
+    page: 'guides/pull-requests.md',
+    worktree: 'setting',
+    flag: ['--follow', 'with --pr: repair the pull request and answer its comments until it is merged or closed'],
+    negatedFlag: ['--no-follow', 'do not follow the pull request, even if a file asks for that'],
+    surfaces: ['api', 'board', 'mcpRun'],
+    hint: 'repair the pr until merged',
+  },
+  followBots: {
+    type: types.list('logins', MAX_CAPABILITIES),
+    description: 'The GitHub apps whose comments on a followed pull request reach an agent, such as `coderabbitai`.',
+    page: 'guides/pull-requests.md#whose-feedback-counts',
+    flag: ['--follow-bot <login>', 'GitHub app whose comments on a followed pull request reach an agent; repeatable'],
+    surfaces: ['api', 'board'],
+  },
+  notify: {
+    type: types.NOTIFY_TARGET,
+    default: '`false`',
+    description: 'Where notifications go. The URL of a webhook is a secret, so name a variable that has it.',
+    page: 'reference/notifications.md',
+    aliases: ['notifications', 'webhook'],
+  },
+  keepAwake: {
+    type: types.BOOLEAN,
+    default: '`true`',
+    description: 'Whether the machine is kept from idle sleep while it hosts the run or follows its pull request.',
+    page: 'guides/unattended.md#sleep',
+  },
+  // The flags of the next four keys are declared with those that swarms have too.
+  agents: {
+    type: types.integer(1, MAX_LOCAL_INSTANCES),
+    default: String(DEFAULT_INSTANCES),
+    description: 'The number of agents that work concurrently.',
+    aliases: ['workers', 'concurrency', 'jobs'],
+  },
+  budgetUsd: {
+    type: types.DOLLARS,
+    description: 'A budget in US dollars for the whole run. No task starts once it is reached.',
+    aliases: ['budget', 'maxCostUsd'],
+  },
+  budgetTokens: {
+    type: types.integer(1, MAX_USAGE),
+    description: 'A budget in tokens for the whole run, including cached tokens.',
+    aliases: ['maxTokens'],
+  },
+  hardBudget: {
+    type: types.BOOLEAN,
+    default: '`false`',
+    description:
+      'Whether the budget of the run also stops running agents, as with `--hard-budget`. It requires a budget.',
+    page: 'guides/costs.md',
+    surfaces: ['api', 'board', 'mcpRun'],
+  },
+  $schema: {
+    type: types.WORK,
+    description: 'The location of the JSON Schema, for editors. raft-manager does not read it.',
+  },
+} satisfies Keys;
+
+/** Keys of a task that the top level can set for all tasks. */
+export const SHARED = {
+  goal: {
+    type: types.text(MAX_GOAL_CHARS),
+    description: 'What the tasks achieve together. Every agent receives it with its prompt.',
+    isFreeText: true,
+    surfaces: ['api', 'mcpRun'],
+    hint: 'given to every agent',
+  },
+  retries: {
+    type: types.integer(0, MAX_ATTEMPTS - 1),
+    default: String(DEFAULT_ATTEMPTS - 1),
+    description: 'Additional attempts after a failure. Use 0 for work that must not be repeated, such as a deployment.',
+    aliases: ['attempts'],
+    flag: [
+      '--retries <n>',
+      `number of retries after a failure, unless the task sets its own; use 0 for tasks that must not run twice (default: ${DEFAULT_ATTEMPTS - 1})`,
+    ],
+    surfaces: ['api', 'board', 'mcpTask'],
+    forms: { board: { kind: 'integer', min: 0 }, mcpTask: { kind: 'integer', min: 0 } },
+  },
+  workspace: {
+    type: types.choice(['shared', 'worktree']),
+    default: '`shared`',
+    description:
+      '`shared` works in the directory where the run starts. `worktree` works in a separate git worktree, whose changes are committed, verified and merged.',
+    page: 'guides/worktrees.md',
+    aliases: ['worktree'],
+    flag: ['--workspace <kind>', 'run tasks in the shared project directory (the default), or each in a git worktree'],
+    surfaces: ['api', 'board', 'mcpRun', 'mcpTask'],
+  },
+  directory: {
+    type: types.DIRECTORY,
+    default: 'where the run starts',
+    description: 'Where the task, `setup` and `verify` run, from the top of the repository. `/` is the top.',
+    page: 'guides/repositories.md',
+    worktree: 'setting',
+    aliases: ['cwd', 'dir', 'working-directory'],
+    isFreeText: true,
+    surfaces: ['api', 'mcpTask'],
+    hint: 'from repository top',
+  },
+  setup: {
+    type: types.WORK,
+    description: 'A shell command that prepares each new worktree, such as `npm ci`.',
+    worktree: 'setting',
+    aliases: ['prepare', 'install'],
+    isFreeText: true,
+    flag: ['--setup <command>', 'command that prepares each new worktree, e.g. "npm ci"'],
+    surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'mcpTask', 'plan'],
+    hint: 'command to prepare a worktree',
+  },
+  setupInputs: {
+    type: types.PATTERNS_OR_OFF,
+    default: 'inferred for plain install commands',
+    description:
+      'All files that `setup` reads, from the top of the repository. Its output is reused while they are unchanged, and never with `false`.',
+    page: 'reference/setup.md',
+    worktree: 'setting',
+    isFreeText: true,
+    surfaces: ['api'],
+  },
+  verify: {
+    type: types.WORK,
+    description: 'A shell command that must pass in a clean checkout before the work is merged, such as `npm test`.',
+    page: 'guides/checks.md',
+    worktree: 'setting',
+    aliases: ['test', 'tests', 'check'],
+    isFreeText: true,
+    flag: ['--verify <command>', 'command that must pass for each task and for its merge, e.g. "npm test"'],
+    surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'mcpTask', 'plan'],
+    hint: 'command that must pass to merge',
+  },
+  testReport: {
+    type: types.REPORT_PATH,
+    default: '`false`',
+    description:
+      "The JUnit XML or TAP files that `verify` writes, from the task's directory. With `false`, tests are counted from its output.",
+    page: 'reference/checks.md#test-counts',
+    worktree: 'check',
+    aliases: ['junit', 'report'],
+    isFreeText: true,
+    flag: ['--test-report <glob>', 'JUnit XML or TAP files that --verify writes, to count tests from'],
+    surfaces: ['api', 'mcpTask'],
+  },
+  testChanges: {
+    type: types.WAIVER,
+    default: '`hold`',
+    description:
+      '`allow` merges work without approval that skips or removes tests, or fails the earlier versions of tests that it edited.',
+    page: 'reference/checks.md#earlier-tests',
+    worktree: 'check',
+    flag: ['--test-changes <policy>', 'allow or hold (the default) work that weakens or removes tests'],
+    surfaces: ['api', 'mcpTask'],
+  },
+  checkChanges: {
+    type: types.WAIVER,
+    default: '`hold`',
+    description:
+      '`allow` merges work without approval that loosens the settings or scripts that `verify` uses, or suppresses checks.',
+    page: 'reference/checks.md#weakened-checks',
+    worktree: 'check',
+    flag: ['--check-changes <policy>', 'allow or hold (the default) work that loosens other checks'],
+    surfaces: ['api', 'mcpTask'],
+  },
+  review: {
+    type: types.agentSwitch<ReviewSpec>('reviewer', REVIEWER),
+    default: '`false`',
+    description:
+      'Whether a reviewer agent must approve the work before it is merged. A map also chooses the reviewer, and when it is called.',
+    page: 'guides/checks.md#the-reviewer',
+    worktree: 'check',
+    aliases: ['reviewer'],
+    flag: ['--review', 'have a reviewer agent approve the work of each task before it is merged'],
+    negatedFlag: ['--no-review', 'use no reviewer agent, even if the task file asks for one'],
+    surfaces: ['api', 'board', 'mcpRun', 'mcpTask', 'plan'],
+    hint: 'reviewer agent',
+  },
+  maxFileSize: {
+    type: types.FILE_SIZE,
+    default: `\`${DEFAULT_MAX_FILE_BYTES / 2 ** 20}MiB\``,
+    description: 'A larger file that the task adds needs approval.',
+    page: 'reference/checks.md#held-back-content',
+    field: 'maxFileBytes',
+    worktree: 'setting',
+    surfaces: ['api'],
+  },
+  sandbox: {
+    type: types.choice(SANDBOX_MODES),
+    default: 'that of the agent file, otherwise `off`',
+    description:
+      "`auto` confines the agent's commands that no rule allows. `strict` confines everything that the task executes.",
+    page: 'guides/sandbox.md',
+    flag: ['--sandbox <mode>', 'how the commands of every task are confined; overrides the task file'],
+    surfaces: ['api', 'boardPlan', 'mcpRun', 'plan'],
+    forms: { mcpRun: { kind: 'choice', choices: ['strict'] } },
+    hint: 'confine everything',
+  },
+  sandboxHosts: {
+    type: types.HOSTS,
+    description:
+      'Hosts that confined commands may connect to besides the package registries, such as `api.example.com`, `*.example.com` or `127.0.0.1:5000`.',
+    aliases: ['hosts', 'allowedDomains'],
+    flag: ['--sandbox-host <host>', 'host that confined commands may connect to (repeatable)'],
+    surfaces: ['api', 'plan'],
+  },
+  stall: {
+    type: types.DURATION_OR_OFF,
+    default: `\`${DEFAULT_STALL_MS / 60_000}m\`; \`off\` for \`exec:\` and scripts`,
+    description:
+      'An agent or reviewer without progress for this long is interrupted, and continues. A script without output fails.',
+    page: 'reference/stalls.md',
+    field: 'stallMs',
+    surfaces: ['api', 'mcpTask'],
+  },
+  ...EXECUTION,
+} satisfies Keys;
+
+/** Keys that only a task has. */
+export const TASK_ONLY = {
+  id: {
+    type: types.ID,
+    required: true,
+    description: 'The name of the task in commands and in `dependsOn`. It must be unique in its run.',
+    aliases: ['name'],
+    surfaces: ['mcpTask', 'planner'],
+    plannerHint: 'Unique and short, such as "parse-dates": 1 to 64 of A-Z a-z 0-9 . _ -',
+  },
+  title: {
+    type: types.LINE,
+    default: 'the id',
+    description: 'A short description for lists and the board.',
+    isFreeText: true,
+    flag: ['--title <text>', 'task title'],
+    surfaces: ['mcpTask', 'planner'],
+    plannerHint: 'One line in the imperative.',
+  },
+  prompt: {
+    type: types.WORK,
+    description: 'Instructions for an agent. A task needs `prompt` or `run`.',
+    isFreeText: true,
+    flag: ['--prompt <text>', 'prompt for a model; "-" reads standard input'],
+    surfaces: ['mcpTask', 'planner'],
+    plannerHint: 'Self-contained instructions for the coding agent.',
+  },
+  run: {
+    type: types.WORK,
+    description: 'A bash script, run with `-eu -o pipefail`. It takes precedence over `prompt`.',
+    page: 'reference/environment.md',
+    aliases: ['command', 'cmd', 'script'],
+    isFreeText: true,
+    flag: ['--run <command>', 'shell command to run; "-" reads standard input'],
+    surfaces: ['mcpTask'],
+    hint: 'shell command',
+  },
+  agent: {
+    type: types.NAME,
+    default: "the worker's own",
+    description:
+      'A trusted agent whose instructions, model and hooks the task gets, within the permissions of its worker.',
+    page: 'reference/named-agents.md',
+    field: 'agentName',
+    flag: ['--agent <name>', 'give the task the instructions, model and hooks of this trusted agent'],
+    surfaces: ['mcpTask', 'planner'],
+    plannerHint: 'The name of one of the listed agents, or empty.',
+  },
+  acceptance: {
+    type: types.SENTENCES,
+    description: 'Criteria that the work must meet. They are appended to `prompt`, and count towards its limit.',
+    aliases: ['acceptanceCriteria', 'acceptance_criteria', 'criteria'],
+    isFreeText: true,
+    surfaces: ['mcpTask', 'planner'],
+    hint: 'criteria',
+    plannerHint: 'Criteria that a reviewer can check, one sentence each.',
+  },
+  dependsOn: {
+    type: types.list('task ids', MAX_DEPENDENCIES),
+    description: 'Tasks that must be completed first. In a worktree, the task starts from their merged work.',
+    aliases: ['needs', 'after'],
+    flag: ['--depends-on <id>', 'run only after this task has completed; repeatable'],
+    surfaces: ['mcpTask', 'planner'],
+    hint: 'task ids',
+    plannerHint: 'The ids of the tasks that must be merged first.',
+  },
+  files: {
+    type: types.PATTERNS,
+    description:
+      'What the task expects to change, from the top of the repository. It only affects the order of assignment; the agent may change other files.',
+    aliases: ['paths'],
+    isFreeText: true,
+    surfaces: ['mcpTask', 'planner'],
+    hint: 'paths or globs to change',
+    plannerHint: 'Paths or globs from the top of the repository that the task is expected to change.',
+  },
+  priority: {
+    type: types.choice(PRIORITIES),
+    default: '`normal`',
+    description: 'Ready tasks with a higher priority are assigned first. `medium` equals `normal`.',
+    flag: ['--priority <priority>', 'critical, high, medium, normal or low (default: normal)'],
+    surfaces: ['mcpTask', 'planner'],
+    forms: { flag: { kind: 'text' }, mcpTask: { kind: 'choice', choices: ['critical', 'high', 'normal', 'low'] } },
+  },
+  requires: {
+    type: types.list('capabilities', MAX_CAPABILITIES),
+    description: 'Only a worker with all of these capabilities gets the task.',
+    page: 'reference/agent-files.md',
+    aliases: ['capabilities'],
+    flag: ['--requires <capability>', 'run only on instances with this capability; repeatable'],
+    surfaces: ['mcpTask'],
+    hint: 'worker capabilities',
+  },
+  maxTokens: {
+    type: types.integer(1, MAX_USAGE),
+    description: 'A budget in tokens for all attempts, including cached tokens. The task is parked when it is reached.',
+    flag: ['--max-tokens <n>', 'park the task when its attempts have used this many tokens'],
+    surfaces: ['mcpTask'],
+    forms: { mcpTask: { kind: 'integer' } },
+  },
+  maxCostUsd: {
+    type: types.DOLLARS,
+    description: 'A budget in US dollars for all attempts. The task is parked when it is reached.',
+    field: 'maxCostMicros',
+    aliases: ['maxCost', 'maxCostMicros', 'budget'],
+    flag: ['--max-cost-usd <amount>', 'park the task when its attempts have cost this amount'],
+    surfaces: ['mcpTask'],
+  },
+  source: {
+    type: types.LINE,
+    description: 'The item that the task was imported from, such as `acme/app#12`. `task import` sets it.',
+    page: 'guides/import.md',
+    isFreeText: true,
+    surfaces: ['mcpTask'],
+  },
+} satisfies Keys;

@@ -1,0 +1,33 @@
+/** Combines the keys of `goal-keys.ts` into the goal of a run. */
+import { present } from '../../base/values/present.ts';
+import type { AgentChoice, RunGoal } from '../../consensus/tasks/goal/goal.ts';
+import type { Fields } from './fields.ts';
+import type { GOAL } from './goal-keys.ts';
+
+/** The ids of the criteria whose text `edited` lacks. Generated ids shift with an edit, so they are not compared. */
+export function lostCriteria(
+  { criteria = [] }: Partial<Pick<RunGoal, 'criteria'>>,
+  edited?: RunGoal,
+): readonly string[] {
+  return criteria.filter(({ text }) => !edited?.criteria.some((kept) => kept.text === text)).map(({ id }) => id);
+}
+
+/** The last of `layers` that is set decides, and `true` keeps the agent of an earlier one. Undefined: turned off. */
+export function effectiveAgent(...layers: readonly (AgentChoice | boolean | undefined)[]): AgentChoice | undefined {
+  if (layers.findLast((layer) => layer !== undefined) === false) return undefined;
+  return layers.findLast((layer) => typeof layer === 'object') ?? {};
+}
+
+/** Undefined without criteria, assumptions and title. The option `tester` wins over `file`, and that over `project`. */
+export function runGoalOf(
+  file: Fields<keyof typeof GOAL | 'goal'>,
+  { project, tester }: Fields<'tester'> & { readonly project?: Fields<'planner' | 'tester'> | undefined },
+): RunGoal | undefined {
+  const { assumptions = [], criteria = [], goal: text, title } = file;
+  if (criteria.length + assumptions.length === 0 && title === undefined) return undefined;
+  const agents = {
+    tester: effectiveAgent(project?.tester, file.tester, tester),
+    planner: effectiveAgent(project?.planner, file.planner),
+  };
+  return { ...present({ text, title }), criteria, assumptions, ...(criteria.length > 0 && present(agents)) };
+}

@@ -1,0 +1,199 @@
+import { createReadStream } from 'node:fs';
+import { messageOf, SwarmError } from '../../base/errors/errors.ts';
+import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH } from '../../base/limits/task-files.ts';
+import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
+import { worktreeSpec } from '../../consensus/tasks/task/directory.ts';
+import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
+import { placesIn } from '../agents/diagnostic.ts';
+import { withoutCrLineEnds } from '../agents/line-ends.ts';
+import { readYaml } from '../agents/yaml.ts';
+import { explain } from '../agents/yaml-causes.ts';
+import { lackingVariable } from '../hooks/environment.ts';
+import { admitTasks, type Besides, type TaskFile, type TaskInput } from './admit.ts';
+import { findCuts } from './cut-text.ts';
+import type { MergeOptions } from './fields.ts';
+import { firstUse, type Problem, quoted, refuse, suggestion, whileFew } from './problems.ts';
+import type { PlacedTask } from './read-task.ts';
+import type { Placed } from './values.ts';
+
+/**
+ * Reads a task file in YAML or JSON. The path may be a pipe, and `-` is standard input; both are read to their end. `besides`: for tasks without
+ * their own values.
+ *
+ * @throws SwarmError `BAD_INPUT` with one line for each problem, `file:line:column: problem; remedy`.
+ *   `details.problems` has them as objects.
+ */
+export async function readTaskFile(path: string, besides?: Besides): Promise<TaskFile> {
+  return parseTaskFile(path, await readTaskText(path), besides);
+}
+
+/** The text of a task file, as `readTaskFile` reads it. @throws SwarmError `BAD_INPUT` */
+export async function readTaskText(path: string): Promise<string> {
+  const bytes = await readBounded(path);
+  if (bytes.byteLength > MAX_TASK_FILE_BYTES) {
+    throw unreadable(path, `file exceeds the maximum size of ${MAX_TASK_FILE_BYTES} bytes; split it into several runs`);
+  }
+  return withoutCrLineEnds(decoded(path, bytes));
+}
+
+/**
+ * Parses the text of a task file. `name` is used in messages.
+ *
+ * @throws SwarmError `BAD_INPUT`, see `readTaskFile`.
+ */
+export function parseTaskFile(name: string, text: string, besides?: Besides): TaskFile {
+  return admitTasks(yamlInput(name, text), besides);
+}
+
+export function yamlInput(name: string, text: string): TaskInput {
+  const { errors, repeatedKeys, root, warnings } = readYaml(text, LIMITS);
+  const place = placesIn(text);
+  const problems = explain(text, [...errors, ...warnings])
+    .slice(0, MAX_SYNTAX_PROBLEMS)
+    .map(({ at, hint, message }): Problem => ({ at, message: `${message}; ${hint}` }));
+  for (const { at, earlierAt, key } of whileFew(problems, repeatedKeys)) {
+    const { line } = place(earlierAt);
+    problems.push({ at, message: `duplicate key ${quoted(key)}, ${firstUse(line)}; remove one of them` });
+  }
+  const cuts = findCuts(text, root);
+  for (const cut of whileFew(problems, cuts)) if (cut.kind === 'lost') problems.push(cut);
+  // After a syntax error, complaints about missing tasks would be misleading.
+  const isBroken = root.kind === 'empty' && errors.length > 0;
+  return { name, place, root: isBroken ? undefined : root, problems, cuts };
+}
+
+/**
+ * Parsing takes some microseconds for each token. The longest valid list is that of the tasks, and the largest import
+ * has about half as many tokens.
+ */
+const LIMITS = { depth: MAX_TASK_FILE_DEPTH, items: 10_000, tokens: 1_000_000 };
+
+/** Later ones mostly follow from the first. */
+const MAX_SYNTAX_PROBLEMS = 3;
+
+/** True if a task works in a git worktree of its own. */
+export function needsWorktrees({ origin }: TaskFile): boolean {
+  return origin.tasks.some(({ steps }) => steps !== undefined);
+}
+
+/** The same tasks, with their branches and the commit at which they begin. */
+export function inWorktrees(
+  file: TaskFile,
+  place: Pick<WorktreeSpec, 'run' | 'base' | 'directory' | 'remote'> & MergeOptions,
+): TaskFile {
+  const tasks = file.origin.tasks.map((task): PlacedTask => {
+    if (task.steps === undefined) return task;
+    return { ...task, spec: { ...task.spec, worktree: worktreeSpec(place, task.steps) } };
+  });
+  return { ...file, tasks: tasks.map(({ spec }) => spec), origin: { ...file.origin, tasks } };
+}
+
+/**
+ * Checks that at least one of `instances` has all capabilities of each task.
+ *
+ * @throws SwarmError `BAD_INPUT`, see `readTaskFile`.
+ */
+export function checkCapabilities(
+  { origin }: TaskFile,
+  instances: readonly { readonly capabilities: readonly string[] }[],
+): void {
+  const known = [...new Set(instances.flatMap(({ capabilities }) => capabilities))];
+  const problems = origin.tasks.flatMap(({ spec, at, requires }): Problem[] => {
+    const missing = requires.filter(({ text }) => !known.includes(text));
+    if (missing.length > 0) return missing.map((name) => unknownCapability(spec.id, name, known));
+    const isPossible = instances.some(({ capabilities }) => spec.requires.every((name) => capabilities.includes(name)));
+    return isPossible ? [] : [{ at, message: noneHasAll(spec) }];
+  });
+  refuse(origin, problems);
+}
+
+/**
+ * Checks that the executor can do every task.
+ *
+ * @throws SwarmError `BAD_INPUT`, see `readTaskFile`.
+ */
+export function checkWork(
+  { origin }: TaskFile,
+  executor: { readonly name: string; refuse(task: TaskSpec): string | undefined },
+): void {
+  const problems = origin.tasks.flatMap(({ spec, at }) => {
+    const message = executor.refuse(spec);
+    if (message === undefined) return [];
+    if (spec.run !== undefined || executor.name !== 'command') return { at, message };
+    const remedy = 'add a shell command, or choose an --executor for prompts';
+    return { at, message: `task ${quoted(spec.id)} has no \`run\`, which the command executor requires; ${remedy}` };
+  });
+  refuse(origin, problems);
+}
+
+/**
+ * Checks that `environment` has the variables that tasks take from the worker's machine.
+ *
+ * @throws SwarmError `BAD_INPUT`, see `readTaskFile`.
+ */
+export function checkVariables({ origin }: TaskFile, environment: Readonly<Record<string, string | undefined>>): void {
+  const problems = origin.tasks.flatMap(({ spec, at }): Problem[] => {
+    const lacking = lackingVariable(environment, spec.envFrom ?? []);
+    return lacking === undefined ? [] : [{ at, message: `task ${quoted(spec.id)}: ${lacking}` }];
+  });
+  refuse(origin, problems);
+}
+
+function unknownCapability(id: string, { text, at }: Placed, known: readonly string[]): Problem {
+  const message = `task ${quoted(id)} requires ${quoted(text)}, which no agent in this swarm has; ${suggestion(text, known)}`;
+  return { at, message };
+}
+
+function noneHasAll(spec: TaskSpec): string {
+  const names = spec.requires.map(quoted).join(', ');
+  return `no agent in this swarm has all the capabilities that task ${quoted(spec.id)} requires (${names}); split the task, or add an agent`;
+}
+
+/** Stops reading once the limit is exceeded, because the size of a pipe is unknown. */
+async function readBounded(path: string): Promise<Uint8Array> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  try {
+    // Standard input may be non-blocking, which fails a synchronous read, or a socket, which Linux cannot open by name.
+    for await (const chunk of path === '-' || path === '/dev/stdin' ? process.stdin : createReadStream(path)) {
+      chunks.push(chunk);
+      length += chunk.length;
+      if (length > MAX_TASK_FILE_BYTES) break;
+    }
+  } catch (error) {
+    throw unreadable(path, reasonOf(error));
+  }
+  return Buffer.concat(chunks);
+}
+
+/** PowerShell writes UTF-16 with a byte order mark. */
+function encodingOf([first, second]: Uint8Array): string {
+  if (first === 0xff && second === 0xfe) return 'utf-16le';
+  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
+}
+
+function decoded(path: string, bytes: Uint8Array): string {
+  try {
+    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
+  } catch (error) {
+    // The decoder reports invalid UTF-8 as a TypeError.
+    if (!(error instanceof TypeError)) throw error;
+    throw unreadable(path, 'not valid UTF-8; save it as UTF-8, or specify the path of a task file');
+  }
+}
+
+function reasonOf(error: unknown): string {
+  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+  return REASONS[code] ?? `cannot read the file (${messageOf(error)})`;
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: 'no such file; specify the path of a task file',
+  ENOTDIR: 'no such file; a component of the path is not a directory',
+  EISDIR: 'is a directory; specify the path of a task file',
+  EACCES: 'permission denied',
+};
+
+function unreadable(path: string, reason: string): SwarmError {
+  return new SwarmError('BAD_INPUT', `${path}: ${reason}`, { file: path });
+}

@@ -1,0 +1,238 @@
+import { hasCode } from '../../base/errors/errors.ts';
+import type { RunFence } from '../../consensus/tasks/commands/command.ts';
+import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
+import type { QueueJson } from '../../consensus/tasks/queue/queue-view.ts';
+import { canProgress, isActive } from '../../consensus/tasks/run/completion.ts';
+import type { TaskJson } from '../../consensus/tasks/task/task.ts';
+import type { Notifier } from '../../integrations/notifications/notify.ts';
+import type { ClusterClient } from '../../swarm/client/client.ts';
+import type { Notice } from '../../swarm/port.ts';
+import { type Leadership, NO_LEADERSHIP, observeLeader } from '../read/leadership.ts';
+import type { RunListener } from './events.ts';
+import { PATIENT } from './start.ts';
+
+interface MonitorOptions {
+  /** Scoped to the run before `begin` is called. */
+  readonly client: Pick<ClusterClient, 'execute' | 'query'>;
+  /** The key of the run. */
+  readonly key: string;
+  readonly onEvent: RunListener;
+  readonly notifier?: Pick<Notifier, 'onAccount' | 'onBaseFailure' | 'onTasks'> | undefined;
+  /** Whether a user can log in while the run waits. Otherwise the run ends when an expired login blocks all tasks. */
+  readonly isAttended?: boolean;
+  /** Called when no task can progress. It may add one, which keeps the run open. `signal`: the run has settled. */
+  beforeClose?(signal: AbortSignal): Promise<void>;
+  /** Another host has resumed the run. May come after it has settled. */
+  onReplaced?(): void;
+}
+
+/** How long running tasks may continue after an interrupt before they are released. */
+const DRAIN_TIMEOUT_MS = 5_000;
+/** How long other accounts have to start a task after a login has expired. */
+const LOGIN_TIMEOUT_MS = 10_000;
+
+/** Follows the tasks of a run, and closes the run when none can progress. */
+export class RunMonitor {
+  /** Resolves when the run is closed, stopped or cancelled, or cannot continue without a login. */
+  readonly settled: Promise<void>;
+  readonly #options: MonitorOptions;
+  readonly #tasks = new Map<string, Pick<TaskJson, 'dependsOn' | 'id' | 'reason' | 'state'>>();
+  /** Workers that were reported as registered. */
+  readonly #workers = new Set<string>();
+  /** Task updates received while the latest query of the task list is pending. */
+  #received: TaskJson[] | undefined;
+  /** The notices of the merge queue that were reported, or that precede this execution. */
+  readonly #queueNotices = new Set<string>();
+  #hasReadQueue = false;
+  readonly #settling = new AbortController();
+  #held: RunFence | undefined;
+  #phase: 'queueing' | 'following' | 'closing' | 'settled' = 'queueing';
+  #resolveSettled: () => void = () => undefined;
+  #rejectSettled: (error: unknown) => void = () => undefined;
+  #onIdle: (() => void) | undefined;
+  /** Undefined while it is being read, unless a notice arrives, which is newer than that reading. */
+  #isExhausted: boolean | undefined;
+  #leadership = NO_LEADERSHIP;
+  #isStoppedByOther = false;
+
+  constructor(options: MonitorOptions) {
+    this.#options = options;
+    this.settled = new Promise((resolve, reject) => {
+      this.#resolveSettled = resolve;
+      this.#rejectSettled = reject;
+    });
+    // Until the caller awaits it, a rejection must not count as unhandled.
+    this.settled.catch(() => undefined);
+  }
+
+  /** Starts to report the events of the run. Earlier entries, which a starting swarm replays, are not reported. */
+  async begin(held: RunFence): Promise<void> {
+    this.#held = held;
+    const { client, key: runKey } = this.#options;
+    const { appliedIndex: index, instances } = await client.query({ kind: 'overview' }, PATIENT);
+    const events = instances.map(
+      ({ id }) => ({ type: 'instance', instanceId: id, change: 'registered', runKey }) as const,
+    );
+    this.onNotice({ type: 'applied', index: Math.max(index, held.fence + 1), events, tasks: [] });
+  }
+
+  /** Call once the tasks are queued: until its failures are retried, all tasks of a resumed run may be settled. */
+  follow(): Promise<void> {
+    if (this.#phase === 'queueing') this.#phase = 'following';
+    return this.#catchUp();
+  }
+
+  onNotice(notice: Notice): void {
+    const { onEvent } = this.#options;
+    if (notice.type === 'role') this.#leadership = observeLeader(this.#leadership, notice.status);
+    if (notice.type !== 'applied') return onEvent({ type: 'notice', notice });
+    if (this.#held === undefined || notice.index <= this.#held.fence) return;
+    const events = notice.events.filter((event) => this.#isNews(event));
+    onEvent({ type: 'notice', notice: { ...notice, events } });
+    for (const event of events) this.#onEvent(event);
+    this.#received?.push(...notice.tasks);
+    this.#update(notice.tasks);
+  }
+
+  /** Notices may have been missed while the connection was down. */
+  onReconnected(): void {
+    if (this.#phase === 'following') this.#catchUp().catch((error: unknown) => this.fail(error));
+  }
+
+  /** Rejects `settled`. */
+  fail(error: unknown): void {
+    this.#settling.abort();
+    this.#rejectSettled(error);
+  }
+
+  /** From notices rather than status requests, because a node that responds slowly may still be the coordinator. */
+  get leadership(): Leadership {
+    return this.#leadership;
+  }
+
+  /** Whether the run has stopped although this host was not closing it. */
+  get isStoppedByOther(): boolean {
+    return this.#isStoppedByOther;
+  }
+
+  /** Pauses the run, and waits a few seconds for running tasks to finish. */
+  async drain(): Promise<void> {
+    if (this.#phase === 'settled') return;
+    const { client, onEvent } = this.#options;
+    onEvent({ type: 'draining' });
+    await client.execute({ kind: 'pause', reason: 'the run was interrupted' });
+    if (this.#isIdle()) return;
+    await new Promise<void>((resolve) => {
+      const timer = setTimeout(resolve, DRAIN_TIMEOUT_MS);
+      this.#onIdle = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
+  }
+
+  /** False for instances of other runs, for a worker that is already known, and for workers that leave at the end. */
+  #isNews(event: TaskEvent): boolean {
+    if (event.type !== 'instance') return true;
+    if (event.runKey !== this.#options.key || this.#phase === 'settled') return false;
+    if (event.change === 'gone') return this.#workers.delete(event.instanceId);
+    return !this.#workers.has(event.instanceId) && this.#workers.add(event.instanceId).size > 0;
+  }
+
+  #onEvent(event: TaskEvent): void {
+    if (event.type === 'budget') this.#isExhausted = event.exhausted !== undefined;
+    if (event.type === 'run') this.#onRun(event.change);
+    if (event.type === 'queue' && event.notice !== undefined) this.#queueNotices.add(event.notice);
+    if (event.type === 'queue' && event.baseFailure !== undefined)
+      this.#options.notifier?.onBaseFailure(event.baseFailure);
+    if (event.type !== 'account') return;
+    this.#options.notifier?.onAccount(event.account, event.hold);
+    // Other accounts may continue. If none does, only a user can unblock the run.
+    if (event.hold?.code !== 'LOGIN' || this.#options.isAttended === true) return;
+    setTimeout(() => {
+      if (this.#isIdle()) this.#settle();
+    }, LOGIN_TIMEOUT_MS).unref();
+  }
+
+  #onRun(change: Extract<TaskEvent, { readonly type: 'run' }>['change']): void {
+    if (change === 'running') this.#options.onReplaced?.();
+    else if (change !== 'landed' && change !== 'reported') this.#onEnded();
+  }
+
+  #onEnded(): void {
+    this.#isStoppedByOther ||= this.#phase === 'queueing' || this.#phase === 'following';
+    this.#settle();
+  }
+
+  #settle(): void {
+    this.#phase = 'settled';
+    this.#settling.abort();
+    this.#resolveSettled();
+  }
+
+  async #catchUp(): Promise<void> {
+    const { client, onEvent } = this.#options;
+    const received: TaskJson[] = [];
+    this.#received = received;
+    this.#isExhausted = undefined;
+    const { holds } = await client.query({ kind: 'overview' }, PATIENT);
+    const [run] = await client.query({ kind: 'runs', runId: this.#held?.runId ?? '' }, PATIENT);
+    const listed = await client.query({ kind: 'tasks' }, PATIENT);
+    // A later query supersedes this one: after a reconnection, `received` has a gap and may be older than the list.
+    if (this.#received !== received) return;
+    this.#received = undefined;
+    this.#isExhausted ??= run?.budget.exhausted != null;
+    // Notices that arrive before the list are newer than it.
+    const tasks = [...listed, ...received];
+    onEvent({ type: 'tasks', tasks, holds });
+    this.#catchUpWithQueue(run?.queue);
+    if (run !== undefined && run.fence !== this.#held?.fence) this.#options.onReplaced?.();
+    if (run?.state !== 'running') this.#onEnded();
+    this.#update(tasks);
+  }
+
+  /** Reports the notices that were missed while the connection was down. */
+  #catchUpWithQueue(queue: QueueJson | null | undefined): void {
+    const missed = (queue?.notices ?? []).filter((notice) => !this.#queueNotices.has(notice));
+    for (const notice of missed) this.#queueNotices.add(notice);
+    const isFirst = !this.#hasReadQueue;
+    this.#hasReadQueue = true;
+    if (isFirst || queue == null || missed.length === 0) return;
+    const events = missed.map((notice) => ({ type: 'queue', queue: queue.name, notice }) as const);
+    this.#options.onEvent({ type: 'notice', notice: { type: 'applied', index: 0, events, tasks: [] } });
+    if (queue.baseFailure !== null) this.#options.notifier?.onBaseFailure(queue.baseFailure);
+  }
+
+  #update(tasks: readonly TaskJson[]): void {
+    this.#options.notifier?.onTasks(tasks);
+    for (const { dependsOn, id, reason, state } of tasks) this.#tasks.set(id, { dependsOn, id, reason, state });
+    if (!this.#isIdle()) return;
+    this.#onIdle?.();
+    if (this.#phase !== 'following' || this.#received !== undefined) return;
+    if (this.#isExhausted || !canProgress([...this.#tasks.values()])) this.#close().catch((error) => this.fail(error));
+  }
+
+  /** The log decides, because a task may have been added or retried since the last notice. */
+  async #close(): Promise<void> {
+    if (this.#held === undefined) return;
+    this.#phase = 'closing';
+    await this.#options.beforeClose?.(this.#settling.signal);
+    if (this.#settling.signal.aborted) return;
+    try {
+      await this.#options.client.execute({ kind: 'close-run', ...this.#held }, PATIENT);
+    } catch (error) {
+      if (hasCode(error, 'WRONG_STATE')) {
+        if (this.#settling.signal.aborted) return;
+        this.#phase = 'following';
+        return this.#catchUp();
+      }
+      if (!hasCode(error, 'STALE_FENCE', 'UNKNOWN_RUN')) throw error;
+    }
+    this.#settle();
+  }
+
+  #isIdle(): boolean {
+    for (const { state } of this.#tasks.values()) if (isActive(state)) return false;
+    return true;
+  }
+}

@@ -1,0 +1,195 @@
+/** Splits the transcript of a task into its conversation and the output of its checks. */
+
+import { withoutMiddle } from '../../base/values/text.ts';
+import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
+import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '../../runs/read/transcript.ts';
+import { agentAndMachine } from '../../views/machines.ts';
+import { commentText } from '../../work/attempt/comments.ts';
+import { STRUCTURED_TOOL } from '../../work/executors/agent-cli/claude-code/events.ts';
+import { reportText } from '../../work/executors/agent-result.ts';
+import { callLine } from '../../work/executors/call-line.ts';
+import { outputLines } from './output.ts';
+import type { CheckOutput, Checks, ConversationItem, ConversationPage, Speaker, ToolArgument } from './task-wire.ts';
+
+/** The limits of a response. */
+const MAX_ITEMS = 200;
+const MAX_PAGE_CHARS = 400_000;
+const MAX_CHECKS = 20;
+/** The limit of one text. `task logs` prints it in full. */
+const MAX_TEXT_CHARS = 16 * 1024;
+/** More than fit in the transcript of one attempt. */
+const ITEMS_PER_ATTEMPT = 2 ** 20;
+
+/** The lines with which a worker starts the output of a check, a review and a verdict. */
+const HEADINGS = /^(?=verify: |review of [0-9a-f]{12} by |review: )/m;
+
+type Entry = AttemptTranscript['entries'][number];
+type Content = ConversationItem extends infer Item ? (Item extends unknown ? Omit<Item, 'n'> : never) : never;
+
+export interface ConversationSource extends Pick<OpenTranscript, 'attempts'> {
+  readonly task: Pick<TaskDetail, 'code' | 'notes' | 'state' | 'worktree'>;
+  /** Makes the paths in a text relative to the task's worktree. */
+  relative(text: string): string;
+}
+
+/** The latest items that fit in a response, of those with `from <= n < before`. Earlier attempts are read only if needed. */
+export function conversationPage(
+  source: ConversationSource,
+  { before = Number.POSITIVE_INFINITY, from = 0 }: { readonly before?: number; readonly from?: number },
+): ConversationPage {
+  const items: ConversationItem[] = [];
+  let chars = 0;
+  for (const { attempt, read } of source.attempts.toReversed()) {
+    const first = attempt * ITEMS_PER_ATTEMPT;
+    if (first >= before || first + ITEMS_PER_ATTEMPT <= from) continue;
+    const contents = contentsOf(read(), source.task);
+    for (let n = Math.min(before, first + contents.length) - 1; n >= Math.max(from, first); n -= 1) {
+      if (items.length === MAX_ITEMS || chars > MAX_PAGE_CHARS) return { items: items.reverse(), hasOlder: true };
+      const item = { n, ...displayed(contents[n - first] as Content, source) };
+      chars += JSON.stringify(item).length;
+      items.push(item);
+    }
+  }
+  return { items: items.reverse(), hasOlder: false };
+}
+
+function contentsOf(transcript: AttemptTranscript, task: ConversationSource['task']): readonly Content[] {
+  const { attempt, entries, hasTranscript, startedAt } = transcript;
+  const contents: Content[] = [{ kind: 'attempt', at: startedAt, attempt, agent: agentAndMachine(transcript) }];
+  if (!hasTranscript && startedAt !== null) contents.push({ kind: 'missing' });
+  /** The calls that are displayed as a message, and so have no result. */
+  const reports = new Set<string>();
+  let by: Speaker = 'agent';
+  for (const entry of entries) {
+    if (entry.type === 'check') {
+      contents.push(...entry.text.split(HEADINGS).flatMap((part) => markerOf(part, entry.at)));
+      by = speakerAfter(entry.text);
+    } else if (entry.type === 'feedback') contents.push(...feedbackOf(entry.text, entry.at, task));
+    else if (entry.type !== 'tool-result' || !reports.has(entry.id)) {
+      const content = contentOf(entry, by);
+      if (entry.type === 'tool-call' && content.kind === 'message') reports.add(entry.id);
+      contents.push(content);
+    }
+  }
+  return withoutRepetition(contents);
+}
+
+/** An attempt ends with its reason, which for a question or a blocker is the end of the agent's last message. */
+function withoutRepetition(contents: readonly Content[]): readonly Content[] {
+  const [message, reason] = contents.slice(-2);
+  if (message?.kind !== 'message' || reason?.kind !== 'notice') return contents;
+  return message.text.toLowerCase().endsWith(reason.text.toLowerCase()) ? contents.slice(0, -1) : contents;
+}
+
+/** The steps of a reviewer are in the same transcript, between the start of its review and the next check. */
+function speakerAfter(check: string): Speaker {
+  return check.split(HEADINGS).at(-1)?.startsWith('review of ') === true ? 'reviewer' : 'agent';
+}
+
+function contentOf(entry: Entry, by: Speaker): Content {
+  const { at } = entry;
+  switch (entry.type) {
+    case 'tool-call': {
+      const { id, input, name } = entry;
+      const report = name === STRUCTURED_TOOL ? reportText(input) : undefined;
+      if (report !== undefined) return { kind: 'message', at, by, text: report };
+      return { kind: 'call', at, by, id, name, summary: '', input: argumentsOf(input) };
+    }
+    case 'tool-result':
+      return { kind: 'result', id: entry.id, isError: entry.isError, text: entry.text };
+    case 'text':
+      return { kind: 'message', at, by, text: entry.text };
+    case 'output':
+      return { kind: 'output', at, by, text: entry.text };
+    case 'prompt':
+    case 'command':
+      return { kind: entry.type, at, text: entry.text };
+    default:
+      return { kind: 'notice', at, text: entry.text };
+  }
+}
+
+/** The conversation has the verdict of a review, but only the heading of a check. */
+function markerOf(part: string, at: number): readonly Content[] {
+  if (part.startsWith('review: ')) {
+    return [{ kind: 'message', at, by: 'reviewer', text: verdictOf(part) }];
+  }
+  return part.startsWith('verify: ') ? [{ kind: 'check', at, text: part.split('\n', 1)[0] ?? '' }] : [];
+}
+
+const VERDICTS: Readonly<Record<string, string>> = {
+  approve: 'Approved',
+  'request-changes': 'Changes requested',
+  escalate: 'Escalated',
+  'no verdict': 'No verdict',
+};
+
+function verdictOf(text: string): string {
+  return text.trimEnd().replace(/^review: ([a-z -]+)(?=:)/, (all, verdict: string) => VERDICTS[verdict] ?? all);
+}
+
+/** An agent receives the messages of users and the result of a check as one text. The log says which part is a user's. */
+function feedbackOf(text: string, at: number, { notes }: ConversationSource['task']): readonly Content[] {
+  let rest = `\n\n${text}\n\n`;
+  const messages = notes.flatMap((note): readonly Content[] => {
+    const paragraph = `\n\n${commentText(note)}\n\n`;
+    if (note.isAnswer !== true || !rest.includes(paragraph)) return [];
+    rest = rest.replace(paragraph, '\n\n');
+    return [{ kind: 'user', at, name: note.agent, text: note.text }];
+  });
+  return rest.trim() === '' ? messages : [{ kind: 'feedback', at, text: rest.trim() }, ...messages];
+}
+
+function argumentsOf(input: unknown): readonly ToolArgument[] {
+  if (input === null || input === undefined) return [];
+  const fields = typeof input === 'object' && !Array.isArray(input) ? input : { input };
+  return Object.entries(fields).map(([name, value]) => {
+    return { name, text: typeof value === 'string' ? value : JSON.stringify(value) };
+  });
+}
+
+/** Only the items of a response are shortened and searched for paths. What a user wrote stays as it is. */
+function displayed(content: Content, source: ConversationSource): Content {
+  if (content.kind === 'attempt' || content.kind === 'missing' || content.kind === 'user') return content;
+  if (content.kind !== 'call') return { ...content, text: displayedText(content.text, source) };
+  const input = content.input.map(({ name, text }) => ({ name, text: displayedText(text, source) }));
+  const line = callLine({ name: '', input: Object.fromEntries(input.map(({ name, text }) => [name, text])) });
+  const summary = line.slice('→ : '.length);
+  return { ...content, summary, input: input.filter(({ text }) => text !== summary) };
+}
+
+function displayedText(text: string, { relative }: ConversationSource): string {
+  return relative(outputLines(withoutMiddle(text, MAX_TEXT_CHARS)).join('\n'));
+}
+
+/** The latest output of `setup` and `verify`, oldest first. */
+export function checksOf(source: ConversationSource): Checks {
+  let checks: readonly CheckOutput[] = [];
+  for (const { read } of source.attempts.toReversed()) {
+    if (checks.length > MAX_CHECKS) break;
+    checks = [...checksIn(read(), source.task), ...checks];
+  }
+  const latest = checks.slice(-MAX_CHECKS).map((check) => ({ ...check, text: displayedText(check.text, source) }));
+  const failure = failedOutputOf(source.task, source.attempts);
+  return {
+    checks: latest,
+    hasOlder: checks.length > MAX_CHECKS,
+    ...(failure !== undefined && { failure: displayedText(failure, source) }),
+  };
+}
+
+function checksIn({ attempt, entries }: AttemptTranscript, task: ConversationSource['task']): readonly CheckOutput[] {
+  const setup = task.worktree?.setup;
+  return entries.flatMap((entry, index) => {
+    if (entry.type !== 'check') return [];
+    return entry.text.split(HEADINGS).flatMap((part, position) => {
+      const head = { attempt, at: entry.at };
+      if (part.startsWith('review') && HEADINGS.test(part)) return [];
+      const [first = '', ...rest] = part.split('\n');
+      if (part.startsWith('verify: ')) return { ...head, title: first, text: rest.join('\n') };
+      // The output of `setup` has no heading, and directly follows the prompt.
+      const isSetup = setup !== undefined && index === 1 && position === 0;
+      return { ...head, title: isSetup ? `setup: ${setup.trim()}` : (outputLines(first)[0] ?? ''), text: part };
+    });
+  });
+}

@@ -1,0 +1,79 @@
+import { shownOutcome } from '../../consensus/tasks/task/attempt-outcome.ts';
+import { whyUngrantable } from '../../consensus/tasks/task/denial.ts';
+import { isFinished, type TaskDetail } from '../../consensus/tasks/task/task.ts';
+import { visibleCommand } from '../../consensus/tasks/task/visible-command.ts';
+import { evidenceLines } from '../../views/evidence-text.ts';
+import { taskSections } from '../../views/goal-report.ts';
+import { terminalCommand } from '../../work/executors/agent-cli/saved-session.ts';
+import { findWork } from '../../work/worktree/diff/task-work.ts';
+import type { OpenedTask } from './task-wire.ts';
+import type { Card } from './wire.ts';
+
+/** Builds the detail view of a task. `repository` is the repository that contains its worktree. */
+export async function openedTask(
+  task: TaskDetail,
+  card: Card,
+  repository: string | undefined,
+): Promise<Omit<OpenedTask, 'revertedBy'>> {
+  const { files = [], goal = null, isPrompt, messages = [], notes, output, prompt, run, session, state } = task;
+  const work = await findWork(task, repository);
+  // Resuming a session that is still running would interfere with it.
+  const isIdle = state !== 'assigned' && state !== 'running';
+  return {
+    ...card,
+    prompt,
+    run,
+    goal,
+    files,
+    messages,
+    notes: notes.map(({ agent: by, at, deliveredAt, isAnswer, text }) => {
+      return { at, by, text, isAnswer: isAnswer === true, ...(deliveredAt !== undefined && { isMessage: true }) };
+    }),
+    history: historyOf(task),
+    result: output === '' ? null : output,
+    report: taskSections(task),
+    evidence: evidenceLines(task),
+    commit: task.commit,
+    denied: (task.deniedCommands ?? []).map((command) => {
+      return { command, display: visibleCommand(command), cause: whyUngrantable(task, command) ?? null };
+    }),
+    continueCommand: (isIdle && session != null && terminalCommand(session)) || null,
+    folder: work?.folder ?? null,
+    takesComments: isPrompt === true && state !== 'completed',
+    takesFollowUp: isPrompt === true && task.role === undefined && isFinished(state),
+    isMerged: state === 'completed' && task.merged,
+  };
+}
+
+const OUTCOME_LABELS = {
+  completed: 'completed by',
+  failed: 'failed on',
+  parked: 'parked by',
+  released: 'released by',
+  lost: 'lease lost by',
+  cancelled: 'cancelled on',
+  'over-budget': 'exceeded its budget on',
+} as const;
+
+/** Lists the events of a task. The `index` of an event is its log index, or the fence of its attempt. */
+function historyOf(task: TaskDetail): OpenedTask['history'] {
+  const { endedAt, finishedIndex, history = [], merged, state, submittedAt, submittedIndex } = task;
+  const steps = history.flatMap((attempt, at) => {
+    const { agent, code, endedAt: until, fence, startedAt } = attempt;
+    const outcome = shownOutcome(attempt);
+    return [
+      ...(startedAt === null ? [] : [{ at: startedAt, index: fence, text: `attempt ${at + 1} started by ${agent}` }]),
+      ...(until === null || outcome === null
+        ? []
+        : [
+            { at: until, index: fence, text: `${OUTCOME_LABELS[outcome]} ${agent}${code === null ? '' : `: ${code}`}` },
+          ]),
+    ];
+  });
+  const isOver = isFinished(state) && endedAt !== null && finishedIndex !== null;
+  return [
+    ...(submittedAt === undefined ? [] : [{ at: submittedAt, index: submittedIndex, text: 'submitted' }]),
+    ...steps,
+    ...(isOver ? [{ at: endedAt, index: finishedIndex, text: merged ? 'merged' : state }] : []),
+  ];
+}

@@ -1,0 +1,150 @@
+/** Confirms an action on a whole run. */
+
+import { type Signal, useSignal } from '@preact/signals';
+import type { JSX } from 'preact';
+import { isGoalOpen } from '../../../consensus/tasks/goal/goal.ts';
+import type { ResumeRequest, RunEntry } from '../wire.ts';
+import { capitalized, visible } from './format.ts';
+import { closeDialog, DialogError, Modal, useSubmission } from './modal.tsx';
+import { request } from './requests.ts';
+import { changeRun, currentRun, foot, nameOf, notice, type RunChoice, runPath, showSuccess } from './state.ts';
+
+export const RUN_DIALOGS: Readonly<Record<RunChoice, Readonly<Record<'busy' | 'effect' | 'name', string>>>> = {
+  resume: {
+    name: 'Resume run',
+    busy: 'Starting the workers…',
+    effect: 'Its workers start again, and its failed and parked tasks are retried. It continues without the board.',
+  },
+  cancel: {
+    name: 'Cancel run',
+    busy: 'Stopping the run…',
+    effect: 'Its agents are stopped and its unfinished tasks are cancelled. A cancelled run cannot be resumed.',
+  },
+  land: {
+    name: 'Land run',
+    busy: 'Verifying and landing the result…',
+    effect: 'Its result is verified in a clean checkout, and then merged into the target branch.',
+  },
+  pr: {
+    name: 'Open pull request',
+    busy: 'Pushing the result and opening the pull request…',
+    effect: 'Its result branch is pushed, and gh opens a pull request for it. No local branch changes.',
+  },
+  follow: {
+    name: 'Follow pull request',
+    busy: 'Reading the pull request…',
+    effect:
+      'Until it is merged or closed, agents repair its checks and conflicts, and reply to its comments in your name. That continues without the board.',
+  },
+  stop: {
+    name: 'Stop following',
+    busy: 'Stopping…',
+    effect: 'The pull request stays as it is. A repair that is under way continues when you follow it again.',
+  },
+};
+
+export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry }): JSX.Element {
+  const { busy, effect, name } = RUN_DIALOGS[action];
+  const { error, isBusy, submit } = useSubmission();
+  const { maxCostUsd = null, maxTokens = null } =
+    action === 'resume' || action === 'follow' ? (foot.peek()?.budget ?? {}) : {};
+  const into = useSignal(run.into ?? '');
+  const budgetUsd = useSignal(String(maxCostUsd));
+  const budgetTokens = useSignal(String(maxTokens));
+  const send = (): Promise<void> => {
+    if (action === 'land' || action === 'pr') {
+      const target = into.value.trim();
+      return changeRun(run, 'land', { pr: action === 'pr', ...(target !== '' && { into: target }) });
+    }
+    if (action === 'cancel' || action === 'stop') return changeRun(run, action, {});
+    // The fields have the limits of the run, and its follower may have higher ones.
+    const isSent = (limit: number | null, text: string): boolean =>
+      limit !== null && (action === 'resume' || text !== String(limit));
+    return resume(run, action, {
+      ...(isSent(maxCostUsd, budgetUsd.value) && { budgetUsd: limitOf(budgetUsd.value) }),
+      ...(isSent(maxTokens, budgetTokens.value) && { budgetTokens: limitOf(budgetTokens.value) }),
+    });
+  };
+  return (
+    <Modal name={`${name}?`}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          void submit(send);
+        }}
+      >
+        {(action === 'land' || action === 'pr') && <GoalWarning />}
+        <p class="quoted" dir="auto">
+          {visible(run.title ?? nameOf(run.id))}
+        </p>
+        <p>{effect}</p>
+        {action === 'land' && (
+          <Field id="land-into" name="Target branch (defaults to the current branch)" text={into} />
+        )}
+        {action === 'pr' && <Field id="land-into" name="Base branch (optional)" text={into} />}
+        {maxCostUsd !== null && <Field id="budget-usd" name="Total budget in US dollars" text={budgetUsd} step="any" />}
+        {maxTokens !== null && <Field id="budget-tokens" name="Total budget in tokens" text={budgetTokens} step="1" />}
+        {(maxCostUsd ?? maxTokens) !== null && <p>An empty field removes that limit.</p>}
+        <DialogError text={error.value} />
+        {isBusy && <p role="status">{busy}</p>}
+        <div class="buttons">
+          {/* This button has the focus, so that a stray keystroke cannot change the run. */}
+          <button type="button" autofocus onClick={closeDialog}>
+            Close
+          </button>
+          <button type="submit" class={action === 'cancel' ? 'danger' : 'primary'} aria-disabled={isBusy}>
+            {name}
+          </button>
+        </div>
+      </form>
+    </Modal>
+  );
+}
+
+/** Says that the goal of the displayed run was not shown to work. */
+export function GoalWarning(): JSX.Element | null {
+  if (!isGoalOpen({ status: currentRun.value?.goalStatus ?? 'off' })) return null;
+  return <DialogError text={`${capitalized(foot.value?.goal?.headline ?? '')}.`} />;
+}
+
+function limitOf(text: string): number | null {
+  return text === '' ? null : Number(text);
+}
+
+/** @throws RequestError */
+async function resume({ id }: RunEntry, action: 'resume' | 'follow', body: ResumeRequest): Promise<void> {
+  const name = nameOf(id);
+  const { warnings = [] } = await request<{ warnings?: readonly string[] }>(runPath(`/${action}`, name), { body });
+  const done = `${action === 'resume' ? 'Resumed' : 'Following'}: ${name}`;
+  if (warnings.length === 0) showSuccess(done);
+  else notice.value = { text: [done, ...warnings].join('\n'), kind: 'warning' };
+}
+
+/** With `step`, the field takes only a number. */
+function Field({
+  id,
+  name,
+  step,
+  text,
+}: {
+  id: string;
+  name: string;
+  text: Signal<string>;
+  step?: string;
+}): JSX.Element {
+  return (
+    <>
+      <label for={id}>{name}</label>
+      <input
+        id={id}
+        autocomplete="off"
+        spellcheck={false}
+        {...(step !== undefined && { type: 'number', min: 0, step })}
+        value={text.value}
+        onInput={({ currentTarget }) => {
+          text.value = currentTarget.value;
+        }}
+      />
+    </>
+  );
+}

@@ -1,0 +1,160 @@
+/** Translates requests about whole runs into operations. */
+
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import * as z from 'zod';
+import { checked } from '../../base/errors/checked.ts';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { MAX_LOCAL_INSTANCES } from '../../base/limits/local.ts';
+import { present } from '../../base/values/present.ts';
+import { type PublicRun, publicRun } from '../../consensus/tasks/run/run.ts';
+import { microsOf } from '../../consensus/tasks/task/usage.ts';
+import { EXECUTOR_NAMES } from '../../definitions/agents/executor-name.ts';
+import { isNotifyTarget } from '../../definitions/task-file/notify-target.ts';
+import type { PlanSource } from '../../definitions/task-file/source.ts';
+import { readOptions, shapeOf } from '../../definitions/task-file/surface-schemas.ts';
+import { cancelRun as cancel } from '../../runs/act/cancel.ts';
+import { stopRun as stop } from '../../runs/act/stop.ts';
+import { reportFoundFiles } from '../../runs/config/agent-files.ts';
+import type { RunContext } from '../../runs/context.ts';
+import { detachFollower } from '../../runs/follow/detach.ts';
+import { detachRun, UNATTENDED } from '../../runs/host/detach.ts';
+import type { RunOptions } from '../../runs/host/lifecycle.ts';
+import type { PlannedRun } from '../../runs/host/plan.ts';
+import { planRun } from '../../runs/host/plan.ts';
+import { planResume } from '../../runs/host/resume.ts';
+import { landEndedRun } from '../../runs/land/land-ended.ts';
+import { Project } from '../../runs/project.ts';
+import { BOOTSTRAP_DEFAULTS } from '../../swarm/hosting/bootstrap.ts';
+import type { Actor } from './actions.ts';
+import type { Landed, Refused } from './wire.ts';
+
+const text = z.string().trim().min(1, 'must not be empty');
+
+export const executorSchema = z.union([z.enum(EXECUTOR_NAMES), z.templateLiteral(['exec:', z.string()])]);
+
+/** The name of a task file that is sent as text, in messages and in the id of its run. */
+export const PLAN_NAME = 'plan.yaml';
+
+/** The positions in an error about that task file. */
+export function planProblemsOf({ details: { file, problems } }: SwarmError): Pick<Refused, 'problems'> {
+  return file === PLAN_NAME && Array.isArray(problems) ? { problems } : {};
+}
+
+/** The options of a start that also apply to a resumed run. */
+const hosting = {
+  budgetTokens: z.int().positive().exactOptional(),
+  budgetUsd: z.number().positive().exactOptional(),
+  notify: text.refine(isNotifyTarget, 'expected "desktop", or an http:// or https:// URL').exactOptional(),
+};
+
+const landing = z.strictObject({
+  into: text.exactOptional(),
+  pr: z.boolean().exactOptional(),
+  prePush: z.boolean().exactOptional(),
+  withBase: z.boolean().exactOptional(),
+});
+
+/** Each option has the name of its flag of `raft-manager run`, in camel case. */
+const newRun = z.strictObject({
+  ...hosting,
+  file: text.exactOptional(),
+  /** In the keys of the task file, whose parser validates them. */
+  tasks: z.array(z.unknown()).exactOptional(),
+  /** A task file in YAML or JSON. */
+  text: z.string().exactOptional(),
+  /** The start of the id of a run with `tasks` or `text`. */
+  name: text.exactOptional(),
+  executor: executorSchema.exactOptional(),
+  agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).exactOptional(),
+  agentFile: z.array(text).min(1).exactOptional(),
+  model: text.exactOptional(),
+  ...landing.shape,
+  ...shapeOf('board'),
+});
+
+/** Null removes a limit. */
+const resumption = z.strictObject({
+  ...hosting,
+  budgetTokens: z.int().positive().nullable().exactOptional(),
+  budgetUsd: z.number().positive().nullable().exactOptional(),
+  hardBudget: z.boolean().exactOptional(),
+});
+
+type StartedRun = PublicRun & { readonly warnings: readonly string[] };
+
+function parse<T>(schema: z.ZodType<T>, body: unknown): T {
+  return checked(schema, body, 'invalid request', 'BAD_INPUT');
+}
+
+/** Starts a run in a process that outlives the board. */
+export function startRun(actor: Actor, body: unknown): Promise<StartedRun> {
+  const { budgetTokens, budgetUsd, file, name, notify, tasks, text: content, ...options } = parse(newRun, body);
+  const source = sourceOf(present({ file, name, tasks, text: content }), actor.context.cwd);
+  return detach(actor, present({ budgetTokens, budgetUsd, notify }), (context) =>
+    planRun(source, { ...BOOTSTRAP_DEFAULTS, ...options, ...readOptions('board', options) }, context),
+  );
+}
+
+export function resumeRun(actor: Actor, run: string, body: unknown): Promise<StartedRun> {
+  return detach(actor, parse(resumption, body), (context) => planResume({ run }, {}, context));
+}
+
+export async function cancelRun({ by, context }: Actor, run: string, body: unknown): Promise<PublicRun> {
+  parse(z.strictObject({}), body);
+  return publicRun(await cancel(await new Project(context).run(run), by));
+}
+
+/** Follows the pull request in a process that outlives the board. */
+export async function followRun({ context }: Actor, run: string, body: unknown): Promise<PublicRun> {
+  const { followBots, notify, ...limits } = parse(
+    resumption.extend({ followBots: z.array(text).exactOptional() }),
+    body,
+  );
+  const options = { budget: budgetOf(limits), ...present({ followBots, notify }) };
+  return publicRun(await detachFollower(await new Project(context).run(run), options));
+}
+
+export async function stopRun({ context }: Actor, run: string, body: unknown): Promise<PublicRun> {
+  parse(z.strictObject({}), body);
+  const found = await new Project(context).run(run);
+  return publicRun((await stop(found)).runs[0] ?? found.record);
+}
+
+export async function landRun({ context, signal }: Actor, run: string, body: unknown): Promise<Landed> {
+  const options = { ...parse(landing, body), signal };
+  return landEndedRun(await new Project(context).run(run), options);
+}
+
+function sourceOf(
+  { file, name, tasks, text: content }: Pick<z.output<typeof newRun>, 'file' | 'name' | 'tasks' | 'text'>,
+  cwd: string,
+): PlanSource {
+  if (content !== undefined && (file ?? tasks) === undefined) return { name: name ?? PLAN_NAME, text: content };
+  if (tasks !== undefined && (file ?? content) === undefined)
+    return { name: name ?? 'run', plan: { tasks }, layout: 'indented' };
+  if (file === undefined || (tasks ?? content ?? name) !== undefined) {
+    throw new SwarmError('BAD_INPUT', 'specify either file, or tasks or text with an optional name');
+  }
+  // Reading standard input or a pipe would block the request.
+  const path = resolve(cwd, file);
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() === true) return { path };
+  throw new SwarmError('BAD_INPUT', `file: ${path} does not exist or is not a regular file`);
+}
+
+function budgetOf({ budgetTokens, budgetUsd, hardBudget }: z.output<typeof resumption>): RunOptions['budget'] {
+  return present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd && microsOf(budgetUsd), hardBudget });
+}
+
+async function detach(
+  actor: Actor,
+  { notify, ...limits }: z.output<typeof resumption>,
+  plan: (context: RunContext) => Promise<PlannedRun>,
+): Promise<StartedRun> {
+  const warnings: string[] = [];
+  const context: RunContext = { ...actor.context, warn: (warning) => void warnings.push(warning) };
+  const options: RunOptions = { ...UNATTENDED, budget: budgetOf(limits), ...present({ notify }) };
+  const planned = await plan(context);
+  await reportFoundFiles(planned, context);
+  return { ...publicRun(await detachRun(planned, options, context)), warnings };
+}

@@ -1,0 +1,83 @@
+/** Builds the list of runs, and chooses the run that the board shows by default. */
+import { present } from '../../base/values/present.ts';
+import { oneLine, shortened } from '../../base/values/text.ts';
+import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
+import { hasOpenTasks } from '../../consensus/tasks/task/task.ts';
+import { isResultEmpty, remainingBranch } from '../../views/run-result.ts';
+import { costOf } from './cards.ts';
+import type { Card, RunAction, RunEntry } from './wire.ts';
+
+export interface Listing {
+  /** Newest first. */
+  readonly runs: readonly RunJson[];
+  /** True if the project's swarm is running, and `up` or Claude Code started it. */
+  readonly isServing: boolean;
+}
+
+/** A run id, or null for the default run. */
+type Shown = string | null;
+
+/**
+ * Prefers the default run of a serving swarm, then the newest running run, then the newest run. The previous choice stays
+ * while it is active, and after that until another run starts.
+ */
+export function chooseRun({ isServing, runs }: Listing, previous?: Pick<Listing, 'runs'> & { shown: Shown }): Shown {
+  const running = runs.filter(({ state }) => state === 'running').map(({ id }) => id);
+  const active: readonly Shown[] = isServing ? [null, ...running] : running;
+  const newest = runs[0]?.id ?? null;
+  const [first = newest] = active;
+  if (previous === undefined) return first;
+  const { shown } = previous;
+  if (active.length > 0) return active.includes(shown) ? shown : first;
+  const exists = shown === null || runs.some(({ id }) => id === shown);
+  const isNew = newest !== null && !previous.runs.some(({ id }) => id === newest);
+  return exists && !isNew ? shown : newest;
+}
+
+/** The list is sent with every change of the footer. */
+const MAX_GOAL_CHARS = 200;
+
+export function entryOf(run: RunJson, goal: string | undefined, title?: string | null): RunEntry {
+  const { counts, createdAt, endedAt, id, into, result, state, usage } = run;
+  const branch = isResultEmpty(run) ? null : run.branch;
+  return {
+    ...{ id, state, into, branch, result, createdAt, endedAt, ...costOf(usage) },
+    // The cards show the outages of tasks, whose start and end do not refresh this list.
+    ...present({ reason: state === 'running' && hasOpenTasks(counts) ? undefined : run.reason }),
+    goal: excerptOf(goal),
+    ...present({ goalStatus: run.goal?.status, follow: run.follow }),
+    title: excerptOf(title ?? run.goal?.title ?? goal),
+    needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,
+    total: Object.values(counts).reduce((sum, count) => sum + count, 0),
+    completed: counts.completed,
+    actions: actionsOf(run),
+  };
+}
+
+function excerptOf(text = ''): string | null {
+  return shortened(oneLine(text), MAX_GOAL_CHARS) || null;
+}
+
+export function defaultEntryOf({ isServing }: Pick<Listing, 'isServing'>, cards: readonly Card[]): RunEntry {
+  return {
+    ...{ id: null, into: null, branch: null, result: null, createdAt: null, endedAt: null, ...costOf(null) },
+    state: isServing ? 'running' : 'stopped',
+    goal: null,
+    title: null,
+    needsReview: cards.filter(({ column }) => column === 'needs-you').length,
+    total: cards.length,
+    completed: cards.filter(({ state }) => state === 'completed').length,
+    actions: [],
+  };
+}
+
+function actionsOf(run: RunJson): readonly RunAction[] {
+  const { counts, follow, result, state } = run;
+  if (state === 'running') return ['cancel'];
+  if (!hasEnded(state)) return ['resume', 'cancel'];
+  // The result of a followed run lacks the repairs.
+  if (follow !== undefined)
+    return follow.state === 'following' ? ['stop'] : follow.state === 'merged' ? [] : ['follow'];
+  if (remainingBranch(run) === null || counts.completed === 0) return [];
+  return result?.pullRequest == null ? ['land'] : ['land', 'follow'];
+}

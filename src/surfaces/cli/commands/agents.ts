@@ -1,0 +1,103 @@
+import { resolve } from 'node:path';
+import type { Command } from 'commander';
+import { plain } from '../../../base/shell/plain-text.ts';
+import type { Diagnostic } from '../../../definitions/agents/diagnostic.ts';
+import { ignoredTestsOnPath } from '../../../definitions/agents/ignored-tests.ts';
+import type { AgentPlace } from '../../../definitions/agents/places.ts';
+import { type RegisteredAgent, scanAgents } from '../../../definitions/agents/registry.ts';
+import { searchPlaces } from '../../../definitions/agents/roles.ts';
+import { defaultAgentFiles, shortPath } from '../../../runs/config/agent-files.ts';
+import { EXIT } from '../exit.ts';
+import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
+import { printResult, tableLines } from '../reach.ts';
+import type { Column } from '../view/table.ts';
+
+/** Lists and validates agent files. */
+export function defineAgents(agents: Command): void {
+  agents
+    .command('list')
+    .description('list agents with their role, type, capabilities, priority, hooks and source')
+    .argument(
+      '[paths...]',
+      'files or directories (default: .claude/agents in this project and your home directory, and the built-in agents)',
+    )
+    .addOption(jsonOption())
+    .addHelpText('after', '\nExample:\n  raft-manager agents list .claude/agents')
+    .action(listAgents);
+  agents
+    .command('lint')
+    .description('validate agent files; exit with code 1 on errors')
+    .argument('[paths...]', 'files or directories (default: the same as for "agents list")')
+    .addOption(jsonOption())
+    .addHelpText('after', '\nExample:\n  raft-manager agents lint .claude/agents/builder.md')
+    .action(lintAgents);
+  withExamples(agents, 'raft-manager agents list');
+}
+
+interface ListedAgent extends RegisteredAgent {
+  /** The role that it has when the user names no agent. */
+  readonly role: string | null;
+}
+
+const SIBLING_LINE =
+  'sibling: the engine is built in; the instructions and hooks of your file apply only where the agent is named';
+
+const COLUMNS: readonly Column<ListedAgent>[] = [
+  { title: 'NAME', value: ({ definition }) => definition.name, least: 12 },
+  { title: 'ROLE', value: ({ role }) => role ?? '-' },
+  { title: 'TYPE', value: ({ definition }) => definition.type ?? '-', least: 8 },
+  { title: 'CAPABILITIES', value: ({ definition }) => definition.capabilities.join(' ') || '-', least: 16 },
+  { title: 'PRIORITY', value: ({ definition }) => definition.priority },
+  { title: 'HOOKS', value: hooksOf },
+  { title: 'SOURCE', value: ({ definition }) => shortPath(definition.source.path, process.cwd()), least: 16 },
+];
+
+async function listAgents(paths: readonly string[], options: PlaceOptions): Promise<void> {
+  const { agents: found, diagnostics } = await scanAgents(placesOf(paths));
+  const { files, notices, siblings, untrusted } = await defaultAgentFiles({
+    cwd: process.cwd(),
+    environment: process.env,
+  });
+  const roleOf = (path: string): string | null => {
+    if (untrusted.includes(path)) return 'untrusted';
+    return siblings.includes(path) ? 'sibling' : (files.find((file) => file.path === path)?.role ?? null);
+  };
+  const agents = found.map((agent) => ({ ...agent, role: roleOf(agent.definition.source.path) }));
+  const listed = agents.map(({ definition, owner, role }) => ({ ...definition, body: undefined, owner, role }));
+  const has = (role: string): boolean => agents.some((agent) => agent.role === role);
+  const legend = [...(has('untrusted') ? notices.map(plain) : []), ...(has('sibling') ? [SIBLING_LINE] : [])];
+  printResult(options, listed, () => [...tableLines(agents, COLUMNS), ...(legend.length > 0 ? ['', ...legend] : [])]);
+  const errors = diagnostics.filter(({ severity }) => severity === 'error').length;
+  if (errors > 0 && !options.json) {
+    process.stderr.write(
+      `raft-manager: skipped files with ${errors} errors; run "raft-manager agents lint" for details\n`,
+    );
+  }
+}
+
+function hooksOf({ definition }: RegisteredAgent): string {
+  const { pre, post } = definition.hooks;
+  const kinds = [pre.length > 0 ? 'pre' : '', post.length > 0 ? 'post' : ''].filter((kind) => kind !== '');
+  return kinds.join(' ') || '-';
+}
+
+async function lintAgents(paths: readonly string[], options: PlaceOptions): Promise<void> {
+  const { agents, diagnostics: found, fileCount } = await scanAgents(placesOf(paths));
+  const diagnostics = [...found, ...ignoredTestsOnPath(agents, process.env.PATH)];
+  const count = (severity: string): number => diagnostics.filter((d) => d.severity === severity).length;
+  if (count('error') > 0) process.exitCode = EXIT.failed;
+  printResult(options, { files: fileCount, agents: agents.length, diagnostics }, () => [
+    ...diagnostics.flatMap(diagnosticLines),
+    `${fileCount} files, ${agents.length} agents, ${count('error')} errors, ${count('warning')} warnings`,
+  ]);
+}
+
+function diagnosticLines({ file, line, column, severity, code, message, hint }: Diagnostic): readonly string[] {
+  const what = `${plain(file)}:${line}:${column}: ${severity} ${code}: ${plain(message)}`;
+  return hint === '' ? [what] : [what, `  hint: ${plain(hint)}`];
+}
+
+function placesOf(paths: readonly string[]): readonly AgentPlace[] {
+  if (paths.length === 0) return searchPlaces({ directory: process.cwd(), environment: process.env });
+  return paths.map((path) => ({ owner: 'argument', path: resolve(path) }));
+}

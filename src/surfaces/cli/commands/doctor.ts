@@ -1,0 +1,107 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import { plain, plainLines } from '../../../base/shell/plain-text.ts';
+import { examineProject } from '../../../runs/config/readiness.ts';
+import { openProject } from '../../../swarm/data-dir/state-folder.ts';
+import { type Checkup, examine } from '../../../swarm/health/doctor.ts';
+import { type Finding, note, type Remark, wrong } from '../../../swarm/health/doctor-instance.ts';
+import { isSandboxDisabled, sandboxProblem } from '../../../work/sandbox/availability.ts';
+import { EXIT } from '../exit.ts';
+import { jsonOption, type PlaceOptions } from '../options.ts';
+import { nodeRange } from '../own-package.ts';
+import { printResult, tableOptions } from '../reach.ts';
+import { noColours } from '../view/table.ts';
+
+/** Checks the project and its state directory, and explains what is wrong. */
+export function defineDoctor(command: Command): void {
+  command
+    .argument(
+      '[dir]',
+      'state directory, swarm directory or project (default: RAFT_MANAGER_DIR, or .raft-manager in this project)',
+    )
+    .option('--sandbox', 'check only that the sandbox works on this machine; needs no state directory')
+    .addOption(jsonOption())
+    .addHelpText(
+      'after',
+      `
+Checks git, the client, the sandbox, raft-manager.yaml and the programs of setup
+and verify, without running them. If there is a swarm, it reads every log and
+snapshot in full; with a directory, it checks only that. It repairs nothing, and
+is safe to run while the swarm is running.
+
+Exit codes: 1 problems were found, 2 there is nothing to check.
+
+Examples:
+  raft-manager doctor
+  raft-manager doctor .raft-manager`,
+    )
+    .action(executeDoctor);
+}
+
+async function executeDoctor(dir: string | undefined, options: PlaceOptions & { sandbox?: true }): Promise<void> {
+  if (options.sandbox) return checkSandboxOnly(options);
+  const project = openProject({
+    dir: stateOf(dir),
+    // The report names each folder that cannot be read.
+    expectAccess: () => undefined,
+  });
+  const runtime = { version: process.versions.node, range: nodeRange() };
+  const caller = { cwd: process.cwd(), environment: process.env };
+  const found = dir === undefined ? await examineProject(project, runtime, caller) : await examine(project, runtime);
+  const isDisabled = isSandboxDisabled(process.env);
+  // Not an error, because only `sandbox: strict` requires one.
+  const sandbox = isDisabled ? [] : await sandboxRemarks();
+  const sandboxState = isDisabled ? 'disabled' : sandbox.length === 0 ? 'available' : 'not available';
+  const checkup = {
+    ...found,
+    ...(found.uses && { uses: { ...found.uses, sandbox: sandboxState } }),
+    findings: [...found.findings, ...sandbox.map((remark) => note(remark))],
+  };
+  const isWell = checkup.findings.every(({ gravity }) => gravity === 'note');
+  printResult(options, { well: isWell, ...checkup }, () => checkupLines(checkup));
+  process.exitCode = isWell ? EXIT.ok : EXIT.failed;
+}
+
+async function checkSandboxOnly(options: PlaceOptions): Promise<void> {
+  const findings = (await sandboxRemarks()).map((remark) => wrong(remark));
+  const isWell = findings.length === 0;
+  printResult(options, { well: isWell, findings }, () => (isWell ? ['the sandbox works'] : findings.flatMap(told)));
+  process.exitCode = isWell ? EXIT.ok : EXIT.failed;
+}
+
+async function sandboxRemarks(): Promise<readonly Remark[]> {
+  const advice = await sandboxProblem(process.env);
+  const what = 'no sandbox is available: "auto" keeps the allow-lists of agents, and "strict" does not start';
+  return advice === undefined ? [] : [{ about: 'sandbox', path: null, what, advice }];
+}
+
+/** The state folder of a project, where `dir` is one. */
+function stateOf(dir: string | undefined): string | undefined {
+  if (dir === undefined) return undefined;
+  const inside = join(dir, '.raft-manager');
+  return existsSync(inside) ? inside : dir;
+}
+
+function checkupLines({ findings, instances, state, swarms, uses = {} }: Checkup): readonly string[] {
+  const count = (gravity: Finding['gravity']): number => findings.filter((one) => one.gravity === gravity).length;
+  const looked = existsSync(state)
+    ? `${plain(state)}: checked swarms: ${swarms}, instances: ${instances}`
+    : 'no runs yet';
+  const facts = Object.entries(uses).map(([name, value]) => `${name.padEnd(12)}${plain(value)}`);
+  return [
+    ...facts,
+    ...(facts.length === 0 ? [] : ['']),
+    ...findings.flatMap(told),
+    `${looked}; wrong: ${count('wrong')}, notes: ${count('note')}`,
+  ];
+}
+
+function told({ about, advice, gravity, instance, path, what }: Finding): readonly string[] {
+  const { paint = noColours } = tableOptions();
+  const head = gravity === 'wrong' ? paint('red', 'WRONG') : 'note ';
+  const who = instance === null ? '' : ` ${instance}`;
+  // Most messages name the path already.
+  const where = path === null || what.includes(path) ? '' : `${path}: `;
+  return [`${head} ${about}${who}: ${plain(`${where}${what}`)}`, ...plainLines(advice).map((line) => `      ${line}`)];
+}

@@ -1,0 +1,175 @@
+import { basename, resolve } from 'node:path';
+import { type Command, Option } from 'commander';
+import { SwarmError } from '../../../base/errors/errors.ts';
+import { plainLines } from '../../../base/shell/plain-text.ts';
+import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
+import { loadAgentFile } from '../../../definitions/agents/load.ts';
+import { omitsPermissions, WORKER_ROLES } from '../../../definitions/agents/roles.ts';
+import { PROJECT_FILE_NAME } from '../../../definitions/task-file/project-keys.ts';
+import { allowProjectFile, readProjectFile } from '../../../runs/config/project-file.ts';
+import { realPathOf } from '../../../swarm/data-dir/discovery.ts';
+import { openTrustStore, runHooks } from '../../../work/executors/trust/hook-policy.ts';
+import { type RegistryFile, readRegistryFile } from '../../../work/sandbox/repository-registries.ts';
+import { EXIT, warn } from '../exit.ts';
+import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
+import { projectKeyLines } from '../project-trust.ts';
+import { printJson, printLine, printLines, printResult, tableLines } from '../reach.ts';
+
+/** Allows files of a repository. */
+export function defineTrust(command: Command): void {
+  command
+    .argument('<files...>', `${PROJECT_FILE_NAME}, agent files, or files that name package registries, such as .npmrc`)
+    .addOption(jsonOption())
+    .addHelpText(
+      'after',
+      `\n"hooks deny" revokes this, and "hooks list" shows all decisions.\n\nExample:\n  raft-manager trust ${PROJECT_FILE_NAME}`,
+    )
+    .action(allowHooks);
+}
+
+/** Trust in the hooks of agent files, and running one by hand. */
+export function defineHooks(hooks: Command): void {
+  hooks
+    .command('allow')
+    .description('the older name of "trust"')
+    .argument('<files...>', 'as for "trust"')
+    .addOption(jsonOption())
+    .addHelpText('after', '\nExample:\n  raft-manager hooks allow .claude/agents/builder.md')
+    .action(allowHooks);
+  hooks
+    .command('deny')
+    .description('deny the commands and settings of the current version of these files')
+    .argument('<files...>', 'as for "trust"')
+    .addOption(jsonOption())
+    .addHelpText('after', '\nExample:\n  raft-manager hooks deny .claude/agents/builder.md')
+    .action(denyHooks);
+  hooks
+    .command('list')
+    .description('list the allowed and denied files on this machine')
+    .addOption(jsonOption())
+    .addHelpText('after', '\nExample:\n  raft-manager hooks list --json')
+    .action(listHooks);
+  hooks
+    .command('run')
+    .description('run the hooks of one phase manually, as they would run for a task')
+    .argument('<file>', 'agent file')
+    .argument('<phase>', 'pre or post')
+    .option('--task <text>', 'task description to pass to the hooks', 'tried by hand')
+    .addOption(
+      new Option('--success <value>', 'whether the task succeeded (post hooks only)')
+        .choices(['true', 'false'])
+        .default('true'),
+    )
+    .addOption(jsonOption())
+    .addHelpText('after', '\nExample:\n  raft-manager hooks run .claude/agents/builder.md pre --task "build the site"')
+    .action(runHooksByHand);
+  withExamples(hooks, 'raft-manager hooks allow .claude/agents/builder.md');
+}
+
+/** A file about which the user decides. */
+interface Subject {
+  readonly source: Pick<RegistryFile, 'path' | 'sha256'>;
+  /** What allowing it permits, as text and as JSON fields. */
+  readonly lines: readonly string[];
+  readonly details: object;
+}
+
+async function loadSubject(file: string): Promise<Subject> {
+  // A decision applies to the target of a link.
+  if ([file, realPathOf(file)].some((path) => basename(path) === PROJECT_FILE_NAME)) {
+    const source = await readProjectFile(resolve(file));
+    if (source !== undefined) return { source, lines: ['settings:', ...projectKeyLines(source)], details: {} };
+    throw new SwarmError('BAD_INPUT', `${file} has \`tasks\`, so it is a task file, which needs no permission`);
+  }
+  const registries = readRegistryFile(resolve(file));
+  if (registries !== undefined) {
+    const { hosts } = registries;
+    return { source: registries, lines: ['sandbox hosts:', ...hosts.map((host) => `  ${host}`)], details: { hosts } };
+  }
+  const definition = await loadAgentFile(file);
+  const { hooks, name, sandbox = 'off', source } = definition;
+  const unasked = sandbox === 'off' ? [] : [`${name} sandbox:`, `  ${sandbox}: any command may run inside the sandbox`];
+  return { source, lines: [...roleLines(definition), ...scriptLines(definition), ...unasked], details: { hooks } };
+}
+
+/** Shows what will be allowed, and allows it. */
+async function allowHooks(files: readonly string[], options: PlaceOptions): Promise<void> {
+  const subjects = await Promise.all(files.map(loadSubject));
+  const store = openTrustStore();
+  for (const { lines, source } of subjects) {
+    if (!options.json) printLines(lines);
+    if (basename(source.path) === PROJECT_FILE_NAME) await allowProjectFile(source, process.env);
+    else await store.allow(source);
+    if (!options.json) printLine(`allowed: ${source.path}`);
+  }
+  if (options.json) printJson(subjects.map((one) => ({ ...decided(one, 'allowed'), ...one.details })));
+}
+
+async function denyHooks(files: readonly string[], options: PlaceOptions): Promise<void> {
+  const subjects = await Promise.all(files.map(loadSubject));
+  const store = openTrustStore();
+  for (const { source } of subjects) await store.deny(source);
+  const decisions = subjects.map((subject) => decided(subject, 'denied'));
+  printResult(options, decisions, () => decisions.map(({ path }) => `denied: ${path}`));
+}
+
+function decided({ source }: Subject, decision: 'allowed' | 'denied') {
+  return { path: source.path, sha256: source.sha256, decision };
+}
+
+async function listHooks(options: PlaceOptions): Promise<void> {
+  const decisions = openTrustStore().list();
+  printResult(options, decisions, () =>
+    tableLines(decisions, [
+      { title: 'DECISION', value: ({ decision }) => decision },
+      { title: 'SHA-256', value: ({ sha256 }) => sha256.slice(0, 12) },
+      { title: 'DECIDED', value: ({ decidedAt }) => decidedAt },
+      { title: 'FILE', value: ({ path }) => path },
+    ]),
+  );
+}
+
+/** A trusted file with the name of a worker's role is used without a flag, so its tools are part of the decision. */
+function roleLines(agent: AgentDefinition): readonly string[] {
+  if (!WORKER_ROLES.some((role) => role === agent.name)) return [];
+  const tools = omitsPermissions(agent) ? 'those of the packaged agent' : (agent.tools.allowed?.join(', ') ?? 'all');
+  return [`${agent.name} tools in its role:`, ...plainLines(tools || 'none').map((line) => `  ${line}`)];
+}
+
+function scriptLines({ extra, hooks, name }: AgentDefinition): readonly string[] {
+  const texts = (...values: readonly unknown[]) => values.filter((value) => typeof value === 'string');
+  const { executor, setup, verify } = extra;
+  // These commands need the same permission.
+  const commands = { executor: texts(executor).filter((text) => text.startsWith('exec:')) };
+  const scripts = { pre: hooks.pre, post: hooks.post, ...commands, setup: texts(setup), verify: texts(verify) };
+  return Object.entries(scripts).flatMap(([kind, all]) =>
+    all.flatMap((script) => [`${name} ${kind}:`, ...plainLines(script).map((line) => `  ${line}`)]),
+  );
+}
+
+interface RunOptions extends PlaceOptions {
+  readonly task: string;
+  readonly success: 'true' | 'false';
+}
+
+/** Runs the hooks of one phase in this terminal, under the same rules as around a task. */
+async function runHooksByHand(file: string, phase: string, { json, task, success }: RunOptions): Promise<void> {
+  if (phase !== 'pre' && phase !== 'post') {
+    throw new SwarmError('BAD_INPUT', `expected "pre" or "post", got "${phase}"`);
+  }
+  const definition = await loadAgentFile(file);
+  const interrupted = new AbortController();
+  process.once('SIGINT', () => interrupted.abort());
+  const report = await runHooks(definition, {
+    phase,
+    task,
+    outcome: success === 'true' ? 'succeeded' : 'failed',
+    signal: interrupted.signal,
+    onOutput: (text) => json || process.stdout.write(text),
+  });
+  if (report.outcome !== 'succeeded') process.exitCode = EXIT.failed;
+  if (json) return printJson(report);
+  if (definition.hooks[phase].length === 0) return printLine(`${definition.name} has no ${phase} hook`);
+  if (report.outcome === 'succeeded') return;
+  warn(`${phase} hook ${report.outcome}: ${report.reason ?? ''}`);
+}

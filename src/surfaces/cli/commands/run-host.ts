@@ -1,0 +1,35 @@
+import { once } from 'node:events';
+import type { Command } from 'commander';
+import { SwarmError } from '../../../base/errors/errors.ts';
+import { detachFollower, type FollowJob, followDetached } from '../../../runs/follow/detach.ts';
+import { type HostRequest, hostDetached, type RunJob } from '../../../runs/host/detach.ts';
+import { Project } from '../../../runs/project.ts';
+import { followInTerminal } from '../follow-in-terminal.ts';
+import { ownCommand } from '../own-package.ts';
+import { printLine } from '../reach.ts';
+import { runContext } from '../run-context.ts';
+import { hostInTerminal } from '../run-in-terminal.ts';
+import { followEndLines } from '../view/follow.ts';
+
+/** Hosts a detached run, or follows its pull request. Its output goes to `host.log` in the run's directory. */
+export function defineRunHost(command: Command): void {
+  command.action(async () => {
+    if (process.send === undefined) throw new SwarmError('BAD_INPUT', 'use "raft-manager run --detach" instead');
+    // A full disk must not stop the run.
+    for (const stream of [process.stdout, process.stderr])
+      stream.removeAllListeners('error').on('error', () => undefined);
+    const [request] = (await once(process, 'message')) as [HostRequest<RunJob | FollowJob>];
+    const context = { ...(await runContext({ dir: request.dir })), cwd: request.cwd };
+    if ('follow' in request) {
+      const run = await new Project(context).run(request.key);
+      const status = await followInTerminal((host) => followDetached(run, request.follow, host), {});
+      for (const line of followEndLines(run.record.id, status, ownCommand())) printLine(line);
+      return;
+    }
+    const { run, toFollow } = await hostInTerminal(request.run, { context, flags: {} }, (host) =>
+      hostDetached(request, host, context),
+    );
+    // In a new process, because the directory of the run is removed, and with it the file of this one's output.
+    if (toFollow !== undefined) await detachFollower(await new Project(context).run(run.key), toFollow);
+  });
+}

@@ -1,0 +1,213 @@
+import { existsSync, statSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Command, Option } from 'commander';
+import { hasCode, ifSwarmError, SwarmError } from '../../../base/errors/errors.ts';
+import { DEFAULT_PLAN_FILE, type SwarmFolder } from '../../../base/state/state-layout.ts';
+import { publicRun } from '../../../consensus/tasks/run/run.ts';
+import { noTasks } from '../../../consensus/tasks/task/task.ts';
+import { NO_USAGE } from '../../../consensus/tasks/task/usage.ts';
+import { Project } from '../../../runs/project.ts';
+import { type Agenda, readAgenda } from '../../../runs/read/agenda.ts';
+import { crdt } from '../../../siblings/crdt-synchronizer/client.ts';
+import type { BlackboardJson } from '../../../siblings/crdt-synchronizer/operation.ts';
+import type { ClusterStatus } from '../../../swarm/client/status.ts';
+import { isUp as mayRespond, runFolders } from '../../../swarm/data-dir/discovery.ts';
+import { hasLostHost, keyOfRun } from '../../../swarm/data-dir/run-folder.ts';
+import type { Overview } from '../../../swarm/port.ts';
+import { interruptionLine, shownQueue } from '../../../views/interruption.ts';
+import { EXIT, warn } from '../exit.ts';
+import { parseTime, type ReachOptions, withReach } from '../options.ts';
+import { ownCommand } from '../own-package.ts';
+import {
+  clusterStatusOf,
+  folderOfSwarm,
+  printLine,
+  printLines,
+  printResult,
+  tableOptions,
+  withClient,
+} from '../reach.ts';
+import { readContext } from '../run-context.ts';
+import { agendaLines } from '../view/agenda.ts';
+import { queueLines } from '../view/queue.ts';
+import { briefLine, changedLines, queuesOf, statusLines, wordLines } from '../view/status.ts';
+
+/** Shows the runs, what needs the user and the next command; then nodes, task counts and merge queues. */
+export function defineStatus(command: Command): void {
+  command
+    .addOption(new Option('--brief', 'print a one-line quorum summary').conflicts(['json', 'watch']))
+    .option('--verbose', 'also show log positions, process ids and URLs')
+    .option('--watch', 'refresh continuously until Ctrl-C')
+    .addOption(
+      new Option('--interval <time>', 'refresh interval for --watch').argParser(parseTime).default(1_000, '1s'),
+    )
+    .addHelpText(
+      'after',
+      '\nExit code 3: no quorum, or no swarm. Unfinished and recent runs are listed even\nif no swarm is running.',
+    );
+  withReach(command, 'raft-manager status --json').action(executeStatus);
+}
+
+const STATUS_TIMEOUT_MS = 2_000;
+const HOME = '\u001B[H';
+const CLEAR_LINE_END = '\u001B[K';
+const CLEAR_BELOW = '\u001B[J';
+
+/** For a node of an older release. */
+const UNTOLD = { usage: NO_USAGE, budget: { maxTokens: null, maxCostUsd: null, exhausted: null } };
+
+/** The blackboard needs no quorum, and `status` should not wait long for a silent node. */
+const BLACKBOARD_TIMEOUT_MS = 1_000;
+
+const UNKNOWN = { overview: undefined, blackboard: undefined, runId: undefined };
+
+const MAX_NOTICES_SHOWN = 3;
+
+async function executeStatus(options: StatusOptions): Promise<void> {
+  if (options.brief) warnOfLostHosts(options);
+  const folder = await folderOfSwarm(options).catch((error: unknown) => showWithoutSwarm(error, options));
+  const show = options.watch ? watching(options) : showOnce;
+  for (;;) {
+    const clusterStatus = await clusterStatusOf(folder, Math.min(options.timeout, STATUS_TIMEOUT_MS));
+    const isUp = clusterStatus.nodes.some(({ role }) => role !== 'down');
+    const answers = isUp && !options.brief ? await askOne(folder, clusterStatus, options) : UNKNOWN;
+    // A swarm that is up without a quorum would not answer, and its files are in use.
+    const isReadable = clusterStatus.quorum || !mayRespond(folder);
+    const agenda = isReadable && !options.brief ? await agendaOf(options, answers.overview) : undefined;
+    const isIdle = !isUp && existsSync(folder.implicit);
+    show({ clusterStatus: await withEtcdChecked(clusterStatus), ...answers, ...agenda, isIdle }, options);
+    process.exitCode = clusterStatus.quorum ? EXIT.ok : EXIT.unreachable;
+    if (!options.watch) return;
+    await delay(options.interval);
+  }
+}
+
+/** Reads no log, because hooks run `status --brief` for every task. */
+function warnOfLostHosts(options: ReachOptions): void {
+  for (const folder of runFolders(readContext(options).project).filter(hasLostHost)) {
+    warn(interruptionLine({ id: keyOfRun(folder) }, ownCommand()));
+  }
+}
+
+/** In a new project, or one whose runs had swarms of their own. It still fails, because scripts rely on exit code 3. */
+async function showWithoutSwarm(error: unknown, options: StatusOptions): Promise<never> {
+  const agenda = hasCode(error, 'NOT_RUNNING') && !options.brief ? await agendaOf(options, undefined) : undefined;
+  if (agenda === undefined || (options.json && agenda.runs.length === 0)) throw error;
+  printResult(options, { runs: agenda.runs.map(publicRun) }, () => openingLines(agenda));
+  const { shared, state } = readContext(options).project;
+  // Only the original message names the state directory of the first release.
+  if (shared !== undefined) throw error;
+  throw new SwarmError('NOT_RUNNING', `no swarm is running in ${state}; a run starts its own`);
+}
+
+/** Undefined if the runs cannot be read. */
+async function agendaOf(options: ReachOptions, overview: Overview | undefined): Promise<Agenda | undefined> {
+  const read = async (): Promise<Agenda> =>
+    readAgenda(new Project({ ...readContext(options), warn: () => undefined }), overview?.counts.parked ?? 0);
+  return read().catch(ifSwarmError);
+}
+
+/** Replaces what the coordinator reported about the space of etcd with what etcd says now. */
+async function withEtcdChecked(status: ClusterStatus): Promise<ClusterStatus> {
+  if (status.engine === null) return status;
+  const { checkEtcd } = await import('../../../swarm/health/etcd-health.ts');
+  return { ...status, etcd: (await checkEtcd(status.engine, status.etcd)).health };
+}
+
+/** What one instance knows; undefined where it does not answer in time. Only the blackboard can be read without a quorum. */
+function askOne(
+  folder: SwarmFolder,
+  { quorum }: ClusterStatus,
+  options: StatusOptions,
+): Promise<Pick<Look, 'overview' | 'blackboard' | 'runId'>> {
+  return withClient({ folder, timeoutMs: options.timeout }, async (client) => {
+    const project = new Project(readContext(options), { client, folder });
+    const current = quorum ? await project.current().catch(ifSwarmError) : undefined;
+    const run = current?.run ?? (await project.defaultRun());
+    const [overview, blackboard] = await Promise.all([
+      quorum ? run.query({ kind: 'overview' }).catch(ifSwarmError) : undefined,
+      crdt(client).blackboard({ timeoutMs: BLACKBOARD_TIMEOUT_MS }).catch(ifSwarmError),
+    ]);
+    return { overview: overview && { ...UNTOLD, ...overview }, blackboard, runId: run.id ?? undefined };
+  });
+}
+
+/** Redraws the status on a terminal; elsewhere prints a line for each change. */
+function watching({ json }: StatusOptions): (look: Look, options: StatusOptions) => void {
+  let former: Look | undefined;
+  return (look, options) => {
+    if (json) showOnce(look, options);
+    else if (process.stdout.isTTY) {
+      const text = screenLines(look, options).map((line) => `${line}${CLEAR_LINE_END}\n`);
+      // Drawn over the former text in one write, so that the terminal never shows an empty or half a screen.
+      process.stdout.write(`${HOME}${text.join('')}${CLEAR_BELOW}`);
+    } else printLines(changedLines(former, look));
+    former = look;
+  };
+}
+
+interface StatusOptions extends ReachOptions, ShowOptions {
+  readonly watch?: true;
+  readonly interval: number;
+}
+
+/** Everything that `status` shows. */
+interface Look extends Partial<Agenda> {
+  readonly clusterStatus: ClusterStatus;
+  readonly overview: Overview | undefined;
+  /** As the instance that answers knows it; undefined when none does. */
+  readonly blackboard: BlackboardJson | undefined;
+  /** The run that `overview` is limited to. */
+  readonly runId: string | undefined;
+  /** The swarm is down, and only runs start it. */
+  readonly isIdle: boolean;
+}
+
+interface ShowOptions extends Pick<ReachOptions, 'json'> {
+  readonly brief?: true;
+  readonly verbose?: true;
+}
+
+function screenLines(look: Look, { verbose }: ShowOptions): readonly string[] {
+  const { blackboard, clusterStatus, isIdle, overview, runId, runs = [], waiting = [] } = look;
+  const shown = runs.map((run) => ({ ...run, queue: shownQueue(run) }));
+  const queues = queuesOf({ overview, runs: shown }).flatMap((queue) => queueLines(queue, MAX_NOTICES_SHOWN));
+  // A swarm that only serves tasks without a run needs no advice on starting one.
+  const hasAgenda = look.runs !== undefined && (isIdle || runs.length + waiting.length > 0);
+  const opening = hasAgenda ? openingLines({ runs, waiting }) : [];
+  if (isIdle && !verbose) return [...opening, 'no swarm is running', ...queues];
+  const lines = statusLines(clusterStatus, overview, { runId, verbose, ...tableOptions() });
+  return [...opening, ...lines, ...queues, ...wordLines(blackboard)];
+}
+
+function openingLines(agenda: Agenda): readonly string[] {
+  const plannedAt = statSync(DEFAULT_PLAN_FILE, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const [latest] = agenda.runs;
+  const hasNewPlan = plannedAt > (latest?.endedAt ?? 0);
+  return [...agendaLines(agenda, { command: ownCommand(), hasNewPlan, now: Date.now(), ...tableOptions() }), ''];
+}
+
+function showOnce(look: Look, options: ShowOptions): void {
+  const { blackboard, clusterStatus, overview } = look;
+  if (options.brief) return printLine(briefLine(clusterStatus));
+  const {
+    budget = null,
+    counts: tasks = noTasks(),
+    holds = [],
+    level = null,
+    outage,
+    paused = null,
+    stateHash = null,
+    upgrade,
+    usage = null,
+  } = overview ?? {};
+  const result = { ...clusterStatus, paused, tasks, usage, budget, holds, stateHash, blackboard: blackboard ?? null };
+  const { runId = null, runs = null } = look;
+  // The key is the name that the run's tasks and its report have for the swarm.
+  const swarm = runs?.find(({ id }) => id === runId)?.key ?? clusterStatus.swarm;
+  printResult(
+    options,
+    { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look), outage, level, upgrade },
+    () => screenLines(look, options),
+  );
+}

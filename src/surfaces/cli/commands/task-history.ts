@@ -1,0 +1,97 @@
+import { Command } from 'commander';
+import { Project } from '../../../runs/project.ts';
+import { EXIT, warn } from '../exit.ts';
+import { warnOfInterruptions } from '../interrupted-runs.ts';
+import { type ReachOptions, type RunChoice, runOption } from '../options.ts';
+import { printJson, printResult, tableOptions } from '../reach.ts';
+import { readProject, runContext } from '../run-context.ts';
+import { textOf } from '../task-requests.ts';
+import { patchForTerminal } from '../view/patch.ts';
+import { transcriptLines } from '../view/transcript.ts';
+
+/** The subcommands of `task` that show, continue and revert past work. Their services are loaded on demand. */
+export function historyCommands(): Command[] {
+  return [
+    new Command('logs')
+      .description("show a task's transcript: prompt, messages, tool calls, tool results and checks of all attempts")
+      .argument('<id>', 'task id, or RUN/TASK')
+      .addHelpText('after', '\nExample:\n  raft-manager task logs build | less')
+      .action(showLogs),
+    new Command('diff')
+      .description("show a task's changes, including those that it has not committed yet")
+      .argument('<id>', 'task id, or RUN/TASK')
+      .addOption(runOption())
+      .addHelpText('after', '\nExample:\n  raft-manager task diff parser')
+      .action(showDiff),
+    new Command('follow-up')
+      .description("continue a finished task's conversation as a new task, and print its id")
+      .argument('<id>', 'task id, or RUN/TASK')
+      .argument('<text>', 'the next message for the agent; "-" reads standard input')
+      .option('--id <id>', 'id of the new task (default: ID-follow-up)')
+      .addHelpText('after', '\nExample:\n  raft-manager task follow-up api "Also return 404 for unknown users"')
+      .action(followUpAction),
+    new Command('revert')
+      .description('revert a merged task through the merge queue, and list the tasks that depend on it')
+      .argument('<id>', 'task id, or RUN/TASK')
+      .addOption(runOption())
+      .option('--no-wait', 'print the id of the new task without waiting for its merge')
+      .addHelpText(
+        'after',
+        '\nA stopped run is resumed. If the run has ended, a new run continues its result.\n\nExample:\n  raft-manager task revert parser',
+      )
+      .action(revert),
+  ];
+}
+
+async function showLogs(id: string, options: ReachOptions): Promise<void> {
+  const { readTranscript } = await import('../../../runs/read/transcript.ts');
+  const project = readProject(options);
+  const found = await project.task(id);
+  const transcript = readTranscript(found);
+  printResult(options, transcript, () => transcriptLines(transcript, found.task));
+  if (!options.json) await warnOfInterruptions(project, [found.task]);
+}
+
+async function showDiff(id: string, options: RunChoice): Promise<void> {
+  const { readTaskPatch } = await import('../../../runs/read/task-patch.ts');
+  const { isTTY } = process.stdout;
+  const found = await readProject(options).task(id, { run: options.run });
+  const patch = await readTaskPatch(found, isTTY ? 'terminal' : 'other');
+  if (options.json) printJson({ id: found.task.id, ...patch });
+  else process.stdout.write(isTTY ? patchForTerminal(patch.text, tableOptions().paint) : patch.text);
+}
+
+async function followUpAction(
+  task: string,
+  text: string,
+  options: ReachOptions & { readonly id?: string },
+): Promise<void> {
+  const { addFollowUp } = await import('../../../runs/act/follow-up.ts');
+  const project = new Project(await runContext(options));
+  const added = await addFollowUp(project, { task, text: await textOf(text), id: options.id });
+  for (const warning of added.warnings) warn(warning);
+  printResult(options, added, added.taskId);
+  if (!added.isNewRun || options.json) return;
+  process.stderr.write(`started run ${added.runId}; monitor it with "raft-manager runs show ${added.runId}"\n`);
+}
+
+async function revert(task: string, options: RunChoice & { readonly wait: boolean }): Promise<void> {
+  const { planRevert } = await import('../../../runs/act/revert-plan.ts');
+  const { awaitRevert, startRevert } = await import('../../../runs/act/revert.ts');
+  const project = new Project(await runContext(options));
+  const started = await startRevert(project, await planRevert(project, task, options.run));
+  const { dependents, reverts, taskId, warnings } = started;
+  for (const warning of warnings) warn(warning);
+  if (dependents.length > 0) {
+    const listed = dependents.map(({ id, state }) => `${id} (${state})`).join(', ');
+    warn(`these tasks depend on ${reverts} and are not reverted: ${listed}`);
+  }
+  if (!options.wait) return printResult(options, started, taskId);
+  if (!options.json) process.stderr.write(`waiting for ${taskId} to be merged\n`);
+  const ended = await awaitRevert(project, started);
+  const { branch, commit, error, next } = ended;
+  if (error !== null) process.exitCode = EXIT.failed;
+  const done = [`reverted ${reverts} on ${branch} (${commit?.slice(0, 12)})`, ...(next === null ? [] : [next])];
+  printResult(options, ended, () => (error === null ? done : []));
+  if (error !== null) warn(error);
+}

@@ -1,0 +1,48 @@
+/** Connects the follower of a pull request to this process: its signals, terminal and exit code. */
+
+import { plain } from '../../base/shell/plain-text.ts';
+import type { FollowStatus } from '../../consensus/tasks/run/follow.ts';
+import type { FollowHost } from '../../runs/follow/start.ts';
+import type { RunEvent } from '../../runs/host/events.ts';
+import { followSummary } from '../../views/follow.ts';
+import { EXIT, Interrupts } from './exit.ts';
+import { printLine } from './reach.ts';
+import { openRunDisplay, type RunDisplay } from './view/run-display.ts';
+
+/** Calls `follow` with this process as the host, and prints a line for each change. Exit code 1 unless it was merged. */
+export async function followInTerminal(
+  follow: (host: FollowHost) => Promise<FollowStatus>,
+  { json }: { readonly json?: boolean },
+): Promise<FollowStatus> {
+  const quiet = json === true;
+  const interrupts = new Interrupts();
+  let display: RunDisplay | undefined;
+  let shown: string | undefined;
+  const onEvent = (event: RunEvent): void => {
+    const origin = { swarm: 'repair', startedAt: Date.now(), withDefaultRetries: new Set<string>() };
+    display ??= openRunDisplay({ ...origin, quiet, fetchStatus: async () => undefined });
+    display.onEvent(event);
+    if (event.type === 'stopped') display = undefined;
+  };
+  const onStatus = (status: FollowStatus): void => {
+    const { head, reason, state, url } = status;
+    const line = plain(`${head.slice(0, 8)} ${followSummary(status)}${reason && `; ${reason}`}`);
+    if (quiet || state !== 'following' || line === shown) return;
+    if (shown === undefined) printLine(`following ${plain(url)} until it is merged or closed; Ctrl-C stops`);
+    printLine(line);
+    shown = line;
+  };
+  try {
+    const status = await follow({
+      signal: interrupts.signal,
+      haltSignal: new AbortController().signal,
+      onEvent,
+      onStatus,
+    });
+    if (status.state !== 'merged') process.exitCode = EXIT.failed;
+    return status;
+  } finally {
+    display?.close();
+    interrupts.close();
+  }
+}

@@ -1,0 +1,302 @@
+/** The steps of `plan`: check everything that can be checked for free, plan, save, and ask. */
+
+import { randomUUID } from 'node:crypto';
+import { statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { hasCode, ifSwarmError, messageOf, SwarmError } from '../../../base/errors/errors.ts';
+import { plain } from '../../../base/shell/plain-text.ts';
+import { shellWord } from '../../../base/shell/processes.ts';
+import type { Millis } from '../../../base/values/ids.ts';
+import { present } from '../../../base/values/present.ts';
+import type { ExecutorName } from '../../../definitions/agents/executor-name.ts';
+import { fieldOf, keysOf, pickFields, writeKeys } from '../../../definitions/task-file/fields.ts';
+import { readTaskText } from '../../../definitions/task-file/task-file.ts';
+import { agentFilesOfRun } from '../../../runs/config/agent-files.ts';
+import { loadProjectFile } from '../../../runs/config/project-file.ts';
+import type { RunContext } from '../../../runs/context.ts';
+import type { PlannedRun, PlanOptions } from '../../../runs/host/plan.ts';
+import { planRun } from '../../../runs/host/plan.ts';
+import { defaultTarget, deliveryWarnings } from '../../../runs/planning/delivery.ts';
+import { draftPlan } from '../../../runs/planning/draft.ts';
+import type { GoalPlan, GoalRequest, PlanningKeys, SavedPlan } from '../../../runs/planning/goal-plan.ts';
+import { readPlan } from '../../../runs/planning/read-plan.ts';
+import { checkPlanPath, savePlan } from '../../../runs/planning/save.ts';
+import { Project } from '../../../runs/project.ts';
+import { checkHardBudget } from '../../../swarm/hosting/bootstrap.ts';
+import { EXIT, Interrupts, printable, reportError, warn } from '../exit.ts';
+import { ownCommand } from '../own-package.ts';
+import { askToTrustProject } from '../project-trust.ts';
+import { askText, confirm } from '../prompt.ts';
+import { printResult, tableOptions } from '../reach.ts';
+import { readContext, runContext } from '../run-context.ts';
+import { checkReportFile } from '../run-flags.ts';
+import { type RunFlags, startRun } from '../run-in-terminal.ts';
+import {
+  assignmentLines,
+  choiceLines,
+  detailLines,
+  ownCommandLines,
+  type Setting,
+  settingLines,
+  summaryLines,
+  targetSetting,
+  taskLines,
+  usageSettings,
+} from '../view/plan.ts';
+import { type CheckedPlan, confirmPlan } from './dialogue.ts';
+import { editFile } from './editor.ts';
+import { planningProgress } from './progress.ts';
+import { askForChecks } from './project-checks.ts';
+import { runSettings } from './run-overview.ts';
+
+export interface PlanFlags extends RunFlags, Omit<PlanOptions, 'into'> {
+  readonly from?: string;
+  readonly out: string;
+  readonly force?: true;
+  readonly planner?: ExecutorName;
+  readonly plannerTimeout?: Millis;
+  readonly run?: true;
+  readonly yes?: true;
+  /** False for `--no-into`. */
+  readonly into?: string | false;
+  /** The options that `run` needs besides the task file, as they were typed. */
+  readonly runArguments: readonly string[];
+}
+
+interface Invocation {
+  readonly context: RunContext;
+  readonly flags: PlanFlags;
+}
+
+export async function planGoal(goal: string | undefined, flags: PlanFlags): Promise<void> {
+  const context = flags.run ? await runContext(flags) : readContext(flags);
+  const invocation = { context, flags };
+  checkUsage(goal, flags);
+  await askToTrustProject();
+  checkHardBudget({ ...(await loadProjectFile(context))?.keys, ...flags, hardBudget: flags.hardBudget === true });
+  const overwrite = await mayOverwrite(invocation);
+  const checks = hasTerminal(flags) && !flags.yes ? await askForChecks(flags, context).catch(reportInterrupt) : {};
+  if (checks === undefined) return;
+  const into = await targetOf(invocation);
+  const keys = pickFields(keysOf('plan'), present({ ...flags, ...checks, into }));
+  if (flags.run) await rehearse(keys, invocation);
+  const request = present({ goal, from: flags.from, ...keys });
+  const plan = await draft(request, invocation).catch(reportInterrupt);
+  if (plan === undefined) return;
+  const { file, text } = save(plan, overwrite, invocation);
+  if (flags.run) return runPlan(plan, invocation);
+  const roles = flags.json ? [] : await rolesOfSavedPlan(invocation);
+  printResult(flags, { file, ...plan, text }, () => [
+    ...summaryLines(plan),
+    ...taskLines(plan, tableOptions()),
+    '',
+    ...choiceLines(plan.choices),
+    ...assignmentLines(plan),
+    ...settingLines([...roles, targetSetting(flags.into === false ? {} : plan), ...usageSettings(plan)]),
+    '',
+    savedLine(flags),
+  ]);
+}
+
+/** Empty if the plan could not run here, which `run` will explain. */
+async function rolesOfSavedPlan({ context, flags }: Invocation): Promise<readonly Setting[]> {
+  const silent: RunContext = { ...context, inform: () => undefined, warn: () => undefined };
+  const run = await planRun({ path: flags.out }, runOptionsOf(flags), silent).catch(ifSwarmError);
+  return run === undefined ? [] : [['roles', (await agentFilesOfRun(run, context)).text]];
+}
+
+function hasTerminal({ from }: PlanFlags): boolean {
+  return process.stdin.isTTY === true && process.stderr.isTTY === true && from !== '-';
+}
+
+function checkUsage(goal: string | undefined, flags: PlanFlags): void {
+  if (flags.from === undefined && (goal ?? '').trim() === '') {
+    throw new SwarmError(
+      'BAD_INPUT',
+      'the goal is empty; specify one, e.g. raft-manager plan "Add a CSV export", or --from SPEC.md',
+    );
+  }
+  if (flags.run && !flags.yes && !hasTerminal(flags)) {
+    throw new SwarmError(
+      'BAD_INPUT',
+      '--run asks for confirmation, which needs a terminal; add --yes, or omit --run to write only the plan',
+    );
+  }
+  if (flags.out === '-')
+    throw new SwarmError('BAD_INPUT', '--out needs a file; the field "text" of --json has the plan');
+  checkReportFile(flags.report);
+}
+
+async function mayOverwrite({ context, flags }: Invocation): Promise<boolean> {
+  const { force = false, from, out: path } = flags;
+  checkPlanPath({ path, overwrite: true }, context.cwd);
+  const existing = statSync(path, { throwIfNoEntry: false });
+  if (existing === undefined) return force;
+  const source = from === undefined ? undefined : statSync(from, { throwIfNoEntry: false });
+  if (source?.ino === existing.ino && source.dev === existing.dev) {
+    throw new SwarmError('BAD_INPUT', `--out would overwrite the specification ${from}; specify another file`);
+  }
+  if (force) return true;
+  const run = await new Project(context).unfinishedRunOf(path);
+  if (run !== undefined) {
+    const remedy = `use --out to specify another file, or end that run first: ${ownCommand()} runs cancel ${run.id}`;
+    throw new SwarmError('BAD_INPUT', `${path} already exists, and the unfinished run ${run.id} uses it; ${remedy}`);
+  }
+  if (hasTerminal(flags) && (await confirm(`${plain(path)} exists. Replace it?`))) return true;
+  throw new SwarmError(
+    'BAD_INPUT',
+    `${path} already exists; use --force to overwrite it, or --out to specify another file`,
+  );
+}
+
+/** For a pull request, the current branch is no better a base than the default branch. */
+async function targetOf({ context, flags: { into, pr } }: Invocation): Promise<string | undefined> {
+  if (into !== undefined) return into === false ? undefined : into;
+  const project = (await loadProjectFile(context))?.keys ?? {};
+  return project.into !== undefined || (pr ?? project.pr) ? undefined : defaultTarget(context.cwd);
+}
+
+/** Validates the options of the run with a placeholder task, so that they cannot fail after the planner has been paid. */
+async function rehearse(given: PlanningKeys, { context, flags }: Invocation): Promise<void> {
+  // The commands may be empty, which a task file does not allow.
+  const written = { review: true, ...writeKeys(keysOf('plan'), given), setup: undefined, verify: 'true' };
+  const keys = { goal: 'goal', workspace: 'worktree', executor: flags.executor, ...written };
+  const plan = { ...keys, tasks: [{ id: 'planned', prompt: 'prompt' }] };
+  try {
+    await planRun({ name: flags.out, plan }, runOptionsOf(flags), { ...context, warn: () => undefined });
+  } catch (error) {
+    if (!hasCode(error, 'BAD_INPUT') || !Array.isArray(error.details.problems)) throw error;
+    // Positions in the placeholder would mean nothing to the user.
+    const messages = error.details.problems.map(({ message }: { readonly message: string }) => message);
+    throw new SwarmError('BAD_INPUT', `a plan cannot run with these options: ${messages.join('\n')}`);
+  }
+}
+
+/** Without the flags that became keys of the file, which would otherwise override an edit of it. */
+function runOptionsOf(flags: PlanFlags): PlanOptions {
+  const { executor, into, planner: _ofPlanning, ...others } = flags;
+  const options = { ...others, noInto: into === false };
+  for (const key of keysOf('plan')) Reflect.deleteProperty(options, fieldOf(key));
+  // The executor of an agent file takes precedence over that of the task file, but not over the flag.
+  return flags.agentFile === undefined && flags.worker === undefined
+    ? options
+    : { ...options, ...present({ executor }) };
+}
+
+async function draft(request: GoalRequest, { context, flags }: Invocation): Promise<GoalPlan> {
+  const { executor = flags.worker?.[0], model, out, planner, plannerTimeout: timeoutMs, worktrees } = flags;
+  const { agentFile, checkChanges, testChanges } = flags;
+  const interrupts = new Interrupts();
+  try {
+    return await draftPlan(
+      {
+        ...request,
+        ...present({ executor, model, out, planner, timeoutMs, worktrees }),
+        ...(hasTerminal(flags) && !flags.yes && !flags.json && { ask: askQuestions }),
+        runOptions: present({ agentFile, checkChanges, testChanges }),
+        stdin: process.stdin,
+        signal: interrupts.signal,
+        onEvent: planningProgress(),
+      },
+      context,
+    );
+  } catch (error) {
+    if (!hasCode(error, 'STOPPED')) throw error;
+    throw new SwarmError('STOPPED', 'planning was interrupted; nothing was written');
+  } finally {
+    interrupts.close();
+  }
+}
+
+async function askQuestions(questions: readonly string[]): Promise<readonly string[]> {
+  const answers: string[] = [];
+  for (const question of questions) {
+    const message = `The planner asks: ${plain(question)} (Enter lets it choose)`;
+    const answer = await askText({ input: process.stdin, output: process.stderr }, message);
+    if (answer === undefined) throw new SwarmError('STOPPED', 'the question was cancelled');
+    answers.push(answer);
+  }
+  return answers;
+}
+
+/** Exits with 1, because the usual exit code of STOPPED means that a swarm is unreachable. Rethrows other errors. */
+function reportInterrupt(error: unknown): undefined {
+  if (!hasCode(error, 'STOPPED')) throw error;
+  reportError(error);
+  process.exitCode = EXIT.failed;
+}
+
+/** If the file has appeared or become unwritable meanwhile, the plan is kept elsewhere. */
+function save(plan: GoalPlan, overwrite: boolean, { context, flags }: Invocation): SavedPlan {
+  try {
+    return savePlan(plan.text, { path: flags.out, overwrite }, context);
+  } catch (error) {
+    const { file } = savePlan(plan.text, { path: join(tmpdir(), `plan-${randomUUID()}.yaml`) }, context);
+    throw new SwarmError('BAD_INPUT', `${messageOf(error)}. The new plan is in ${file}`);
+  }
+}
+
+function savedLine({ into, out, runArguments }: PlanFlags): string {
+  const words = [out.startsWith('-') ? `./${out}` : out, ...runArguments, ...(into === false ? ['--no-into'] : [])].map(
+    shellWord,
+  );
+  return plain(`the plan is in ${out}; to run it: ${ownCommand()} run ${words.join(' ')}`);
+}
+
+async function runPlan(drafted: GoalPlan, invocation: Invocation): Promise<void> {
+  const { context, flags } = invocation;
+  const stream = flags.json || !flags.yes ? process.stderr : process.stdout;
+  const print = (lines: readonly string[]): void => void stream.write(lines.map((line) => `${line}\n`).join(''));
+  let plan = drafted;
+  if (flags.yes) {
+    const { overview, run } = await check(plan, invocation).catch((error: unknown) => {
+      warn(savedLine(flags));
+      throw error;
+    });
+    print(overview);
+    return startRun(run, invocation);
+  }
+  const confirmed = await confirmPlan(
+    { print, ask: (message) => askText({ input: process.stdin, output: process.stderr }, message) },
+    {
+      check: () => check(plan, invocation),
+      edit: () => editFile(flags.out, context.environment),
+      revise: async (text) => {
+        const before = await readTaskText(flags.out);
+        const revised = await draft({ revise: { plan: { ...plan, text: before }, text } }, invocation);
+        // An edit in another window must not be overwritten.
+        const now = await readTaskText(flags.out).catch(() => undefined);
+        save(revised, now === before, invocation);
+        plan = revised;
+      },
+      report: ({ message }) => warn(printable(message)),
+    },
+  );
+  if (confirmed !== undefined) return startRun(confirmed.run, invocation);
+  print([`nothing was started; ${savedLine(flags)}`]);
+  process.exitCode = EXIT.failed;
+}
+
+/** Validates the task file as it is now. */
+async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise<CheckedPlan & { run: PlannedRun }> {
+  const notes: string[] = [];
+  // The overview names the client.
+  const notingContext: RunContext = { ...context, inform: () => undefined, warn: (note) => notes.push(note) };
+  const text = await readTaskText(flags.out);
+  const run = await planRun({ path: flags.out }, runOptionsOf(flags), notingContext);
+  const plan = await readPlan({ ...drafted, text }, flags.out, notingContext);
+  const warnings = [...notes, ...deliveryWarnings(run)];
+  const overview = [
+    ...summaryLines(plan),
+    ...taskLines(plan, tableOptions()),
+    '',
+    ...choiceLines(plan.choices.filter(({ what }) => what !== 'client')),
+    ...ownCommandLines(plan),
+    ...assignmentLines(plan),
+    ...settingLines([...(await runSettings(run, context.environment)), ...usageSettings(plan), ['file', flags.out]]),
+    ...[...new Set(warnings)].map((warning) => `warning: ${plain(warning)}`),
+    '',
+  ];
+  return { text, run, overview, details: detailLines(plan) };
+}

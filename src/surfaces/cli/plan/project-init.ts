@@ -1,0 +1,205 @@
+/** The dialogue of `config --init`: show the project file, and try, edit or discard it. */
+import { ifBadInput, SwarmError } from '../../../base/errors/errors.ts';
+import { plain } from '../../../base/shell/plain-text.ts';
+import { shellWord } from '../../../base/shell/processes.ts';
+import { allowProjectFile, type ProjectFile } from '../../../runs/config/project-file.ts';
+import type { RunContext } from '../../../runs/context.ts';
+import {
+  discardDraft,
+  draftProjectFile,
+  hasOnlyDetectedKeys,
+  type InitRequest,
+  type ProjectDraft,
+  readDraft,
+} from '../../../runs/init/draft.ts';
+import { type Trial, tryAndAllow } from '../../../runs/init/trial.ts';
+import { EXIT, Interrupts, printable, warn } from '../exit.ts';
+import type { PlaceOptions } from '../options.ts';
+import { ownCommand } from '../own-package.ts';
+import { projectKeyLines } from '../project-trust.ts';
+import { askText } from '../prompt.ts';
+import { printResult } from '../reach.ts';
+import { readContext } from '../run-context.ts';
+import { settingLines, usageSettings } from '../view/plan.ts';
+import { editFile } from './editor.ts';
+import { planningProgress } from './progress.ts';
+
+export type InitFlags = Omit<InitRequest, 'onEvent' | 'signal'> & PlaceOptions;
+
+interface Outcome {
+  readonly state: 'allowed' | 'not-allowed' | 'discarded';
+  /** Null if the final content was not tried to the end. */
+  readonly trial: Trial | null;
+}
+
+interface Invocation {
+  readonly context: RunContext;
+  readonly draft: ProjectDraft;
+  readonly flags: InitFlags;
+}
+
+const MAX_OUTPUT_LINES = 40;
+
+const LABELS = {
+  try: '[t]ry in a clean checkout, and allow',
+  allow: '[a]llow anyway',
+  edit: '[e]dit',
+  discard: '[d]iscard',
+  quit: '[q]uit',
+};
+
+type Action = keyof typeof LABELS;
+
+export async function initCommand(flags: InitFlags): Promise<void> {
+  const result = await initProject(flags, readContext(flags));
+  if (result !== undefined) printResult(flags, result, outcomeLine(result));
+  if (result?.trial?.kind !== 'passed') process.exitCode = EXIT.failed;
+}
+
+/** Undefined if the user interrupts before the file is written. */
+export async function initProject(
+  flags: InitFlags,
+  context: RunContext,
+): Promise<(ProjectDraft & Outcome) | undefined> {
+  const onEvent = planningProgress({ noun: 'proposal' });
+  const draft = await unlessInterrupted((signal) => draftProjectFile({ ...flags, onEvent, signal }, context));
+  if (draft === undefined) return undefined;
+  print([...settingLines(usageSettings(draft)), ...draft.notes.map((note) => `note: ${note}`)]);
+  if (draft.origin === 'existing') print([`continuing with ${draft.path}; to start again, delete it`]);
+  const decide = process.stdin.isTTY && process.stderr.isTTY && !flags.yes ? askUser : decideUnattended;
+  return { ...draft, ...(await decide({ context, draft, flags })) };
+}
+
+export function outcomeLine({ path, state }: ProjectDraft & Outcome): string {
+  const init = `${ownCommand()} config --init`;
+  const lines = {
+    allowed: `${path} is allowed on this machine; commit it to share the settings`,
+    discarded: `${path} was not created; try again, or give other commands: ${init} --setup COMMAND --verify COMMAND`,
+    'not-allowed': `${path} is saved, but no run starts until you allow or delete it.
+  to review and try it in a terminal: ${init}
+  to allow it as it is, and then try it: ${ownCommand()} trust ${shellWord(path)} && ${init} --yes`,
+  };
+  return printable(lines[state]);
+}
+
+async function decideUnattended(invocation: Invocation): Promise<Outcome> {
+  const { context, draft, flags } = invocation;
+  const file = await show(draft);
+  const isConfirmed =
+    draft.origin === 'accepted' ||
+    file.trust === 'allowed' ||
+    (flags.yes && (await hasOnlyDetectedKeys(file, context)));
+  if (flags.yes && !isConfirmed) print(['not tried: --yes accepts only detected commands, and no denied file']);
+  const trial = isConfirmed ? await runTrial(file, invocation) : null;
+  // Without a proposal to keep, a failing file would only be in the way of a corrected command line.
+  return conclude(draft.origin === 'accepted' ? 'discard' : 'quit', { file, trial }, invocation);
+}
+
+/** What the user has seen. `file` is undefined while it is invalid. */
+interface Shown extends Pick<Outcome, 'trial'> {
+  readonly file: ProjectFile | undefined;
+}
+
+async function askUser(invocation: Invocation): Promise<Outcome> {
+  const { draft } = invocation;
+  const showAgain = async (): Promise<Shown> => ({ file: await show(draft).catch(warnOfError), trial: null });
+  let shown = await showAgain();
+  for (;;) {
+    const action = await askAction(shown, draft);
+    if (action === 'discard' || action === 'quit') return conclude(action, shown, invocation);
+    const file = action === 'edit' ? await edit(invocation) : await readUnchanged(draft, shown);
+    if (file === undefined) {
+      shown = await showAgain();
+      continue;
+    }
+    if (action === 'allow') return conclude(action, shown, invocation);
+    shown = { file, trial: await runTrial(file, invocation) };
+    if (shown.trial?.kind !== 'failed') return conclude('quit', shown, invocation);
+  }
+}
+
+async function edit({ context, draft }: Invocation): Promise<undefined> {
+  await editFile(draft.path, context.environment).catch(warnOfError);
+}
+
+/** The file may have been edited in another window. */
+async function readUnchanged(draft: ProjectDraft, { file }: Shown): Promise<ProjectFile | undefined> {
+  if ((await readDraft(draft).catch(ifBadInput))?.sha256 === file?.sha256) return file;
+  print(['The file has changed since it was shown.']);
+  return undefined;
+}
+
+async function conclude(
+  action: 'allow' | 'discard' | 'quit',
+  { file, trial }: Shown,
+  { context, draft }: Invocation,
+): Promise<Outcome> {
+  if (trial?.kind === 'passed') return { state: 'allowed', trial };
+  if (action === 'discard') {
+    discardDraft(draft);
+    return { state: 'discarded', trial };
+  }
+  if (action === 'allow' && file !== undefined) await allowProjectFile(file, context.environment);
+  return { state: action === 'allow' || file?.trust === 'allowed' ? 'allowed' : 'not-allowed', trial };
+}
+
+/** There is no default, and "y" is no answer, so that keys pressed while the planner worked confirm nothing. */
+async function askAction({ file, trial }: Shown, { origin }: ProjectDraft): Promise<Action> {
+  const isOffered = {
+    try: file !== undefined,
+    allow: trial !== null,
+    edit: true,
+    discard: origin !== 'existing',
+    quit: true,
+  };
+  const actions = (Object.keys(LABELS) as Action[]).filter((action) => isOffered[action]);
+  const question = `Use these settings? ${actions.map((action) => LABELS[action]).join(' / ')}`;
+  for (;;) {
+    const answer = (await askText({ input: process.stdin, output: process.stderr }, question)) ?? 'quit';
+    const action = actions.find((name) => [name, name[0]].includes(answer.trim().toLowerCase()));
+    if (action !== undefined) return action;
+  }
+}
+
+async function show(draft: ProjectDraft): Promise<ProjectFile> {
+  const file = await readDraft(draft);
+  const sources = draft.choices
+    .filter(({ value, what }) => what !== 'client' && value === (file.keys[what] ?? null))
+    .map(({ reason, value, what }) => `${value === null ? 'no' : 'source of'} ${what}: ${reason}`);
+  print(['', ...sources, ...file.warnings, `${file.path} sets:`, ...projectKeyLines(file), '']);
+  return file;
+}
+
+async function runTrial(file: ProjectFile, { context, flags: { worktrees } }: Invocation): Promise<Trial | null> {
+  print(['trying the commands in a clean checkout of HEAD ...']);
+  const onPhase = (line: string): void => print([`  ${line}`]);
+  const trial = await unlessInterrupted((signal) => tryAndAllow(file, { onPhase, signal, worktrees }, context));
+  if (trial?.kind === 'passed') print(['the commands passed']);
+  if (trial?.kind === 'failed') {
+    const lines = trial.output?.match(/.+/g)?.slice(-MAX_OUTPUT_LINES) ?? [];
+    print([...lines.map((line) => `  | ${line}`), `the trial failed: ${trial.reason}`]);
+  }
+  return trial ?? null;
+}
+
+async function unlessInterrupted<T>(step: (signal: AbortSignal) => Promise<T>): Promise<T | undefined> {
+  const interrupts = new Interrupts();
+  try {
+    return await step(interrupts.signal);
+  } catch (error) {
+    if (!interrupts.signal.aborted) throw error;
+    warn('interrupted');
+    return undefined;
+  } finally {
+    interrupts.close();
+  }
+}
+
+function warnOfError(error: unknown): undefined {
+  if (!(error instanceof SwarmError)) throw error;
+  warn(printable(error.message));
+}
+
+function print(lines: readonly string[]): void {
+  for (const line of lines) process.stderr.write(`${plain(line)}\n`);
+}

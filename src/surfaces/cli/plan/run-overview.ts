@@ -1,0 +1,76 @@
+/** What will apply to a run, taken from the validated run and not from the flags. */
+
+import { usdText } from '../../../consensus/tasks/task/usage.ts';
+import { agentFilesOfRun } from '../../../runs/config/agent-files.ts';
+import type { PlannedRun } from '../../../runs/host/plan.ts';
+import { loadRosterAgents } from '../../../swarm/data-dir/node-agents.ts';
+import { executorOf } from '../../../swarm/data-dir/roster.ts';
+import { confinesUnderAuto } from '../../../work/executors/port.ts';
+import { sandboxModeOf } from '../../../work/executors/trust/sandbox-trust.ts';
+import { sandboxProblem } from '../../../work/sandbox/availability.ts';
+import { type Setting, targetSetting } from '../view/plan.ts';
+
+export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEnv): Promise<readonly Setting[]> {
+  const { roster, worktrees } = run.settings;
+  const executors = counted(roster.nodes.map((node) => executorOf(roster, node)));
+  const { maxCostMicros, maxTokens } = roster;
+  const limits = [
+    ...(maxCostMicros === undefined ? [] : [usdText(maxCostMicros)]),
+    ...(maxTokens === undefined ? [] : [`${maxTokens} tokens`]),
+    ...(run.hardBudget ? ['hard'] : []),
+  ];
+  return [
+    ['agents', [...executors].map(([name, count]) => `${count} x ${name}`).join(', ')],
+    ['roles', (await agentFilesOfRun(run, { cwd: process.cwd(), environment })).text],
+    ['review', reviewText(run)],
+    ...testerSettings(run),
+    ['sandbox', await sandboxText(run, environment)],
+    ['budget', limits.join(', ') || 'none; --budget-usd sets one'],
+    targetSetting({ ...run, pr: worktrees?.pullRequest !== undefined }),
+    ...(run.settings.follow ? [['follow', followText(run)] as const] : []),
+  ];
+}
+
+function followText({ settings: { followBots = [] } }: PlannedRun): string {
+  const authors = ['writers', ...followBots].join(', ');
+  return `agents repair it and reply in your name until it is merged, to feedback of ${authors}`;
+}
+
+function testerSettings({ goal }: PlannedRun): readonly Setting[] {
+  const text = goal?.tester
+    ? 'an agent checks the criteria after the last merge'
+    : 'none; the criteria are not checked';
+  return goal?.criteria.length ? [['tester', text]] : [];
+}
+
+function reviewText({ tasks }: PlannedRun): string {
+  const duties = tasks
+    .flatMap(({ worktree }) => worktree?.review ?? [])
+    .map(({ when }) => (when === 'findings' ? 'judges the findings of' : 'approves'));
+  const shares = [...counted(duties)].map(
+    ([duty, count]) => `${duty} ${count === tasks.length ? 'each task' : `${count} of ${tasks.length} tasks`}`,
+  );
+  return shares.length === 0 ? 'none' : `a reviewer agent ${shares.join(', and ')}`;
+}
+
+async function sandboxText({ settings, tasks }: PlannedRun, environment: NodeJS.ProcessEnv): Promise<string> {
+  const agents = (await loadRosterAgents(settings.roster)).map(({ own }) => own);
+  const modes = new Set(tasks.flatMap((task) => agents.map((agent) => sandboxModeOf(task, agent))));
+  const hosts = new Set(tasks.flatMap(({ sandboxHosts = [] }) => sandboxHosts));
+  const executors = settings.roster.nodes.map((node) => executorOf(settings.roster, node));
+  const mayConfine = modes.has('strict') || executors.some(confinesUnderAuto);
+  const problem = modes.has('auto') && mayConfine ? await sandboxProblem(environment) : undefined;
+  const hasCustom = executors.some((name) => name.startsWith('exec:'));
+  return [
+    [...modes].join(', '),
+    ...(hasCustom && modes.has('auto') ? ['only strict confines "exec:" agents'] : []),
+    ...(hosts.size === 0 ? [] : [`additional hosts: ${[...hosts].join(', ')}`]),
+    ...(problem === undefined ? [] : [`not available: ${problem}`]),
+  ].join('; ');
+}
+
+function counted(names: readonly string[]): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return counts;
+}

@@ -1,0 +1,33 @@
+/** Shows `raft-manager.yaml` to the user, who decides whether it applies. */
+import { ifBadInput } from '../../base/errors/errors.ts';
+import { writeKeys } from '../../definitions/task-file/fields.ts';
+import { PROJECT_KEYS } from '../../definitions/task-file/project-keys.ts';
+import { isInsideTask } from '../../runs/act/own-work.ts';
+import { allowProjectFile, findProjectFile, type ProjectFile } from '../../runs/config/project-file.ts';
+import { printable } from './exit.ts';
+import { confirm } from './prompt.ts';
+
+const NO_VERIFY = 'warning: no `verify`, so work is merged untested unless its plan has one; add "verify: COMMAND"';
+
+/** In a terminal, asks about a new or changed file. The service that needs the file rejects an invalid or unallowed one. */
+export async function askToTrustProject(): Promise<void> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY || isInsideTask(process.env)) return;
+  const file = await findProjectFile({ cwd: process.cwd(), environment: process.env }).catch(ifBadInput);
+  if (file === undefined || file.trust === 'allowed' || file.trust === 'denied') return;
+  const heading = `${printable(file.path)} ${file.trust === 'changed' ? 'has changed, and now sets' : 'sets'}:`;
+  process.stderr.write(`${[heading, ...projectKeyLines(file)].join('\n')}\n`);
+  if (await confirm('Allow these settings, and run their commands?')) await allowProjectFile(file, process.env);
+}
+
+/** The values as they were parsed, so that comments and control characters cannot hide one. */
+export function projectKeyLines({ writtenKeys }: ProjectFile): readonly string[] {
+  const lines = Object.entries(writeKeys(PROJECT_KEYS, writtenKeys)).map(([key, value]) =>
+    printable(`  ${key}: ${valueText(value)}`),
+  );
+  return writtenKeys.verify === undefined ? [...lines, NO_VERIFY] : lines;
+}
+
+/** The whole value on one line. */
+export function valueText(value: unknown): string {
+  return typeof value === 'string' && !value.includes('\n') ? value : JSON.stringify(value);
+}

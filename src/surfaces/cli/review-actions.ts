@@ -1,0 +1,165 @@
+/** What `review` and the commands that decide on a task do. */
+import { hasCode, SwarmError } from '../../base/errors/errors.ts';
+import { type Choice, choicesOf, type Decision, type Decisions } from '../../consensus/tasks/task/decision.ts';
+import { type GrantScope, grantableCommands } from '../../consensus/tasks/task/denial.ts';
+import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
+import { visibleCommand } from '../../consensus/tasks/task/visible-command.ts';
+import { openReviewQueue, type ReviewItem, type ReviewQueue } from '../../runs/act/review.ts';
+import { readFailedOutput } from '../../runs/read/transcript.ts';
+import { pageChanges, readChanges } from '../../work/worktree/diff/task-diff.ts';
+import { reportError } from './exit.ts';
+import { warnOfInterruptions } from './interrupted-runs.ts';
+import type { RunChoice } from './options.ts';
+import { printJson, printLine, printLines, tableOptions } from './reach.ts';
+import { ownTerminal, type ReviewEnd, reviewTasks } from './review-dialogue.ts';
+import { readProject, runContext } from './run-context.ts';
+import { claimantName } from './task-requests.ts';
+import { checkHints } from './view/goal.ts';
+import { decidedLines, headerLines, listedLines, outputLines, reasonOf } from './view/review.ts';
+import { section } from './view/task-record.ts';
+
+interface ReviewOptions extends RunChoice {
+  readonly detach?: true;
+}
+
+interface GrantOptions extends ReviewOptions {
+  readonly for: GrantScope;
+  readonly all?: true;
+}
+
+/** Allows denied commands of a task: those that are `given`, or else all or the only one. */
+export function grantCommands(id: string, given: readonly string[], options: GrantOptions): Promise<void> {
+  const decisionOn = (task: TaskDetail): Decision => {
+    return { choice: 'grant', scope: options.for, commands: commandsToGrant(task, given, options) };
+  };
+  return decideEach([id], { choice: 'grant', decisionOn }, options);
+}
+
+/** A task's reason names only one denied command, so a user who has read just that must not allow the others unseen. */
+function commandsToGrant(task: TaskDetail, given: readonly string[], { all }: GrantOptions): readonly string[] {
+  if (all && given.length > 0) throw new SwarmError('BAD_INPUT', 'specify either commands or --all');
+  if (given.length > 0) return given;
+  const commands = grantableCommands(task);
+  if (all || task.deniedCommands?.length === 1) return commands;
+  const listed = commands.map((command) => `\n  ${visibleCommand(command)}`).join('');
+  throw new SwarmError(
+    'BAD_INPUT',
+    `${task.id} was denied several commands; name those to allow, or use --all for:${listed}`,
+  );
+}
+
+const NOTHING_TO_REVIEW = 'no tasks need review';
+
+/** Asks for a decision on each task in a terminal, and lists the tasks elsewhere. */
+export async function reviewAll(options: ReviewOptions): Promise<void> {
+  if (!options.json) await warnOfInterruptions(readProject(options));
+  if (options.json || !process.stdin.isTTY || !process.stdout.isTTY) return listAll(options);
+  const queue = await openReviewQueue(readProject(options), options.run);
+  const end = await reviewInteractively(queue);
+  const { deferred } = queue;
+  if (end === 'empty') printLine(NOTHING_TO_REVIEW);
+  if (end !== 'interrupted') await resumeWith(deferred, options);
+  else printLine(deferred.size > 0 ? 'interrupted; the run was not changed' : 'interrupted');
+}
+
+/** Errors that reject one decision. The user can still review the other tasks. */
+const REJECTIONS = ['BAD_INPUT', 'LIMIT_EXCEEDED', 'UNKNOWN_TASK', 'WRONG_STATE'] as const;
+
+function reviewInteractively(queue: ReviewQueue): Promise<ReviewEnd> {
+  const terminal = ownTerminal();
+  const { paint } = tableOptions();
+  return reviewTasks(terminal, queue.items(), {
+    show({ remaining, ...item }) {
+      const { task, work } = item;
+      terminal.print(headerLines({ ...named(item), runGoal: item.run.record?.goal }, remaining, paint));
+      if (work !== undefined) pageChanges(work);
+      terminal.print([
+        ...outputLines(task, readFailedOutput(item)),
+        ...section('options', checkHints(task)),
+        '',
+        reasonOf(task),
+      ]);
+    },
+    async decide(item, decision) {
+      try {
+        return await decide(queue, item, decision);
+      } catch (error) {
+        if (hasCode(error, ...REJECTIONS)) return [error.message];
+        throw error;
+      }
+    },
+  });
+}
+
+async function decide(queue: ReviewQueue, item: ReviewItem, decision: Decision): Promise<readonly string[]> {
+  const dependents = await queue.decide(item, decision, claimantName(undefined));
+  return decidedLines(named(item), decision, { dependents, work: item.work });
+}
+
+async function listAll(options: ReviewOptions): Promise<void> {
+  const items = await (await openReviewQueue(readProject(options), options.run)).list();
+  if (options.json) return printJson(items.map(jsonOf));
+  if (items.length === 0) return printLine(NOTHING_TO_REVIEW);
+  for (const item of items) {
+    const changes = item.work && (await readChanges(item.work));
+    const failure = readFailedOutput(item);
+    printLines(listedLines({ ...named(item), runGoal: item.run.record?.goal }, changes, failure));
+  }
+}
+
+/** The task under an id that the subcommands accept. */
+function named({ name, task }: Pick<ReviewItem, 'name' | 'task'>): TaskDetail {
+  return { ...task, id: name };
+}
+
+function jsonOf({ name, run, task, work }: ReviewItem): unknown {
+  const { folder = null, start = null } = work ?? {};
+  return {
+    ...named({ name, task }),
+    choices: choicesOf(task),
+    swarm: run.isStopped ? 'stopped' : 'up',
+    folder,
+    start,
+  };
+}
+
+/** Makes the same decision on each task, and resumes their stopped runs. */
+export function decideOn(ids: readonly string[], decision: Decision, options: ReviewOptions): Promise<void> {
+  return decideEach(ids, { choice: decision.choice, decisionOn: () => decision }, options);
+}
+
+/** Decides on each task, after checking that `choice` applies to all of them. */
+async function decideEach(
+  ids: readonly string[],
+  { choice, decisionOn }: { readonly choice: Choice; decisionOn(task: TaskDetail): Decision },
+  options: ReviewOptions,
+): Promise<void> {
+  const queue = await openReviewQueue(readProject(options), options.run);
+  const items = new Map<string, ReviewItem>();
+  for (const id of ids) {
+    const item = await queue.find(id, choice);
+    items.set(item.name, item);
+  }
+  for (const item of items.values()) {
+    const lines = await decide(queue, item, decisionOn(item.task));
+    if (!options.json) printLines(lines);
+    else if (!item.run.isStopped) printJson(named({ ...item, task: (await item.run.task(item.task.id)) ?? item.task }));
+  }
+  await resumeWith(queue.deferred, options);
+}
+
+/** Resumes each run with its decisions. Several runs are detached, so that none waits for another. */
+async function resumeWith(deferred: ReadonlyMap<string, Decisions>, options: ReviewOptions): Promise<void> {
+  if (deferred.size === 0) return;
+  const { planResume } = await import('../../runs/host/resume.ts');
+  const { startRun } = await import('./run-in-terminal.ts');
+  const context = await runContext(options);
+  const flags = deferred.size === 1 ? options : ({ ...options, detach: true } as const);
+  for (const [run, decisions] of deferred) {
+    const review = { by: claimantName(undefined), decisions };
+    // One run that cannot resume must not discard the decisions on the others.
+    await planResume({ run }, {}, context)
+      .then((planned) => startRun(planned, { context, flags }, review))
+      .catch(reportError);
+  }
+}

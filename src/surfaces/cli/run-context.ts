@@ -1,0 +1,38 @@
+/** The `RunContext` and the `Project` of this process. */
+import { present } from '../../base/values/present.ts';
+import type { RunContext } from '../../runs/context.ts';
+import { Project } from '../../runs/project.ts';
+import { openProject, type ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { warn } from './exit.ts';
+import type { PlaceOptions, ReachOptions } from './options.ts';
+import { packageVersion } from './own-package.ts';
+import { OPERATOR } from './reach.ts';
+
+type Options = PlaceOptions & Partial<Pick<ReachOptions, 'timeout'>>;
+
+/** For commands that may start a swarm. @throws SwarmError DATA_FOREIGN */
+export async function runContext(options: Options): Promise<RunContext> {
+  const { takeOverProject } = await import('../../swarm/hosting/take-over.ts');
+  return contextOf(await takeOverProject({ dir: options.dir }), options);
+}
+
+/** For commands that leave the state directory as they find it. @throws SwarmError DATA_FOREIGN */
+export function readContext(options: Options): RunContext {
+  return contextOf(openProject({ dir: options.dir }), options);
+}
+
+/** With `readContext`. */
+export function readProject(options: Options): Project {
+  return new Project(readContext(options));
+}
+
+export function contextOf(project: ProjectFolder, { timeout: timeoutMs }: Options): RunContext {
+  return {
+    project,
+    cwd: process.cwd(),
+    environment: process.env,
+    identity: { name: OPERATOR, version: packageVersion(), ...present({ timeoutMs }) },
+    warn,
+    removeLog: async (roster) => (await import('../../compose.ts')).removeLog(roster),
+  };
+}

@@ -1,0 +1,32 @@
+/** The flags of `RunFlags`, which apply both to a new run and to a resumed one. */
+import { existsSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { SwarmError } from '../../base/errors/errors.ts';
+import { isNotifyTarget } from '../../definitions/task-file/notify-target.ts';
+import { detachOption } from './options.ts';
+
+export function withRunFlags(command: Command): Command {
+  return command
+    .addOption(detachOption('run in the background; the run outlives this terminal').conflicts('report'))
+    .addOption(notifyOption('when a task needs review, an account is paused or the run ends'))
+    .option('--keep', "keep the run's data directory after it finishes")
+    .option('--report <file>', 'write an HTML report with the timeline, costs and changes');
+}
+
+export function notifyOption(occasions: string): Option {
+  return new Option('--notify <target>', `notify "desktop" or a webhook URL ${occasions}`).argParser((text) => {
+    if (isNotifyTarget(text)) return text;
+    throw new InvalidArgumentError('expected "desktop", or an http:// or https:// URL without credentials');
+  });
+}
+
+/** Fails before the run rather than after it. @throws SwarmError BAD_INPUT */
+export function checkReportFile(path: string | undefined): void {
+  if (path === undefined) return;
+  const parent = dirname(resolve(path));
+  const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+  if (existsSync(parent) && !isDirectory) return;
+  const cause = isDirectory ? 'it is a directory' : `${parent} does not exist`;
+  throw new SwarmError('BAD_INPUT', `--report cannot write ${path}: ${cause}`);
+}

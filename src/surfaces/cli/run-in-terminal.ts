@@ -1,0 +1,149 @@
+/** Connects a run to this process: its signals, terminal and exit code. */
+
+import { basename, resolve } from 'node:path';
+import { plain } from '../../base/shell/plain-text.ts';
+import type { SwarmFolder } from '../../base/state/state-layout.ts';
+import { present } from '../../base/values/present.ts';
+import type { FollowStatus } from '../../consensus/tasks/run/follow.ts';
+import type { RunJson } from '../../consensus/tasks/run/run.ts';
+import { publicRun } from '../../consensus/tasks/run/run.ts';
+import { agentFilesOfRun, reportFoundFiles } from '../../runs/config/agent-files.ts';
+import type { RunContext } from '../../runs/context.ts';
+import { detachRun } from '../../runs/host/detach.ts';
+import type { RunEvent } from '../../runs/host/events.ts';
+import type { RunHost, RunOptions } from '../../runs/host/lifecycle.ts';
+import { executeRun } from '../../runs/host/lifecycle.ts';
+import type { PlannedRun } from '../../runs/host/plan.ts';
+import { failureOutputFile, hasSucceeded, type RunReport, reportJson } from '../../runs/host/report.ts';
+import type { Review } from '../../runs/host/start.ts';
+import { Project } from '../../runs/project.ts';
+import { runFolders } from '../../swarm/data-dir/discovery.ts';
+import { writeWhole } from '../../swarm/data-dir/files.ts';
+import { isUnfinished, keyOfRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { EXIT, Interrupts, warn } from './exit.ts';
+import { followInTerminal } from './follow-in-terminal.ts';
+import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
+import { ownCommand } from './own-package.ts';
+import { clusterStatusOf, printLine, printResult, tableOptions } from './reach.ts';
+import { followEndLines } from './view/follow.ts';
+import { openRunDisplay } from './view/run-display.ts';
+import { reportLines } from './view/run-report.ts';
+import { detachedLines } from './view/runs.ts';
+
+export interface RunFlags extends PlaceOptions, BudgetOptions {
+  readonly detach?: true;
+  readonly keep?: true;
+  readonly notify?: string;
+  readonly report?: string;
+}
+
+interface Invocation {
+  readonly context: RunContext;
+  readonly flags: RunFlags;
+}
+
+const STATUS_TIMEOUT_MS = 1_000;
+
+function runOptionsOf(flags: RunFlags, review?: Review): RunOptions {
+  return {
+    budget: budgetOf(flags),
+    keep: flags.keep === true,
+    withPatches: flags.report !== undefined,
+    isAttended: process.stdout.isTTY === true,
+    ...present({ notify: flags.notify, review }),
+  };
+}
+
+/** Executes a run, shows its progress and report, and sets the exit code. With `--detach`, only starts it. */
+export async function startRun(run: PlannedRun, invocation: Invocation, review?: Review): Promise<void> {
+  const { context, flags } = invocation;
+  const options = runOptionsOf(flags, review);
+  await sayAgentFiles(run, invocation);
+  if (!flags.detach) {
+    const report = await hostInTerminal(run, invocation, (host) => executeRun(run, options, host, context));
+    return report.toFollow && followAfter(report, invocation);
+  }
+  const started = await detachRun(run, options, context);
+  const verb = run.resumedIn === undefined ? 'started' : 'resumed';
+  printResult(flags, publicRun(started), () => detachedLines(started, { command: ownCommand(), verb }));
+}
+
+async function sayAgentFiles(run: PlannedRun, { context, flags }: Invocation): Promise<void> {
+  if (flags.json) return reportFoundFiles(run, context);
+  const { isRelevant, notices, text } = await agentFilesOfRun(run, context);
+  for (const notice of notices) warn(notice);
+  if (isRelevant) printLine(`roles: ${plain(text)}`);
+}
+
+/** With `--json`, the one report comes when following has ended. */
+async function followAfter(report: RunReport, { context, flags }: Invocation): Promise<void> {
+  const { followPullRequest, runToFollow } = await import('../../runs/follow/start.ts');
+  let follow: FollowStatus | undefined;
+  try {
+    const run = await runToFollow(await new Project(context).run(report.run.key));
+    follow = await followInTerminal((host) => followPullRequest(run, report.toFollow ?? {}, host), flags);
+  } finally {
+    const next = [`to follow the pull request: ${ownCommand()} runs follow ${report.run.id}`];
+    printResult(flags, reportJson({ ...report, run: { ...report.run, ...present({ follow }) } }), () =>
+      follow === undefined ? next : followEndLines(report.run.id, follow, ownCommand()),
+    );
+  }
+}
+
+/** `run --resume` picks the latest stopped run, so the run is named if the project has another unfinished one. */
+function resumeCommand({ id, key }: Pick<RunJson, 'id' | 'key'>, { project }: RunContext): string {
+  const isAlone = !runFolders(project).some((folder) => keyOfRun(folder) !== key && isUnfinished(folder));
+  return `${ownCommand()} ${isAlone ? 'run --resume' : `runs resume ${id}`}`;
+}
+
+/** Calls `execute` with this process as the host. A run that does not succeed sets exit code 1. */
+export async function hostInTerminal(
+  run: PlannedRun,
+  invocation: Invocation,
+  execute: (host: RunHost) => Promise<RunReport>,
+): Promise<RunReport> {
+  let swarm: SwarmFolder | undefined;
+  let runId = run.name;
+  const display = openRunDisplay({
+    swarm: run.name,
+    startedAt: Date.now(),
+    withDefaultRetries: new Set(run.tasks.filter(({ retries }) => retries === undefined).map(({ id }) => id)),
+    quiet: invocation.flags.json === true,
+    fetchStatus: async () => swarm && clusterStatusOf(swarm, STATUS_TIMEOUT_MS),
+  });
+  const interrupts = new Interrupts();
+  const halt = new AbortController();
+  const onSecondInterrupt = (): void => {
+    display.close();
+    warn(`stopped immediately; resume with "${resumeCommand({ id: runId, key: run.key }, invocation.context)}"`);
+    halt.abort();
+  };
+  const onEvent = (event: RunEvent): void => {
+    if (event.type === 'launched') interrupts.onSecond(onSecondInterrupt);
+    if (event.type === 'started') ({ folder: swarm, runId } = event);
+    if (event.type === 'halted') process.exit(EXIT.failed);
+    display.onEvent(event);
+  };
+  try {
+    const report = await execute({ signal: interrupts.signal, haltSignal: halt.signal, onEvent });
+    await printReport(report, invocation);
+    if (!hasSucceeded(report)) process.exitCode = EXIT.failed;
+    return report;
+  } finally {
+    display.close();
+    interrupts.close();
+  }
+}
+
+async function printReport(report: RunReport, { context, flags }: Invocation): Promise<void> {
+  const { file, id, key } = report.run;
+  const outputFile = (taskId: string): string => failureOutputFile(runFolderOf(context.project, key), taskId);
+  const options = { resume: resumeCommand(report.run, context), outputFile, ...tableOptions() };
+  if (!(flags.json && report.toFollow))
+    printResult(flags, reportJson(report), () => ['', ...reportLines(report, options)]);
+  if (flags.report === undefined) return;
+  const { runPage } = await import('./view/run-page.ts');
+  const path = resolve(flags.report);
+  writeWhole(path, runPage({ ...report, name: basename(file ?? id) }), 0o644);
+  if (!flags.json) printLine(`report: ${path}`);
+}

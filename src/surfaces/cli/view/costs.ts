@@ -1,0 +1,22 @@
+import { costText, tokensOf, type Usage } from '../../../consensus/tasks/task/usage.ts';
+import type { CostRow, Grouping } from '../../../views/cost-rows.ts';
+import type { Column } from './table.ts';
+
+/** For a column with the title COST. */
+export function costCell(usage: Usage): string {
+  return costText(usage).replace('cost unknown', 'unknown');
+}
+
+/** The columns of one table of `cost`. */
+export function costColumns(by: Grouping): readonly Column<CostRow>[] {
+  const unknown = by === 'task' ? '(pruned)' : 'unknown';
+  return [
+    { title: by.toUpperCase(), value: ({ name }) => name ?? unknown, least: 12 },
+    ...(by === 'task'
+      ? [{ title: 'SWARM', value: ({ runId, swarm }: CostRow) => runId ?? swarm ?? '', least: 8 }]
+      : []),
+    { title: 'COST', value: ({ usage }) => costCell(usage), align: 'right' },
+    { title: 'TOKENS', value: ({ usage }) => String(tokensOf(usage)), align: 'right' },
+    { title: 'TURNS', value: ({ usage }) => String(usage.turns), align: 'right' },
+  ];
+}

@@ -1,0 +1,43 @@
+/** The evidence of tasks, for a terminal. */
+
+import { plain, plainLines } from '../../../base/shell/plain-text.ts';
+import { shortened } from '../../../base/values/text.ts';
+import type { TaskJson } from '../../../consensus/tasks/task/task.ts';
+import { summarizeEvidence } from '../../../views/evidence-summary.ts';
+import { type EvidenceLine, namesText, verifyText } from '../../../views/evidence-text.ts';
+
+/** These keep the report of 200 tasks readable. */
+const MAX_COMMANDS = 5;
+const MAX_NOTES = 20;
+const MAX_NOTE_CHARS = 300;
+
+/** Two columns. Further lines of a text stay in the second, so that an agent's words cannot pass for a label. */
+export function labelledLines(lines: readonly EvidenceLine[]): readonly string[] {
+  const width = Math.max(0, ...lines.map(({ label }) => label.length)) + 2;
+  return lines.flatMap(({ label, text }) =>
+    plainLines(text).map((line, at) => `${(at === 0 ? label : '').padEnd(width)}${line}`.trimEnd()),
+  );
+}
+
+/** How the completed tasks were checked: what they have in common, then the exceptions. */
+export function evidenceSummaryLines(tasks: readonly TaskJson[]): readonly string[] {
+  const { notes, totals, verified } = summarizeEvidence(tasks);
+  const omitted = Math.max(0, verified.length - MAX_COMMANDS) + Math.max(0, notes.length - MAX_NOTES);
+  return [
+    ...verified
+      .slice(0, MAX_COMMANDS)
+      .flatMap(({ command, tasks: count, tests, tree }) => [
+        `verified ${count}: ${brief(verifyText(command))}`,
+        `  tree ${tree.slice(0, 12)}: ${tests}`,
+      ]),
+    ...totals,
+    ...notes
+      .slice(0, MAX_NOTES)
+      .map(({ ids, isCode, label, text }) => `${namesText(ids)}: ${label}: ${isCode ? plain(text) : brief(text)}`),
+    ...(omitted === 0 ? [] : [`… and ${omitted} more; see "raft-manager task show TASK", or use --report FILE`]),
+  ];
+}
+
+function brief(text: string): string {
+  return shortened(plain(text), MAX_NOTE_CHARS);
+}

@@ -1,0 +1,32 @@
+/** The state of a followed pull request, for a terminal. */
+import { plain, plainLines } from '../../../base/shell/plain-text.ts';
+import type { CheckState, CommentState, FollowItems, FollowStatus } from '../../../consensus/tasks/run/follow.ts';
+import { followStateText, ITEM_TEXTS, itemCountsText, mergeText } from '../../../views/follow.ts';
+import { section } from './task-record.ts';
+
+export function followLines(status: FollowStatus | undefined): readonly string[] {
+  if (status === undefined) return [];
+  const { checks, comments, head, reason, repairRuns, url } = status;
+  return section(`pull request ${plain(url)}`, [
+    `state     ${[followStateText(status), mergeText(status) ?? []].flat().join('; ')}`,
+    ...plainLines(reason).map((line, at) => `${at === 0 ? 'reason' : '      '}    ${line}`),
+    `head      ${head.slice(0, 12)}`,
+    `checks    ${itemCountsText(checks) || 'none yet'}`,
+    ...itemLines(checks),
+    `comments  ${itemCountsText(comments) || 'none'}`,
+    ...itemLines(comments),
+    ...(repairRuns.length === 0 ? [] : [`repairs   ${plain(repairRuns.join(', '))}`]),
+  ]);
+}
+
+function itemLines({ items }: FollowItems<CheckState> | FollowItems<CommentState>): readonly string[] {
+  return items
+    .filter(({ state }) => state !== 'passed' && state !== 'resolved')
+    .map(({ name, state, url }) => plain(`          ${name}: ${ITEM_TEXTS[state]}  ${url}`).trimEnd());
+}
+
+/** For the end of `runs follow`, and of a run with `--follow`. */
+export function followEndLines(runId: string, status: FollowStatus, command: string): readonly string[] {
+  const isResumable = status.state === 'stopped' || status.state === 'needs-review';
+  return [...followLines(status), ...(isResumable ? ['', `to continue: ${command} runs follow ${runId}`] : [])];
+}

@@ -1,0 +1,58 @@
+/** The goal of a run and the decisions on its check, for a terminal. */
+import { plain, plainLines } from '../../../base/shell/plain-text.ts';
+import { type GoalJson, isGoalOpen } from '../../../consensus/tasks/goal/goal.ts';
+import { waitsForPerson } from '../../../consensus/tasks/task/decision.ts';
+import type { TaskJson } from '../../../consensus/tasks/task/task.ts';
+import { bareId } from '../../../consensus/tasks/task/task-id.ts';
+import { type GoalItem, goalHeadline, goalSections, goalTitle } from '../../../views/goal-report.ts';
+import { labelledLines } from './evidence.ts';
+import { noColours, type Paint } from './table.ts';
+import { section } from './task-record.ts';
+
+/** The start of a report, which ends with an empty line. Empty for a run without a goal or concerns. */
+export function goalLines(goal: GoalJson | undefined, tasks: readonly TaskJson[], paint: Paint = noColours): string[] {
+  const [title, headline] = [goalTitle(goal), goalHeadline(goal)];
+  const style = isGoalOpen(goal) ? 'red' : goal?.status === 'met' ? 'green' : 'yellow';
+  const sections = goalSections(goal, tasks);
+  const lines = [
+    ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
+    ...(headline === undefined ? [] : [paint(style, plain(headline))]),
+    ...sections.flatMap(({ heading, items }) => section(heading, itemLines(items))),
+  ];
+  return lines.length === 0 ? [] : [...lines.slice(lines[0] === '' ? 1 : 0), ''];
+}
+
+function itemLines(items: readonly GoalItem[]): readonly string[] {
+  return labelledLines(
+    items.map(({ evidence = '', label, status = '-', text }) => ({
+      label: status,
+      text: [label === undefined ? text : `${label}: ${text}`, ...plainLines(evidence)].join('\n  '),
+    })),
+  );
+}
+
+/** What the decisions on a check do. */
+export const CHECK_EFFECTS = {
+  approve: 'accept the result as it is',
+  answer: 'answer the tester',
+  retry: 'check again',
+  drop: 'finish without landing',
+} as const;
+
+/** The purpose and the arguments of each command for a check that needs review. Empty for any other task. */
+export function checkSteps(task: Pick<TaskJson, 'id' | 'reason' | 'role' | 'runId' | 'state'>): [string, string][] {
+  if (task.role !== 'tester' || !waitsForPerson(task, 'run')) return [];
+  const name = `${task.runId}/${bareId(task.id)}`;
+  return [
+    [CHECK_EFFECTS.approve, `review approve ${name}`],
+    [CHECK_EFFECTS.answer, `task answer ${name} TEXT`],
+    ['add a task (then resume the run)', `task add --in ${task.runId} --prompt TEXT`],
+    [CHECK_EFFECTS.retry, `review retry ${name}`],
+    [CHECK_EFFECTS.drop, `task drop ${name}`],
+  ];
+}
+
+/** `checkSteps`, as `to PURPOSE: COMMAND`. */
+export function checkHints(task: Parameters<typeof checkSteps>[0], command = 'raft-manager'): readonly string[] {
+  return checkSteps(task).map(([purpose, args]) => `to ${purpose}: ${command} ${args}`);
+}

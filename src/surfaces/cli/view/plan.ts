@@ -1,0 +1,110 @@
+/** A plan as the user sees it before deciding to run it. Titles and prompts come from a model. */
+
+import { plain, plainLines } from '../../../base/shell/plain-text.ts';
+import { costText, isNothing } from '../../../consensus/tasks/task/usage.ts';
+import { visibleCommand } from '../../../consensus/tasks/task/visible-command.ts';
+import type { Choice } from '../../../runs/planning/detect/choice.ts';
+import type { GoalPlan } from '../../../runs/planning/goal-plan.ts';
+import { hooksOf, modelText, type PlannedTask } from '../../../runs/planning/planned-task.ts';
+import { type Column, pad, type TableOptions, table } from './table.ts';
+import { section } from './task-record.ts';
+
+/** A label and its text. */
+export type Setting = readonly [label: string, text: string];
+
+const LABEL_COLUMNS = 9;
+
+const FLAGS = { client: '--executor', setup: '--setup', verify: '--verify' } as const;
+
+export function settingLines(settings: readonly Setting[]): readonly string[] {
+  return settings.map(([label, text]) => `${pad(label, LABEL_COLUMNS)} ${plain(text)}`);
+}
+
+/** Commands are never truncated. */
+export function choiceLines(choices: readonly Choice[]): readonly string[] {
+  return settingLines(
+    choices.map(({ reason, value, what }) => [
+      what,
+      value === null ? `none (${reason}); ${FLAGS[what]} sets one` : `${visibleCommand(value)}  (${reason})`,
+    ]),
+  );
+}
+
+/** The title, criteria and assumptions, between empty lines. They are never truncated. */
+export function summaryLines({ assumptions = [], criteria = [], title }: GoalPlan): readonly string[] {
+  const item = (text: string): string => `- ${plain(text)}`;
+  const outcomes = criteria.map(({ id, text }) => item(`${id}: ${text}`));
+  const head = title === undefined ? [] : ['', ...settingLines([['title', title]])];
+  return [...head, ...section('criteria', outcomes), ...section('assumptions', assumptions.map(item)), ''];
+}
+
+/** The tasks in order. Those of one stage can run concurrently. */
+export function taskLines({ stages, tasks }: GoalPlan, options: TableOptions): readonly string[] {
+  const byId = new Map(tasks.map((task) => [task.id, task]));
+  const rows = stages.flatMap((ids, at) =>
+    ids.flatMap((id) => byId.get(id) ?? []).map((task) => ({ ...task, stage: at + 1 })),
+  );
+  const columns: readonly Column<PlannedTask & { readonly stage: number }>[] = [
+    { title: 'STAGE', value: ({ stage }) => String(stage), align: 'right' },
+    { title: 'TASK', value: ({ id }) => id },
+    { title: 'AFTER', value: ({ dependsOn }) => dependsOn.join(' ') || '-', least: 10 },
+    { title: 'TITLE', value: ({ title }) => title, least: 30 },
+  ];
+  return table(rows, columns, options);
+}
+
+/** The commands that single tasks have in addition to those of the file, or instead. */
+export function ownCommandLines({ choices, tasks }: GoalPlan): readonly string[] {
+  return settingLines(
+    tasks.flatMap((task) =>
+      (['setup', 'run', 'verify'] as const).flatMap((key): Setting[] => {
+        const command = task[key];
+        const isOwn = command !== undefined && !choices.some(({ value, what }) => what === key && value === command);
+        return isOwn ? [[key, `${visibleCommand(command)}  (only task ${task.id})`]] : [];
+      }),
+    ),
+  );
+}
+
+/** The agents that tasks name, each with its model and the first line of its hooks. `detailLines` has the whole scripts. */
+export function assignmentLines({ tasks }: GoalPlan): readonly string[] {
+  const keyOf = ({ assignment }: PlannedTask): string => JSON.stringify(assignment ?? null);
+  return [...new Set(tasks.map(keyOf))].flatMap((key) => {
+    const group = tasks.filter((task) => keyOf(task) === key);
+    const { agent, assignment } = group[0] ?? {};
+    if (assignment === undefined) return [];
+    const hooks = hooksOf(assignment).map(([phase, script]): Setting => {
+      const [first = '', ...rest] = script.trim().split('\n');
+      return ['', `${phase} hook: ${visibleCommand(first)}${rest.length === 0 ? '' : `  (${rest.length + 1} lines)`}`];
+    });
+    const facts = `${modelText(assignment)}, ${hooks.length === 0 ? 'no hooks, ' : ''}from ${assignment.file}`;
+    return settingLines([['agent', `${agent} for ${group.map(({ id }) => id).join(', ')}  (${facts})`], ...hooks]);
+  });
+}
+
+export function targetSetting({ into, pr }: Pick<GoalPlan, 'into' | 'pr'>): Setting {
+  if (pr) return ['into', `a pull request for ${into ?? 'the default branch'}`];
+  return ['into', into ?? 'none; the result stays on its branch until "raft-manager land"'];
+}
+
+export function usageSettings({ usage }: Pick<GoalPlan, 'usage'>): readonly Setting[] {
+  return usage === undefined || isNothing(usage) ? [] : [['planning', costText(usage)]];
+}
+
+/** What each agent will be told. Every line of a text is indented, so that it cannot pass for one of ours. */
+export function detailLines({ goal, tasks }: GoalPlan): readonly string[] {
+  const indented = (text: string): readonly string[] => plainLines(text).map((line) => `    ${line}`.trimEnd());
+  const sections = tasks.flatMap(({ acceptance, agent, assignment, files, id, prompt, title }) => [
+    '',
+    plain(`${id}: ${title}`),
+    ...indented(prompt),
+    ...acceptance.map((criterion) => `    - ${plain(criterion)}`),
+    ...(files.length === 0 ? [] : [`    files: ${plain(files.join(' '))}`]),
+    ...(agent === undefined ? [] : [`    agent: ${plain(agent)}`]),
+    ...(assignment === undefined ? [] : hooksOf(assignment)).flatMap(([phase, script]) => [
+      `    ${phase} hook:`,
+      ...indented(script.trim()).map((line) => `  ${line}`),
+    ]),
+  ]);
+  return ['', 'goal', ...indented(goal), ...sections, ''];
+}

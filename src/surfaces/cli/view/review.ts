@@ -1,0 +1,151 @@
+/** The output of `review`. */
+
+import { plain, plainLines } from '../../../base/shell/plain-text.ts';
+import { shellWord } from '../../../base/shell/processes.ts';
+import type { GoalJson } from '../../../consensus/tasks/goal/goal.ts';
+import { type Choice, choicesOf, type Decision, HELD_BACK } from '../../../consensus/tasks/task/decision.ts';
+import { grantableCommands, whyUngrantable } from '../../../consensus/tasks/task/denial.ts';
+import type { TaskDetail } from '../../../consensus/tasks/task/task.ts';
+import { bareId } from '../../../consensus/tasks/task/task-id.ts';
+import { visibleCommand } from '../../../consensus/tasks/task/visible-command.ts';
+import { fullEvidenceLines } from '../../../views/evidence-text.ts';
+import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '../../../views/failed-verification.ts';
+import type { TaskChanges } from '../../../work/worktree/diff/task-diff.ts';
+import type { ShownWork } from '../../../work/worktree/diff/task-work.ts';
+import { labelledLines } from './evidence.ts';
+import { checkHints } from './goal.ts';
+import { lastLines, noColours, type Paint } from './table.ts';
+import { failureLines, section } from './task-record.ts';
+
+const MAX_PROMPT_LINES = 20;
+const MAX_OUTPUT_LINES = 15;
+const MAX_DIFF_LINES = 200;
+
+/** Prints the whole prompt and output. */
+const SHOW_ALL = 'raft-manager review --json';
+
+/** `runGoal` gives the criteria of a check that has no verdicts. */
+type ReviewedTask = TaskDetail & { readonly runGoal?: GoalJson | undefined };
+
+/** The task and why it needs review. `remaining`: the number of tasks after this one. */
+export function headerLines(task: ReviewedTask, remaining: number, paint: Paint = noColours): readonly string[] {
+  const { code, commit, id, prompt, run, runId, source, title } = task;
+  const more = remaining === 0 ? '' : ` (${remaining} more to review)`;
+  const name = title === bareId(id) ? plain(id) : `${plain(id)}: ${plain(title)}`;
+  const work = firstLines(plainLines(prompt ?? run ?? ''), MAX_PROMPT_LINES, SHOW_ALL);
+  const criteria = task.role === 'tester' && task.result?.check === undefined ? task.runGoal?.criteria : undefined;
+  return [
+    '',
+    `${paint('bold', name)}${more}`,
+    ...(runId == null || id !== bareId(id) ? [] : [`in run ${plain(runId)}`]),
+    ...section('task', [...work, ...(source === null ? [] : [`(from ${plain(source)})`])]),
+    ...section(code === null ? 'needs review' : `needs review: ${plain(code)}`, [reasonOf(task)]),
+    ...section('criteria', criteria?.map((one) => plain(`${one.id}: ${one.text}`)) ?? []),
+    ...section('denied commands', deniedLines(task)),
+    ...section('evidence', labelledLines(fullEvidenceLines({ ...task, deniedCommands: [] }))),
+    ...section('failing earlier tests', task.evidence?.earlierTests?.failing.map(plain) ?? []),
+    ...section('last note', lastNoteLines(task)),
+    ...(commit === null ? [] : ['', `changes in commit ${commit.slice(0, 12)}`]),
+  ];
+}
+
+/** Omits the note that only repeats the agent's result, which the evidence has. */
+function lastNoteLines({ notes, result }: TaskDetail): readonly string[] {
+  const text = notes.findLast(({ isAnswer }) => isAnswer !== true)?.text ?? '';
+  return result !== undefined && text === `${result.status}: ${result.summary}` ? [] : plainLines(text);
+}
+
+/** Each command in full, followed by the cause if it cannot be granted. */
+function deniedLines(task: TaskDetail): readonly string[] {
+  return (task.deniedCommands ?? []).flatMap((command) => {
+    const cause = whyUngrantable(task, command);
+    return [`$ ${visibleCommand(command)}`, ...(cause === undefined ? [] : [`  cannot be granted: ${plain(cause)}`])];
+  });
+}
+
+const ARGUMENTS: Partial<Record<Choice, string>> = { answer: ' TEXT', grant: ' [COMMAND... | --all] [--for run]' };
+
+/** A task with its changes and the commands that decide on it, for output without a terminal. */
+export function listedLines(task: ReviewedTask, changes: TaskChanges | undefined, failure?: string): readonly string[] {
+  const commands = inSuggestedOrder(task, choicesOf(task)).map((choice) => {
+    const remark = choice === 'approve' && hasFailedVerification(task) ? `  # ${APPROVAL_EFFECT}` : '';
+    const parent = choice === 'approve' || choice === 'retry' ? 'review' : 'task';
+    return `raft-manager ${parent} ${choice} ${task.id}${ARGUMENTS[choice] ?? ''}${remark}`;
+  });
+  // This output often ends up in a log.
+  const shown = changes && task.reason.startsWith(HELD_BACK) ? { ...changes, text: undefined } : changes;
+  return [
+    ...headerLines(task, 0),
+    ...diffLines(shown),
+    ...outputLines(task, failure),
+    ...section('next steps', task.role === 'tester' ? checkHints(task) : commands),
+  ];
+}
+
+function diffLines(changes: TaskChanges | undefined): readonly string[] {
+  if (changes === undefined) return [];
+  const { command, text } = changes;
+  return text === undefined ? [`to show them: ${command}`] : firstLines(plainLines(text), MAX_DIFF_LINES, command);
+}
+
+function firstLines(lines: readonly string[], limit: number, command: string): readonly string[] {
+  const omitted = lines.length - limit;
+  return omitted > 0 ? [...lines.slice(0, limit), `… ${omitted} more lines; see ${command}`] : lines;
+}
+
+/** The end of the output of the latest attempt, and of `failure`, the output of a failed `verify`. */
+export function outputLines(task: TaskDetail, failure: string | undefined): readonly string[] {
+  // The output of a check only repeats its verdicts.
+  const own = lastLines(plainLines(task.result?.check === undefined ? task.output : ''), MAX_OUTPUT_LINES, SHOW_ALL);
+  return [...section('last output', own), ...failureLines(task, failure)];
+}
+
+export function reasonOf({ reason, state }: TaskDetail): string {
+  return reason === '' ? state : plain(reason);
+}
+
+/** The effects of a decision. `dependents`: the ids of the tasks that depend on this one. */
+export function decidedLines(
+  task: TaskDetail,
+  decision: Decision,
+  { dependents, work }: { readonly dependents: readonly string[]; readonly work: ShownWork | undefined },
+): readonly string[] {
+  const { branch, commit, id, role } = task;
+  switch (decision.choice) {
+    case 'approve':
+      if (role === 'tester') return [`approved ${id}; the result is accepted as it is`];
+      return [`approved ${id}; ${commit === null ? 'it can now run' : 'it will be merged if it passes verification'}`];
+    case 'grant': {
+      const { commands, scope } = decision;
+      const others = scope === 'run' ? ', and the other tasks that are parked for the same command' : '';
+      return [...commands.map((one) => `allowed for this ${scope}: ${visibleCommand(one)}`), `resuming ${id}${others}`];
+    }
+    case 'answer': {
+      const hint = 'an answer allows no command; if one is denied again, use "raft-manager task grant"';
+      return [`resuming ${id} with your answer`, ...(grantableCommands(task).length === 0 ? [] : [hint])];
+    }
+    case 'retry':
+      return [`retrying ${id}`];
+    case 'drop': {
+      if (role === 'tester') return [`dropped ${id}; the run finishes without landing`];
+      const blocked = dependents.length === 0 ? [] : [`dependent tasks will not run: ${dependents.join(', ')}`];
+      return [`dropped ${id}`, ...blocked, ...keptLines(work, branch)];
+    }
+  }
+}
+
+function keptLines(work: ShownWork | undefined, branch: string | null): readonly string[] {
+  if (work === undefined || (work.folder === null && branch === null)) return [];
+  const { folder, repository } = work;
+  // A worktree without changes is removed when its run ends, and its branch with it.
+  if (work.commit === null && folder !== null) {
+    return [`uncommitted changes, if any, are kept in ${plain(folder)}; see "raft-manager worktrees list"`];
+  }
+  const git = `git -C ${shellWord(repository)}`;
+  const commands = [
+    ...(folder === null ? [] : [`${git} worktree remove --force ${shellWord(folder)}`]),
+    ...(branch === null ? [] : [`${git} branch -D ${branch}`]),
+  ];
+  const location = folder === null ? `on branch ${branch}` : `in ${plain(folder)}`;
+  return [`its changes are kept ${location}; to delete them:`, ...commands.map((command) => `  ${plain(command)}`)];
+}

@@ -1,0 +1,99 @@
+import { plain } from '../../../base/shell/plain-text.ts';
+import { systemClock } from '../../../base/time/clock.ts';
+import type { RunEvent } from '../../../runs/host/events.ts';
+import type { ClusterStatus } from '../../../swarm/client/status.ts';
+import { warn } from '../exit.ts';
+import { LiveScreen } from './live-screen.ts';
+import { runFrame } from './run-frame.ts';
+import { runLine } from './run-lines.ts';
+import { type ProgressEvent, type RunOrigin, RunProgress } from './run-progress.ts';
+import { supervisorWarning } from './supervisor.ts';
+import { displayMode, paintFor } from './table.ts';
+
+interface DisplayOptions extends RunOrigin {
+  /** Keeps stdout free for the JSON report. */
+  readonly quiet: boolean;
+  /** Polled for the roles and lag in the live view. Undefined until the run has started. */
+  fetchStatus(): Promise<ClusterStatus | undefined>;
+}
+
+/** Shows the progress of a run: a live view on a terminal, one line per event elsewhere. */
+export interface RunDisplay {
+  onEvent(event: RunEvent): void;
+  close(): void;
+}
+
+const STATUS_INTERVAL_MS = 500;
+
+export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions): RunDisplay {
+  const progress = new RunProgress(origin);
+  const screen = quiet ? undefined : openScreen(progress);
+  let statusTimer: NodeJS.Timeout | undefined;
+  const show = (events: readonly ProgressEvent[]): void => {
+    if (screen === undefined && !quiet) {
+      for (const event of events) process.stdout.write(`${runLine(event)}\n`);
+      return;
+    }
+    for (const event of events) if (event.type === 'queue') showWarning(event.notice);
+    for (const event of events.filter((one) => 'outcome' in one)) screen?.print([runLine(event)]);
+    screen?.changed();
+  };
+  const showWarning = (text: string | undefined): void => {
+    if (text === undefined) return;
+    if (screen === undefined) warn(plain(text));
+    else screen.print([plain(text)]);
+  };
+  const pollStatus = async (): Promise<void> => {
+    const { nodes = [] } = (await fetchStatus()) ?? {};
+    progress.setNodes(nodes.map(({ id, role, lag }) => ({ id, role, lag })));
+    show([]);
+  };
+  const close = (): void => {
+    clearInterval(statusTimer);
+    screen?.close();
+  };
+  const onEvent = (event: RunEvent): void => {
+    switch (event.type) {
+      case 'launched':
+        if (screen !== undefined) statusTimer = setInterval(() => void pollStatus(), STATUS_INTERVAL_MS);
+        return;
+      case 'started':
+        return;
+      case 'notice':
+        return show(progress.take(event.notice));
+      case 'tasks':
+        progress.setTasks(event.tasks);
+        progress.setHolds(event.holds ?? []);
+        return show([]);
+      case 'draining':
+        progress.stopping();
+        return show([{ type: 'stopping' }]);
+      case 'warning':
+        return showWarning(event.text);
+      case 'outage':
+        return showWarning(event.reason);
+      case 'supervisor':
+        return showWarning(supervisorWarning(event.event));
+      case 'verify-output':
+        return void process.stderr.write(event.text);
+      case 'stopping':
+        return clearInterval(statusTimer);
+      case 'stopped':
+      case 'halted':
+        return close();
+    }
+  };
+  return { onEvent, close };
+}
+
+/** Undefined unless stdout is an interactive terminal. */
+function openScreen(progress: RunProgress): LiveScreen | undefined {
+  const output = { isTTY: process.stdout.isTTY === true, env: process.env };
+  if (displayMode(output) === 'lines') return undefined;
+  const paint = paintFor(output);
+  return new LiveScreen({
+    terminal: process.stdout,
+    clock: systemClock,
+    render: (size) => runFrame(progress.view(Date.now()), size, paint),
+  });
+}

@@ -1,0 +1,246 @@
+/** The output of `runs`, `run --detach` and `run --dry-run`. */
+
+import { basename } from 'node:path';
+import { otherMachine } from '../../../base/shell/machine-name.ts';
+import { lastPlainLine, plain } from '../../../base/shell/plain-text.ts';
+import { durationText, elapsed } from '../../../base/values/duration.ts';
+import { counted } from '../../../base/values/text.ts';
+import type { TaskSpec } from '../../../consensus/tasks/commands/command.ts';
+import { isGoalOpen } from '../../../consensus/tasks/goal/goal.ts';
+import { isPullRequestOpen } from '../../../consensus/tasks/run/follow.ts';
+import { hasEnded, type RunJson, type RunState } from '../../../consensus/tasks/run/run.ts';
+import { isNothing } from '../../../consensus/tasks/task/usage.ts';
+import type { RunPreview } from '../../../runs/host/plan.ts';
+import { finalStateText } from '../../../runs/host/report.ts';
+import { followStateText } from '../../../views/follow.ts';
+import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../../views/history.ts';
+import { resumeArguments, runCountsText, shownQueue } from '../../../views/interruption.ts';
+import { isQueueNotable, stateAndPhase } from '../../../views/queue-text.ts';
+import { isResultEmpty, remainingBranch, setupLines } from '../../../views/run-result.ts';
+import { timingLines } from '../../../views/timing.ts';
+import { costCell } from './costs.ts';
+import { evidenceSummaryLines } from './evidence.ts';
+import { followLines } from './follow.ts';
+import { checkSteps, goalLines } from './goal.ts';
+import { queueLines } from './queue.ts';
+import { limitsText, usageWords } from './status.ts';
+import { type Column, cut, type Style, type TableOptions, table } from './table.ts';
+import { MACHINE_COLUMN, section } from './task-record.ts';
+
+export interface RunViewOptions extends TableOptions {
+  /** How the user invokes this program. */
+  readonly command: string;
+  /** Wall clock in ms. */
+  readonly now: number;
+}
+
+const STYLES: Readonly<Record<RunState, Style>> = {
+  running: 'cyan',
+  'needs-review': 'yellow',
+  interrupted: 'yellow',
+  finished: 'green',
+  cancelled: 'dim',
+};
+
+const TITLE: Column<RunJson> = { title: 'TITLE', value: ({ goal }) => goal?.title ?? '-', least: 12 };
+
+/** One row for each run. */
+export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<RunViewOptions, 'command'>): string[] {
+  const columns: readonly Column<RunJson>[] = [
+    { title: 'RUN', value: ({ id }) => id },
+    { title: 'STATE', value: ({ state }) => state, style: ({ state }) => STYLES[state] },
+    { title: 'DONE', value: ({ counts }) => `${counts.completed}/${totalOf(counts)}`, align: 'right' },
+    { title: 'COST', value: (run) => (isUsed(run) ? costCell(run.usage) : '-'), align: 'right' },
+    { title: 'AGE', value: ({ createdAt }) => durationText(Math.max(1_000, now - createdAt)), align: 'right' },
+    { title: 'RESULT', value: (run) => run.reason ?? resultAndGoal(run), least: 12 },
+    ...(runs.some(({ goal }) => goal?.title != null) ? [TITLE] : []),
+  ];
+  return table(runs, columns, options);
+}
+
+function totalOf(counts: RunJson['counts']): number {
+  return Object.values(counts).reduce((sum, count) => sum + count, 0);
+}
+
+function isUsed({ usage }: RunJson): boolean {
+  return !isNothing(usage);
+}
+
+function resultAndGoal(run: RunJson): string {
+  const result = resultText(run);
+  if (run.goal === undefined || run.goal.status === 'off' || run.state === 'running') return result;
+  return `goal ${run.goal.status}${result === '-' ? '' : `, ${result}`}`;
+}
+
+function resultText(run: RunJson): string {
+  const { branch, follow, result, state } = run;
+  const machine = otherMachine(result?.machine);
+  if (result?.into != null) return `merged into ${result.into}${machine === undefined ? '' : ` on ${machine}`}`;
+  if (follow !== undefined) return `${followStateText(follow)}: ${follow.url}`;
+  if (result?.pullRequest != null) return result.pullRequest;
+  if (isResultEmpty(run)) return 'no changes';
+  return branch !== null && hasEnded(state) ? 'not landed' : '-';
+}
+
+/** The output of `runs show`. */
+export function historyLines({ run, tasks, timing }: RunHistory, options: RunViewOptions): readonly string[] {
+  const facts = factsOf(run, options.now).flatMap(([name, value]) =>
+    value === null ? [] : `${name.padEnd(10)}${plain(value)}`,
+  );
+  const queue = shownQueue(run);
+  const hasWork = tasks.some(({ merged }) => merged);
+  return [
+    ...goalLines(run.goal, tasks, options.paint),
+    ...facts,
+    ...setupLines(run.result),
+    ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
+    ...followLines(run.follow),
+    ...section('evidence', evidenceSummaryLines(tasks)),
+    ...(isQueueNotable(queue) ? queueLines(queue) : []),
+    ...section('critical path', timing == null ? [] : timingLines(timing)),
+    ...nextLines([...(hasEnded(run.state) ? [] : tasks.flatMap(checkSteps)), ...nextSteps(run, hasWork)], options),
+  ];
+}
+
+function hostText({ sharing }: RunJson): string | null {
+  return sharing === undefined ? null : `${sharing.host}${sharing.isHostLost ? ' (not responding)' : ''}`;
+}
+
+function factsOf(run: RunJson, now: number): readonly (readonly [string, string | null])[] {
+  const branch = remainingBranch(run);
+  const { base, budget, counts, createdAt, file, id, into, paused, result, state, usage } = run;
+  const limits = limitsText(budget);
+  const outcome = result?.error ?? resultText(run);
+  return [
+    ['run', id],
+    ['state', state === 'running' && paused !== null ? `paused: ${paused}` : state],
+    ['reason', run.reason ?? null],
+    ['host', hostText(run)],
+    ['file', file],
+    ['started', `${new Date(createdAt).toISOString()}${runningTime(run, now)}`],
+    ['tasks', runCountsText({ counts, state }) || 'none'],
+    ['usage', isUsed(run) ? usageWords(usage) : null],
+    ['budget', limits === '' ? null : `${limits}${budget.exhausted === null ? '' : ', exhausted'}`],
+    ['branch', branch === null || base === null ? null : `${branch}, from ${base.slice(0, 12)}`],
+    ['base', branch === null ? (base?.slice(0, 12) ?? null) : null],
+    ['into', result?.into == null ? into : null],
+    ['result', outcome === '-' ? null : outcome],
+  ];
+}
+
+/** Empty if its host died, at an unknown time. */
+function runningTime({ createdAt, endedAt, state }: RunJson, now: number): string {
+  if (endedAt !== null) return `, ${hasEnded(state) ? state : 'stopped'} after ${elapsed(endedAt - createdAt)}`;
+  return state === 'running' ? `, running for ${elapsed(now - createdAt)}` : '';
+}
+
+/** Also in a pipe, where the table has no width to fit. `task show` has the whole text. */
+const MAX_SUMMARY_COLUMNS = 72;
+
+function summaryCell({ output, result, role, state, summary, usage }: TaskHistoryJson): string {
+  if (state !== 'completed') return summary;
+  // An `exec:` agent has no final message apart from all that it printed.
+  const isRawOutput = role === undefined && !result?.summary && (usage === null || isNothing(usage));
+  return cut(isRawOutput ? lastPlainLine(output) : summary, MAX_SUMMARY_COLUMNS);
+}
+
+function taskColumns({ branch, sharing, state: runState }: RunJson): readonly Column<TaskHistoryJson>[] {
+  const git: readonly Column<TaskHistoryJson>[] = [
+    { title: 'VERIFY', value: ({ verify }) => verify ?? '-' },
+    { title: 'COMMIT', value: ({ commit }) => commit?.slice(0, 8) ?? '-' },
+    { title: 'CHANGES', value: ({ diffstat }) => (diffstat === null ? '-' : diffstatText(diffstat)) },
+  ];
+  return [
+    { title: 'TASK', value: ({ id }) => id, least: 12 },
+    {
+      title: 'STATE',
+      value: (task) => (runState === 'running' || task.state === 'queued' ? stateAndPhase(task) : finalStateText(task)),
+    },
+    ...(branch === null ? [] : git),
+    ...(sharing === undefined ? [] : [MACHINE_COLUMN]),
+    { title: 'COST', value: ({ usage }) => (usage === null ? '-' : costCell(usage)), align: 'right' },
+    { title: 'SUMMARY', value: summaryCell, least: 12 },
+  ];
+}
+
+/** A purpose, and the arguments of the command for it. */
+type Step = readonly [string, string];
+
+function deliverySteps({ follow, goal, id, result }: RunJson, hasWork: boolean): readonly Step[] {
+  if (follow?.state === 'following') return [['stop following', `stop ${id}`]];
+  if (result?.into != null || (follow !== undefined && !isPullRequestOpen(follow))) return [];
+  if ((follow ?? result?.pullRequest) != null) return [['follow', `runs follow ${id}`]];
+  return hasWork ? [[isGoalOpen(goal) ? 'land anyway' : 'land', `land ${id}`]] : [];
+}
+
+function nextSteps(run: RunJson, hasWork: boolean): readonly Step[] {
+  const { budget, counts, id, paused, state } = run;
+  const review: readonly Step[] = counts.parked + counts.failed === 0 ? [] : [['review', `review --run ${id}`]];
+  if (state === 'running') {
+    const unpause: readonly Step[] = paused === null ? [] : [['continue', `swarm resume --run ${id}`]];
+    const host: readonly Step[] = run.sharing?.isHostLost ? [['host it here', `runs resume ${id}`]] : [];
+    return [...host, ...unpause, ...review, ['watch', `runs watch ${id}`], ['stop', `stop ${id}`]];
+  }
+  if (hasEnded(state)) return deliverySteps(run, hasWork);
+  return [...review, ['resume', resumeArguments({ budget, id })], ['cancel', `runs cancel ${id}`]];
+}
+
+function nextLines(steps: readonly Step[], { command }: Pick<RunViewOptions, 'command'>): readonly string[] {
+  const width = Math.max(...steps.map(([purpose]) => purpose.length));
+  return section(
+    'next steps',
+    steps.map(([purpose, args]) => `${purpose.padEnd(width)}  ${command} ${args}`),
+  );
+}
+
+/** For a run that was started or resumed in a detached process. */
+export function detachedLines(
+  { counts, id }: RunJson,
+  options: Pick<RunViewOptions, 'command'> & { readonly verb: 'started' | 'resumed' },
+): readonly string[] {
+  const steps: readonly Step[] = [
+    ['inspect', `runs show ${id}`],
+    ['watch', `runs watch ${id}`],
+    ['stop', `stop ${id}`],
+  ];
+  return [
+    `${options.verb} run ${id} in the background (${counted(totalOf(counts), 'task')})`,
+    ...nextLines(steps, options),
+  ];
+}
+
+/** The output of `run --dry-run`. */
+export function previewLines(
+  { base, goal, into, stages, tasks }: RunPreview,
+  { file, ...options }: TableOptions & { readonly file: string },
+): readonly string[] {
+  const byId = new Map(tasks.map((task) => [task.id, task]));
+  const rows = stages.flatMap((ids, at) =>
+    ids.flatMap((id) => byId.get(id) ?? []).map((task) => ({ ...task, stage: at + 1 })),
+  );
+  const columns: readonly Column<TaskSpec & { readonly stage: number }>[] = [
+    { title: 'STAGE', value: ({ stage }) => String(stage), align: 'right' },
+    { title: 'TASK', value: ({ id }) => id, least: 12 },
+    { title: 'AFTER', value: ({ dependsOn }) => dependsOn.join(' ') || '-', least: 10 },
+    { title: 'WORKSPACE', value: ({ worktree }) => (worktree === undefined ? 'shared' : 'worktree') },
+    ...(tasks.some(({ agentName }) => agentName)
+      ? [{ title: 'AGENT', value: ({ agentName = '-' }: TaskSpec) => agentName }]
+      : []),
+    { title: 'VERIFY', value: ({ worktree }) => worktree?.verify ?? '-', least: 10 },
+    { title: 'WORK', value: ({ prompt, run }) => firstLine(prompt ?? run ?? ''), least: 12 },
+  ];
+  const criteria = goal?.criteria.map(({ id, text }) => `${id}: ${plain(firstLine(text))}`) ?? [];
+  const target = into === null ? 'stays on its branch' : `goes into ${plain(into)}`;
+  return [
+    ...table(rows, columns, options),
+    ...section(`criteria (${goal?.tester ? 'checked by a tester' : 'not checked'}):`, criteria),
+    '',
+    ...(base === null ? [] : [`worktrees start at ${base.slice(0, 12)}; the result ${target}`]),
+    `${file === '-' ? 'the plan' : plain(basename(file))} is valid (${counted(tasks.length, 'task')}); nothing was started`,
+  ];
+}
+
+function firstLine(text: string): string {
+  const [first = '', ...rest] = text.trim().split('\n');
+  return rest.length === 0 ? first : `${first} …`;
+}

@@ -1,0 +1,212 @@
+/** Renders runs for a model. Some clients show it only the data and others only the text, so both say what to do next. */
+
+import { present } from '../../base/values/present.ts';
+import { asData, clip, shortened } from '../../base/values/text.ts';
+import { isGoalOpen } from '../../consensus/tasks/goal/goal.ts';
+import { type FollowStatus, isPullRequestOpen } from '../../consensus/tasks/run/follow.ts';
+import type { RunJson } from '../../consensus/tasks/run/run.ts';
+import { choicesOf, waitsForPerson } from '../../consensus/tasks/task/decision.ts';
+import { isSettled, type TaskJson } from '../../consensus/tasks/task/task.ts';
+import { costText, isNothing } from '../../consensus/tasks/task/usage.ts';
+import { evidenceLines } from '../../views/evidence-text.ts';
+import { followSummary } from '../../views/follow.ts';
+import { interruptionLines, runCountsText, shownQueue } from '../../views/interruption.ts';
+import { isQueueNotable, stateAndPhase } from '../../views/queue-text.ts';
+import { remainingBranch, setupLines } from '../../views/run-result.ts';
+import { type RunTiming, timingLines } from '../../views/timing.ts';
+import { goalView } from './goal-view.ts';
+import { queueRow, queueText } from './queue-view.ts';
+import type { Answer } from './tool.ts';
+
+/** These keep a result small enough for a model's context. */
+const MAX_RUNS = 20;
+const MAX_TASKS = 40;
+const MAX_OUTPUT_CHARS = 600;
+const MAX_SUMMARY_CHARS = 400;
+const MAX_FOLLOW_ROWS = 10;
+const MAX_EVIDENCE_LINES = 4;
+const MAX_EVIDENCE_CHARS = 200;
+
+export interface RunSnapshot {
+  readonly timing?: RunTiming;
+  readonly run: RunJson;
+  /** With bare ids. */
+  readonly tasks: readonly TaskJson[];
+  /** The log index up to which events are included. */
+  readonly cursor: number;
+  /** The cursor of the previous answer. */
+  readonly after?: number | undefined;
+}
+
+/** Unfinished runs are always listed. `runs`: newest first. */
+export function listAnswer(runs: readonly RunJson[]) {
+  const shown = runs.filter(({ state }, at) => at < MAX_RUNS || (state !== 'finished' && state !== 'cancelled'));
+  const next = runs.length === 0 ? 'Call run_start to start a run.' : 'Call run_status with a run to see its tasks.';
+  const more = runs.length > shown.length ? [`and ${runs.length - shown.length} earlier runs`] : [];
+  const lines = runs.length === 0 ? ['no runs'] : [...shown.map(headOf), ...more];
+  const data = { runs: shown.map(rowOf), total: runs.length, next };
+  return withInterruptions({ data, text: [...lines, `Next: ${next}`].join('\n') }, shown);
+}
+
+export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, warnings: readonly string[]) {
+  const needsReview = (task: TaskJson): boolean => run.state !== 'cancelled' && waitsForPerson(task, 'run');
+  const isChanged = ({ changedIndex = 0, state }: TaskJson) => isSettled(state) && changedIndex > (after ?? cursor);
+  const rank = (task: TaskJson) => (needsReview(task) ? 2 : Number(tasks.length > MAX_TASKS && isChanged(task)));
+  const shown = tasks.toSorted((a, b) => rank(b) - rank(a)).slice(0, MAX_TASKS);
+  const rowFor = (task: TaskJson) => taskRow(run, task, needsReview(task) ? choicesOf(task) : []);
+  const rows = shown.map(rowFor);
+  const changed = after === undefined ? undefined : shown.filter(isChanged).map(({ id }) => `${run.id}/${id}`);
+  const next = nextStep(run, { cursor, pending: shown.find(needsReview) });
+  const goal = goalView(run, tasks);
+  const follow = run.follow && followRow(run.follow);
+  const queue = [shownQueue(run)].find(isQueueNotable);
+  const more = tasks.length > rows.length ? `and ${tasks.length - rows.length} more tasks; see task_list` : undefined;
+  const lines = [
+    ...(goal?.lines ?? []),
+    headOf(run),
+    ...(queue === undefined ? [] : [queueText(queue)]),
+    ...(follow === undefined ? [] : [`Pull request: ${asData(follow)}`]),
+    ...(changed?.length ? [`Changed since ${after}: ${changed.join(', ')}`] : []),
+    ...shown.map((task) => {
+      const { taskId, state: _state, phase: _phase, interrupted: _interrupted, ...rest } = rowFor(task);
+      return `${taskId} ${stateAndPhase(task)}: ${asData(rest)}`;
+    }),
+    ...(more === undefined ? [] : [more]),
+    ...(timing === undefined ? [] : [`Critical path: ${timingLines(timing).join('; ')}`]),
+    `Next: ${next}`,
+  ];
+  const data = {
+    ...present({ goal: goal?.data }),
+    ...rowOf(run),
+    ...present({ queue: queue && queueRow(queue), follow, changed, more, timing }),
+    tasks: rows,
+    cursor,
+    next,
+  };
+  return withWarnings({ data, text: lines.join('\n') }, warnings);
+}
+
+export function withWarnings<Data>({ data, text }: Answer<Data>, warnings: readonly string[]): Answer<Data> {
+  if (warnings.length === 0) return { data, text };
+  const lines = warnings.map((warning) => `Warning: ${asData(warning)}`);
+  return { data: { ...data, warnings }, text: [text, ...lines].join('\n') };
+}
+
+/** Adds how to resume those of `runs` that are interrupted. */
+export function withInterruptions<Data>({ data, text }: Answer<Data>, runs: readonly RunJson[]): Answer<Data> {
+  const interruptions = interruptionLines(runs);
+  if (interruptions.length === 0) return { data, text };
+  return { data: { ...data, interruptions }, text: [text, ...interruptions].join('\n') };
+}
+
+function rowOf(run: RunJson) {
+  const { counts, file, id, reason, result, state, usage } = run;
+  const cost = isNothing(usage) ? null : costText(usage);
+  return {
+    run: id,
+    state,
+    ...present({ reason, goalStatus: run.goal?.status, followState: run.follow?.state }),
+    file,
+    counts: runCountsText({ counts, state }),
+    cost,
+    branch: remainingBranch(run),
+    result,
+  };
+}
+
+/** Lists only the most urgent checks and comments. */
+function followRow({ checks, comments, ...status }: FollowStatus) {
+  const first = <Items extends { readonly items: readonly unknown[] }>(all: Items) => ({
+    ...all,
+    items: all.items.slice(0, MAX_FOLLOW_ROWS),
+  });
+  return {
+    summary: followSummary({ ...status, checks, comments }),
+    ...status,
+    checks: first(checks),
+    comments: first(comments),
+  };
+}
+
+function headOf(run: RunJson): string {
+  const { cost, counts } = rowOf(run);
+  const { into = null, pullRequest = null } = run.result ?? {};
+  const landed = into ?? pullRequest;
+  const parts = [counts || 'no tasks', cost ?? [], landed === null ? [] : `landed: ${asData(landed)}`];
+  const reason = run.reason === undefined ? '' : ` (${asData(run.reason)})`;
+  const open = isGoalOpen(run.goal) ? `, with its goal ${run.goal?.status}` : '';
+  return `run ${run.id} is ${run.state}${reason}${open}: ${parts.flat().join('; ')}`;
+}
+
+/** A task that needs review has the end of its output, where its agent explains or asks. */
+function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
+  const { id, merged, output, reason, state, title, verified } = task;
+  // The cut may split a character.
+  const tail = output.slice(-MAX_OUTPUT_CHARS).replace(/^\p{Surrogate}/u, '');
+  const denials = present({ deniedCommands: task.deniedCommands, ungrantable: task.ungrantable });
+  const review = choices.length === 0 ? {} : { choices, output: tail, ...denials };
+  const summary = task.result?.summary || (task.isPrompt && state === 'completed' ? output.trim() : '');
+  const details = { title: clip(title, 200), reason: clip(reason, MAX_OUTPUT_CHARS), merged, verified };
+  return {
+    taskId: `${run.id}/${id}`,
+    state,
+    ...present({ phase: task.phase ?? undefined, interrupted: task.interrupted, archived: task.archived }),
+    ...details,
+    ...present({ role: task.role, commit: task.commit ?? undefined, diffstat: task.diffstat ?? undefined }),
+    ...present({ summary: summary ? shortened(summary, MAX_SUMMARY_CHARS) : undefined, evidence: evidenceRow(task) }),
+    choices: undefined,
+    ...review,
+  };
+}
+
+/** Only the test counts and what is notable. `task_list` has all of it. */
+function evidenceRow(task: TaskJson): readonly string[] | undefined {
+  const lines = evidenceLines({ ...task, deniedCommands: [] })
+    .filter(({ isNotable, label }) => isNotable || label === 'tests')
+    .map(({ label, text }) => `${label}: ${shortened(text, MAX_EVIDENCE_CHARS)}`);
+  const more =
+    lines.length > MAX_EVIDENCE_LINES ? [`and ${lines.length - MAX_EVIDENCE_LINES} more; see task_list`] : [];
+  return lines.length === 0 ? undefined : [...lines.slice(0, MAX_EVIDENCE_LINES), ...more];
+}
+
+function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: TaskJson | undefined }): string {
+  const { budget, paused, state } = run;
+  const wait = `Call run_status with run "${run.id}" and after ${cursor} to wait for the next event.`;
+  const review = reviewStep(run, pending);
+  const report = isGoalOpen(run.goal) ? OPEN_GOAL : 'Report the results';
+  if (run.result?.setup !== undefined)
+    return `${report}, and tell the user: ${asData(setupLines(run.result).join('\n'))}`;
+  if (state === 'cancelled') return 'Report that the run was cancelled.';
+  if (state === 'finished') return afterFinish(run);
+  if (paused !== null) return `Tell the user that the run is paused (${asData(paused)}); only the user can resume it.`;
+  if (budget.exhausted !== null) return `Tell the user that ${budget.exhausted}; only the user can raise the budget.`;
+  if (state === 'running') return pending === undefined ? wait : `${review} The other tasks continue. ${wait}`;
+  if (state === 'needs-review' && pending !== undefined) return review;
+  return `Call run_update with run "${run.id}" and action "resume" to continue it.`;
+}
+
+const OPEN_GOAL = 'The goal was not shown to work. Report which criteria are not met or not checked';
+
+function reviewStep({ id }: RunJson, task: TaskJson | undefined): string {
+  const call = `task_review with taskId "${id}/${task?.id}"`;
+  if (task?.role !== 'tester') return `Call ${call} and one of its choices, or ask the user.`;
+  return `${OPEN_GOAL}. To continue, call ${call} and answer (guidance for the tester and the planner) or retry, or add a fix with task_submit and run "${id}", and resume it with run_update. Only the user decides to approve (accept the result as it is) or drop (finish without landing).`;
+}
+
+function afterFinish(run: RunJson): string {
+  const { id, result } = run;
+  const branch = remainingBranch(run);
+  const isDelivered = branch === null || result?.pullRequest != null;
+  if (isGoalOpen(run.goal)) {
+    return `${OPEN_GOAL}.${isDelivered ? '' : ` Only the user may land ${branch}, with "raft-manager land ${id}".`}`;
+  }
+  if (run.follow?.state === 'following')
+    return 'Report the results. The pull request is followed without this session.';
+  if (run.follow !== undefined && isPullRequestOpen(run.follow)) {
+    return `Report why the pull request is no longer followed. If the user wants to continue, call run_update with run "${id}" and action "follow".`;
+  }
+  if (isDelivered) return 'Report the results.';
+  const land = `If the user wants it merged, call run_land with run "${id}".`;
+  const failure = result?.error == null ? '' : ` It did not land: ${asData(result.error)}.`;
+  return `The result is on the branch ${branch}.${failure} ${land}`;
+}

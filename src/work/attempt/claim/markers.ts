@@ -1,0 +1,20 @@
+/** Claimants and functions have no system prompt that explains how to report a result. */
+import { BLOCK_NOTICE } from '../../../base/values/quote.ts';
+
+/** The words with which feedback asks for a report, and the line that gives it. */
+const MARKERS: readonly (readonly [request: RegExp, line: string])[] = [
+  [/report which version of a path/, '"KEEP OURS: PATH", "KEEP THEIRS: PATH" or "KEEP CURRENT: PATH"'],
+  [/report the task as done/, '"DONE"'],
+  [/report that it requires no changes/, '"NO CHANGES: " followed by the reason'],
+  [/report that you are blocked/, '"BLOCKED: " followed by the reason'],
+  [/report why the tests changed/, '"TESTS: " followed by your explanation'],
+  [/Report (?:a new|this) commit message/, '"COMMIT: " followed by the message, last'],
+];
+const HEADING = 'To report this, complete the task with an output that ends with the lines that apply:';
+
+/** Adds to feedback what its blocks mean, and the marker lines for the reports that it asks for. */
+export function withMarkers(feedback: string): string {
+  const lines = MARKERS.filter(([request]) => request.test(feedback)).map(([, line]) => `- ${line}`);
+  const notice = feedback.includes('\n===== BEGIN ') ? [BLOCK_NOTICE] : [];
+  return [feedback, ...notice, ...(lines.length === 0 ? [] : [HEADING, ...lines])].join('\n');
+}

@@ -1,0 +1,189 @@
+/** Runs the earlier versions of the tests that a task has changed or removed against its source. */
+
+import { createHash } from 'node:crypto';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
+import { present } from '../../../base/values/present.ts';
+import { clip, listText } from '../../../base/values/text.ts';
+import type { Failure } from '../../../consensus/tasks/queue/merge-policy.ts';
+import type { EarlierTests } from '../../../consensus/tasks/task/evidence.ts';
+import { UNATTENDED_LEVEL } from '../../../consensus/tasks/task/unattended-level.ts';
+import { ANNOUNCEMENTS } from '../../../views/failed-verification.ts';
+import {
+  commitTree,
+  findTestEdits,
+  onlyAddsLines,
+  type TestEdits,
+  writeEarlierTree,
+} from '../../checks/earlier-tests/earlier-tree.ts';
+import { type Judgement, judgeEarlierTests, type Trial } from '../../checks/earlier-tests/judge.ts';
+import { gitIn, type Worktree } from '../../git/place.ts';
+import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
+import { outputTail } from '../../merge-queue/output.ts';
+import { checkCleanUnlessOutage } from '../../merge-queue/setup-outage.ts';
+import { makeClean } from '../../worktree/open/clean-checkout.ts';
+import { openCheckout } from '../../worktree/open/merge-checkout.ts';
+import { changeRecord, readRecord, type WorktreeRecord } from '../../worktree/record.ts';
+import type { Attempt } from '../open-attempt.ts';
+
+export type EarlierTestsCheck =
+  /** `finding`: one line, if the work must be held. `output`: the end of the output of the failing run. */
+  | { readonly evidence: EarlierTests; readonly finding?: string; readonly output?: string }
+  /** The task's own commit fails. It must not be submitted: it might pass in a batch, with its tests never judged. */
+  | { readonly failure: Failure }
+  /** Nothing has run. The merge queue must check these files, to which the task has only added lines. */
+  | { readonly addedTests: readonly string[] };
+
+type Options = Pick<
+  Attempt,
+  'confinement' | 'environment' | 'report' | 'setupKey' | 'signal' | 'spec' | 'timeline' | 'worktree'
+> & {
+  readonly host: Pick<Attempt['host'], 'verifyJobs'>;
+  readonly lease: Pick<Attempt['lease'], 'level'>;
+  readonly merger: Pick<Attempt['merger'], 'patiently' | 'showWait'>;
+};
+
+type Stored = NonNullable<WorktreeRecord['earlierTests']>;
+
+/** Names in a finding; the others are counted. */
+const MAX_NAMED = 3;
+const MAX_NAME_CHARS = 70;
+
+/**
+ * Runs `setup` and `verify` in a clean checkout of `work.commit` with the test files of `work.start`. The result is stored
+ * in the worktree's record, so the same files do not run again. With `mayDefer`, added lines are left to the merge queue.
+ *
+ * @returns undefined if no existing test was changed, or there is no `verify`.
+ * @throws the reason of the signal; SwarmError as `openCheckout` does.
+ */
+export async function checkEarlierTests(
+  options: Options,
+  { mayDefer, ...work }: Record<'commit' | 'start', string> & { readonly mayDefer?: boolean },
+): Promise<EarlierTestsCheck | undefined> {
+  const { merger, spec, worktree } = options;
+  const { setup = '', verify } = spec;
+  if (verify === undefined) return undefined;
+  const edits = await merger.patiently(() => findTestEdits(worktree, work));
+  if (edits === undefined) return undefined;
+  const files = bounded(edits.files);
+  if (spec.testChanges === 'allow') return { evidence: { outcome: 'waived', files, failing: [] } };
+  const isAddition = await merger.patiently(
+    async () => (await options.lease.level()) >= UNATTENDED_LEVEL && onlyAddsLines(worktree, edits),
+  );
+  let stored = (await readRecord(worktree.record))?.earlierTests;
+  // A finding must not vanish because the work is submitted again.
+  if (mayDefer && isAddition && stored?.finding === undefined) return { addedTests: files };
+  const tree = await merger.patiently(() => writeEarlierTree(worktree, edits, `${setup}\n${verify}`));
+  const keys = await keysOf(options, { ...edits, tree });
+  if (stored === undefined || !Object.values(keys).includes(stored.key)) {
+    const { judgement, runs } = await runTrials(options, { ...edits, tree, verify });
+    if (judgement.kind === 'own-failure') return { failure: judgement.failure };
+    stored = { key: runs === 1 ? keys.earlier : keys.all, ...describe(judgement, edits.files) };
+    await merger.patiently(() => changeRecord(worktree.record, { earlierTests: stored }));
+  }
+  const { failing = [], finding, outcome, output } = stored;
+  const onlyAdded = outcome === 'passed' && isAddition;
+  return (
+    outcome && {
+      evidence: { outcome, files, failing, ...(onlyAdded && { onlyAdded }) },
+      ...present({ finding, output }),
+    }
+  );
+}
+
+/** An immediate pass depends on the earlier tree alone. Any other result also depends on the task's commit and the base. */
+async function keysOf(
+  { spec, worktree }: Options,
+  { baseline, commit, tree }: TestEdits & { readonly tree: string },
+): Promise<Record<'all' | 'earlier', string>> {
+  const trees = (await gitIn(worktree, ['rev-parse', `${commit}^{tree}`, `${baseline}^{tree}`])).stdout;
+  const parts = [tree, spec.setup, spec.verify, spec.directory, spec.testReport];
+  const hash = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
+  return { earlier: hash(parts), all: hash([...parts, trees]) };
+}
+
+async function runTrials(
+  options: Options,
+  { baseline, commit, tree, verify }: TestEdits & Record<'tree' | 'verify', string>,
+): Promise<{ readonly judgement: Judgement<Failure>; readonly runs: number }> {
+  const { merger, report, signal, worktree } = options;
+  const checkout = await merger.patiently(() => openCheckout(worktree.place, { signal }));
+  try {
+    let runs = 0;
+    const judgement = await judgeEarlierTests(async (subject) => {
+      runs += 1;
+      report(ANNOUNCEMENTS[subject]);
+      return merger.patiently(async () => {
+        const files = subject === 'earlier' ? tree : baseline;
+        const trial = subject === 'own' ? commit : await commitTree(checkout, files, commit);
+        await makeClean(checkout, trial, { signal });
+        // Further runs follow only a failure, which a reused setup may have caused.
+        return runChecks(options, checkout, { commit: trial, isFresh: runs > 1, verify });
+      });
+    });
+    return { judgement, runs };
+  } finally {
+    checkout.release();
+  }
+}
+
+async function runChecks(
+  options: Options,
+  checkout: Worktree,
+  check: Record<'commit' | 'verify', string> & { readonly isFresh: boolean },
+): Promise<Trial<Failure>> {
+  const { confinement, host, report: onOutput, setupKey, signal, spec, timeline } = options;
+  const { directory, setup, setupInputs: inputs, testReport: report } = spec;
+  // The wrapper of the task's worktree would apply what its agent has configured.
+  const environment = withGitWrapper(withoutGitWrapper(options.environment), checkout);
+  const onWait = (reason: string | undefined) => options.merger.showWait(reason);
+  const step = {
+    confinement,
+    environment,
+    inputs,
+    onOutput,
+    onWait,
+    signal,
+    ...present({ directory, report, timeline }),
+  };
+  const outcome = await checkCleanUnlessOutage(checkout, { ...step, setupKey, ...check, jobs: host.verifyJobs, setup });
+  const { isSetupReused, tests } = outcome;
+  return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, isSetupReused, tests };
+}
+
+function describe(
+  judgement: Exclude<Judgement<Failure>, { readonly kind: 'own-failure' }>,
+  files: readonly string[],
+): Omit<Stored, 'key'> {
+  if (judgement.kind === 'no-tests') return {};
+  if (judgement.kind === 'passed') return { outcome: 'passed' };
+  const [versions, fail] = files.length === 1 ? ['version', 'fails'] : ['versions', 'fail'];
+  const held = (text: string): Omit<Stored, 'key'> => ({
+    outcome: 'failed',
+    finding: evidenceLine(`the earlier ${versions} of ${quotedNames(files, '')} ${text}`),
+  });
+  if (judgement.kind === 'not-run') return held('could not be checked: verify ran no test');
+  const { reason } = judgement.failure;
+  const output = outputTail(judgement.failure.output);
+  if (judgement.kind === 'unknown') {
+    return { ...held(`could not be checked: ${reason}, as it does without this task`), output };
+  }
+  const { failing } = judgement;
+  return {
+    ...held(`${fail} with the task's source: ${quotedNames(failing, '"') || reason}`),
+    failing: bounded(failing),
+    output,
+  };
+}
+
+function quotedNames(names: readonly string[], quote: string): string {
+  const quoted = names.map((name) => `${quote}${clip(name, MAX_NAME_CHARS)}${quote}`);
+  return listText(quoted, MAX_NAMED);
+}
+
+function bounded(names: readonly string[]): readonly string[] {
+  return names.slice(0, MAX_EVIDENCE_ITEMS).map(evidenceLine);
+}
+
+function evidenceLine(text: string): string {
+  return clip(text.replace(/\p{Cc}/gu, '?'), MAX_LINE_CHARS);
+}

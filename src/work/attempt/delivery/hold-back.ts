@@ -1,0 +1,109 @@
+/** Keeps content that must not land out of the remote and the merge queue, until it is removed or approved. */
+import { hostname } from 'node:os';
+import { MAX_NOTE_CHARS } from '../../../base/limits/tasks.ts';
+import { asBlock } from '../../../base/values/quote.ts';
+import { clip, firstItems } from '../../../base/values/text.ts';
+import { HELD_BACK } from '../../../consensus/tasks/task/decision.ts';
+import { protectedListOf } from '../../../consensus/tasks/task/task-list.ts';
+import type { Described, Finding } from '../../checks/held/inspector.ts';
+import { screenCommit } from '../../checks/held/screen.ts';
+import { commitOf } from '../../git/place.ts';
+import { MAX_FEEDBACK_CHARS } from '../../merge-queue/output.ts';
+import { changeRecord, readRecord } from '../../worktree/record.ts';
+import type { Attempt } from '../open-attempt.ts';
+
+interface Screening {
+  /** The commit to deliver. Its history may have been squashed. */
+  readonly commit: string;
+  /** Set if the agent must be told first. */
+  readonly warning?: { readonly reason: string; readonly message: string; onTold(): Promise<void> };
+  /** Set if the commit needs approval. */
+  readonly reason?: string;
+}
+
+/** An agent that adds new findings in every round is not told for ever. */
+const MAX_WARNINGS = 3;
+const MAX_LISTED = { message: 40, line: 3 } as const;
+
+const REMEDIES: Readonly<Partial<Record<Finding['rule'], string>>> = {
+  secret:
+    'Delete copies of secret files. Read secrets from the environment, and use placeholders in examples and tests.',
+  size: 'Delete large files, or generate them when they are needed.',
+  link: 'Delete such links, or make them relative links to files of this repository.',
+  gitlink: 'Point a submodule to a commit that its remote has, or add the files without their repository.',
+  list: 'Undo your edits of the list. Its items are marked as done after their work has been verified.',
+};
+
+/** Decides whether `commit`, the tip of the task's branch, may be pushed and submitted. */
+export async function holdBack(attempt: Attempt, work: Record<'commit' | 'start', string>): Promise<Screening> {
+  const { lease, report, signal, spec, task, worktree } = attempt;
+  const { base, maxFileBytes, remote } = spec;
+  const { approvedCommit } = task;
+  const taskList = protectedListOf(task);
+  const screened = await screenCommit(worktree, { ...work, approvedCommit, base, maxFileBytes, signal, taskList });
+  const { commit, findings, removed } = screened;
+  if (removed.length > 0) report(`squashed earlier commits of the task, which contained ${summary(removed)}\n`);
+  if (findings.length === 0 || (await attempt.isRequested?.(commit))) return { commit };
+  const reason = `${HELD_BACK}${summary(findings)}`;
+  const subjects = findings.map(({ path = '', rule }) => `${rule} ${path}`);
+  if (task.prompt !== undefined && (await isFirstWarning(attempt, subjects))) {
+    const onTold = () => recordWarning(attempt, subjects);
+    return { commit, warning: { reason, message: agentText(findings), onTold } };
+  }
+  const where = remote === undefined ? [] : [`It was not pushed, and exists only on ${hostname()}.`];
+  const text = [`Approving commit ${commit.slice(0, 12)} lands this content.`, ...where, ...findingLines(findings)];
+  await lease.note(clip(text.join('\n'), MAX_NOTE_CHARS));
+  return { commit, reason };
+}
+
+/**
+ * Why the approved commit cannot be delivered: it was held back on another machine. Returned once on each machine, so
+ * that a retry can start again if that machine is gone.
+ */
+export async function missingApproval(attempt: Attempt): Promise<string | undefined> {
+  const { spec, task, worktree } = attempt;
+  const { approvedCommit: commit } = task;
+  if (commit === undefined || spec.remote === undefined || (await commitOf(worktree.place, commit))) return undefined;
+  const subjects = [`missing ${commit}`];
+  if (!(await isFirstWarning(attempt, subjects))) return undefined;
+  await recordWarning(attempt, subjects);
+  const push = `git push --force ${spec.remote} ${worktree.branch}`;
+  return `the approved commit ${commit.slice(0, 12)} was not pushed and is not on ${hostname()}. Run "${push}" on the machine that has it, then retry; otherwise a retry starts the task again`;
+}
+
+/** False if one of `subjects` was the subject of an earlier warning. */
+async function isFirstWarning({ worktree }: Attempt, subjects: readonly string[]): Promise<boolean> {
+  const warnings = (await readRecord(worktree.record))?.warnings ?? [];
+  const earlier = new Set(warnings.flat());
+  return warnings.length < MAX_WARNINGS && !subjects.some((subject) => earlier.has(subject));
+}
+
+async function recordWarning({ worktree }: Attempt, subjects: readonly string[]): Promise<void> {
+  const warnings = (await readRecord(worktree.record))?.warnings ?? [];
+  await changeRecord(worktree.record, { warnings: [...warnings, [...new Set(subjects)]] });
+}
+
+function agentText(findings: readonly Finding[]): string {
+  const isInMessage = findings.some(({ path }) => path === undefined);
+  return [
+    'Your changes were not merged, because they contain content that must not enter the repository:',
+    asBlock('findings', findingLines(findings).join('\n'), { maxChars: MAX_FEEDBACK_CHARS }),
+    ...new Set(findings.flatMap(({ rule }) => REMEDIES[rule] ?? [])),
+    ...(isInMessage ? ['Report a new commit message.'] : []),
+    'You need not rewrite commits: what you remove is also removed from their history. Do not repeat a secret in your answer.',
+    'If the task requires this content, leave it and explain why in your result. A user then decides.',
+  ].join('\n');
+}
+
+function findingLines(findings: readonly Finding[]): readonly string[] {
+  return firstItems(findings.map(describe), MAX_LISTED.message).map((line) => `- ${line}`);
+}
+
+function summary(findings: readonly Described[]): string {
+  return firstItems(findings.map(describe), MAX_LISTED.line).join('; ');
+}
+
+function describe({ kind, line, path }: Described): string {
+  const location = path === undefined ? 'the commit message' : line === undefined ? path : `${path}:${line}`;
+  return `${location}: ${kind}`.replace(/\p{Cc}/gu, '?');
+}

@@ -1,0 +1,51 @@
+/** What an approval accepts, and how holds are described to a user. */
+import { MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
+import { shortened } from '../../../base/values/text.ts';
+import type { RequestedWork } from '../../../consensus/tasks/commands/queue-command.ts';
+import {
+  type AgentResult,
+  type Approval,
+  type EarlierTests,
+  HOLD_KINDS,
+  type Hold,
+} from '../../../consensus/tasks/task/evidence.ts';
+
+/**
+ * The kinds of holds that users have accepted for the commit `approved`: those that they were shown. An approval from
+ * below log level 6 has no record of them, and accepts all.
+ */
+export function acceptedKinds(approvals: readonly Approval[], approved: string | undefined): ReadonlySet<Hold['kind']> {
+  if (approved === undefined) return new Set();
+  const own = approvals.filter(({ commit }) => commit === approved);
+  return new Set(own.length === 0 ? HOLD_KINDS : own.flatMap(({ holds }) => holds.map(({ kind }) => kind)));
+}
+
+/**
+ * How the tests that pass may differ from those of the parent. Accepting that earlier tests fail also accepts the removal of
+ * as many, so that removing a feature takes one approval.
+ */
+export function testsAllowance(
+  accepted: ReadonlySet<Hold['kind']>,
+  earlier: EarlierTests | undefined,
+): Pick<RequestedWork, 'obsoleteTests' | 'tests'> {
+  if (accepted.has('test-loss')) return { tests: 'may-lose' };
+  // A test that vanishes although its lines remain was disabled, not renamed.
+  if (earlier === undefined || earlier.onlyAdded) return {};
+  return { tests: 'may-rename', ...(earlier.failing.length > 0 && { obsoleteTests: earlier.failing.length }) };
+}
+
+const MAX_EXPLANATION_CHARS = 160;
+const REVIEWER_HINT = ' (with `review: {when: findings}`, a reviewer agent decides first)';
+
+/** One line for a parked task. If tests are concerned, it has the agent's explanation. */
+export function holdReason(
+  holds: readonly Hold[],
+  { result, suggestsReviewer }: { readonly result?: AgentResult | undefined; readonly suggestsReviewer?: boolean },
+): string {
+  const findings = holds.map(({ text }) => text.replace(/\.$/, '')).join('; ');
+  const isAboutTests = holds.some(({ kind }) => kind === 'earlier-tests' || kind === 'test-loss');
+  const words = isAboutTests ? (result?.testChanges ?? result?.summary ?? '').replace(/\s+/g, ' ').trim() : '';
+  const explanation = words === '' ? '' : `; the agent says: ${shortened(words, MAX_EXPLANATION_CHARS)}`;
+  const ending = explanation + (suggestsReviewer ? REVIEWER_HINT : '');
+  return shortened(findings, MAX_LINE_CHARS - ending.length) + ending;
+}

@@ -1,0 +1,35 @@
+/**
+ * Remembers that the merge queue has rejected a task's files with TESTS_LOST. Its agent is asked once to restore the tests or
+ * to explain; submitting the same files again makes the loss a hold. The state is in the worktree's record, because a
+ * claimant submits from a new process each time.
+ */
+
+import type { Rejection } from '../../../consensus/tasks/commands/queue-command.ts';
+import { treeOf, type Worktree } from '../../git/place.ts';
+import { changeRecord, readRecord } from '../../worktree/record.ts';
+
+type Loss = Pick<Rejection, 'output' | 'reason'>;
+
+export async function recordLostTests(worktree: Worktree, commit: string, { output, reason }: Loss): Promise<void> {
+  await changeRecord(worktree.record, { lostTests: { tree: await treeOf(worktree.place, commit), reason, output } });
+}
+
+/** Undefined unless the files of `commit` were rejected. */
+export async function lostTestsOf(worktree: Worktree, commit: string): Promise<Loss | undefined> {
+  const lost = (await readRecord(worktree.record))?.lostTests;
+  return lost !== undefined && lost.tree === (await treeOf(worktree.place, commit)) ? lost : undefined;
+}
+
+/** Called when a task parks: a retry counts the tests again, as the user may have removed the cause. */
+export async function forgetLostTests(worktree: Worktree): Promise<void> {
+  if ((await readRecord(worktree.record))?.lostTests === undefined) return;
+  await changeRecord(worktree.record, { lostTests: undefined });
+}
+
+export async function wasAskedAboutLoss(worktree: Worktree): Promise<boolean> {
+  return (await readRecord(worktree.record))?.wasAskedAboutLoss === true;
+}
+
+export function markAskedAboutLoss(worktree: Worktree): Promise<void> {
+  return changeRecord(worktree.record, { wasAskedAboutLoss: true });
+}

@@ -1,0 +1,80 @@
+/** Parks a task whose agent is blocked, has a question, or was denied a command that it needs. */
+
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../../base/limits/tasks.ts';
+import { plain } from '../../../base/shell/plain-text.ts';
+import { shortened } from '../../../base/values/text.ts';
+import { grantableCommands } from '../../../consensus/tasks/task/denial.ts';
+import { visibleCommand } from '../../../consensus/tasks/task/visible-command.ts';
+import { isStop } from '../../../definitions/agents/final-message.ts';
+import type { ExecutionResult } from '../../executors/port.ts';
+import { type AttemptOutcome, type CheckFailure, outcomeOfRound, parked, reportOfRound } from '../outcome.ts';
+import type { TaskLease } from '../port.ts';
+
+type Reported = Pick<ExecutionResult, 'denied' | 'deniedTools' | 'result' | 'ungrantable'>;
+
+/** In a reason, which also has the agent's words and the remedy. `TaskJson.deniedCommands` has the whole commands. */
+const MAX_COMMAND_CHARS = 200;
+
+/**
+ * Why the task must wait for a user; undefined if the agent has neither stopped nor been denied anything. Call it only
+ * for an agent that has stopped or changed nothing.
+ */
+export function stopOf(reported: Reported, taskId: string): CheckFailure | undefined {
+  const { denied = [], result, ungrantable = [] } = reported;
+  const command = denied.at(-1);
+  if (command === undefined) {
+    if (!isStop(result)) return toolDenial(reported);
+    return {
+      code: result?.status === 'question' ? 'QUESTION' : 'BLOCKED',
+      reason: shortened(wordsOf(reported), MAX_LINE_CHARS),
+    };
+  }
+  const more = denied.length > 1 ? ` and ${denied.length - 1} more` : '';
+  const denial = `permission denied: ${shortened(visibleCommand(command), MAX_COMMAND_CHARS)}${more}`;
+  const isGrantable = grantableCommands({ deniedCommands: denied, ungrantable }).length > 0;
+  const cause = isGrantable ? undefined : ungrantable.at(-1)?.cause;
+  const remedy =
+    cause === undefined ? `to allow it, run "raft-manager task grant ${taskId}"` : `it cannot be granted: ${cause}`;
+  return deniedWith(reported, { denial, remedy });
+}
+
+/** Unlike a command, a tool cannot be granted. */
+function toolDenial(reported: Reported): CheckFailure | undefined {
+  const { deniedTools = [] } = reported;
+  if (deniedTools.length === 0) return undefined;
+  const denial = `permission denied for ${shortened(plain(deniedTools.join(', ')), MAX_COMMAND_CHARS)}`;
+  const remedy = "allow it in the agent file or the client's settings if it is needed, then retry the task";
+  return deniedWith(reported, { denial, remedy });
+}
+
+function deniedWith(reported: Reported, { denial, remedy }: Record<'denial' | 'remedy', string>): CheckFailure {
+  const words = shortened(wordsOf(reported), Math.max(1, MAX_LINE_CHARS - `${denial}; ; ${remedy}`.length));
+  return { code: 'PERMISSION_DENIED', reason: shortened(`${denial}; ${words}; ${remedy}`, MAX_LINE_CHARS) };
+}
+
+/**
+ * Adds the words of an agent that has stopped to the task's notes. A reason has only one line, and an agent without a
+ * saved conversation learns from the note what an answer refers to.
+ */
+export async function noteStop({ result }: Reported, lease: Pick<TaskLease, 'note'>): Promise<void> {
+  if (result !== undefined && isStop(result))
+    await lease.note(shortened(`${result.status}: ${result.summary}`, MAX_NOTE_CHARS));
+}
+
+/** The end of a task without a worktree, where only the agent can tell whether it has changed anything. */
+export async function parkIfStopped(end: ExecutionResult, lease: TaskLease): Promise<AttemptOutcome> {
+  const isDone = end.outcome !== 'completed' || (end.result?.status ?? 'done') === 'done';
+  const stop = isDone ? undefined : stopOf(end, lease.claim.taskId);
+  if (stop === undefined) return outcomeOfRound(end);
+  await noteStop(end, lease);
+  return { ...reportOfRound(end), ...parked(stop) };
+}
+
+/** What the agent has reported, as one line. */
+export function wordsOf({ result }: Reported): string {
+  const said = plain(result?.summary ?? '')
+    .replaceAll(/ {2,}/g, ' ')
+    .trim();
+  const label = isStop(result) ? result?.status : 'the agent made no changes';
+  return said === '' ? `${label}` : `${label}: ${said}`;
+}

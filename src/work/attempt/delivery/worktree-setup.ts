@@ -1,0 +1,82 @@
+/** Runs `setup` in the worktree of a task. */
+import { lstatSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { present } from '../../../base/values/present.ts';
+import type { Failure } from '../../../consensus/tasks/queue/merge-policy.ts';
+import { gitIn, type Worktree } from '../../git/place.ts';
+import { checkSetup } from '../../merge-queue/check.ts';
+import type { CheckOutcome } from '../../merge-queue/port.ts';
+import { ruleOutOutage } from '../../merge-queue/setup-outage.ts';
+import { removeAll } from '../../worktree/cleanup/remove-all.ts';
+import { uncommittedWork } from '../../worktree/commit/provenance.ts';
+import type { Attempt } from '../open-attempt.ts';
+import { despiteOutages } from './outages.ts';
+
+/** `fresh`: it was just checked out, and has neither conflicts nor an agent's files. */
+export type WorktreeState = 'fresh' | 'used';
+
+/** Runs `setup` if the worktree needs it, waits out outages, and returns any other failure. Watchers see its output only then. */
+export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Promise<Failure | undefined> {
+  const { confinement, environment, host, lease, measure, report, setupKey, signal, spec, worktree } = attempt;
+  const { directory, setup } = spec;
+  if (setup === undefined) return undefined;
+  const shown = new Set<string>();
+  // Each try during an outage would repeat the same lines.
+  const onOutput = (text: string): void => {
+    if (!shown.has(text)) report(text);
+    shown.add(text);
+  };
+  const onSetupOutput = (text: string): void => host.transcript?.record({ type: 'check', text });
+  // Reused output may have caused an earlier failure, but unfinished work could make the command fail.
+  const hasFailed = attempt.task.history?.some(({ outcome }) => outcome === 'failed') === true;
+  const isFresh = hasFailed && (await uncommittedWork(worktree)).length === 0;
+  const step = {
+    confinement,
+    environment,
+    inputs: spec.setupInputs,
+    isFresh,
+    onOutput,
+    signal,
+    ...present({ directory }),
+  };
+  const check = { ...step, setup, setupKey, commit: state === 'fresh' ? await cleanCommitOf(attempt) : undefined };
+  let leftovers: readonly string[] = [];
+  const run = async (): Promise<CheckOutcome> => {
+    // A command such as `mkdir build && npm ci` would fail on what its last try has left.
+    if (leftovers.length > 0) await removeAll(leftovers);
+    const startedAt = Date.now();
+    let failure: Failure | undefined;
+    let hasPassed = false;
+    try {
+      failure = await checkSetup(worktree, setup, { ...step, onSetupOutput, timeline: attempt.timeline });
+      hasPassed = failure === undefined;
+    } finally {
+      // Now, because a user may add files during the wait. A full disk throws.
+      if (state === 'fresh' && !hasPassed && !signal.aborted) leftovers = await listCreatedSince(worktree, startedAt);
+    }
+    return failure === undefined ? { kind: 'passed', output: '' } : { kind: 'failed', failure };
+  };
+  const untilDecided = async (): Promise<Failure | undefined> => {
+    const outcome = await despiteOutages(attempt, () => ruleOutOutage(worktree, check, run));
+    if (outcome.kind !== 'failed') return undefined;
+    const output = outcome.failure.output.trimEnd();
+    if (output !== '') lease.showProgress(`${output}\n`);
+    return outcome.failure;
+  };
+  return measure('setup', untilDecided, (failure) => ({ error: failure?.reason }));
+}
+
+/** Undefined if a pre hook has added files, which a clean checkout lacks. */
+async function cleanCommitOf({ host, worktree }: Attempt): Promise<string | undefined> {
+  if (host.hooks.length > 0 && (await uncommittedWork(worktree)).length > 0) return undefined;
+  return (await gitIn(worktree, ['rev-parse', 'HEAD'])).stdout.trim();
+}
+
+async function listCreatedSince(worktree: Worktree, time: number): Promise<readonly string[]> {
+  const { stdout } = await gitIn(worktree, ['ls-files', '--others', '--directory', '-z']);
+  const paths = stdout
+    .split('\0')
+    .slice(0, -1)
+    .map((name) => resolve(worktree.path, name));
+  return paths.filter((path) => (lstatSync(path, { throwIfNoEntry: false })?.birthtimeMs ?? 0) > time);
+}

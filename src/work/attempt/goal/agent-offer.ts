@@ -1,0 +1,51 @@
+/** The agents that a planner may assign to its tasks. */
+
+import { asData, oneLine, shortened } from '../../../base/values/text.ts';
+import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
+import { quoted, suggestion } from '../../../definitions/task-file/problems.ts';
+import type { AnsweredTask } from './planner-answer.ts';
+
+/** About 5,000 tokens, which is enough for a public collection of 90 agents. */
+export const MAX_OFFER_CHARS = 20_000;
+
+/** The first sentence or two say what an agent is for. Many descriptions continue with long examples. */
+const MAX_DESCRIPTION_CHARS = 160;
+
+export interface AgentOffer {
+  readonly names: readonly string[];
+  /** For the planner's message. None without agents. */
+  readonly paragraphs: readonly string[];
+  /** The names that did not fit. */
+  readonly omitted: readonly string[];
+}
+
+const HOW_TO_ASSIGN =
+  'A task may also have the key "agent", with the name of one of these specialists, whose instructions its coding agent then gets. Assign one only if its description clearly fits the task, which must change files; otherwise leave the key empty. A specialist never has more permissions than the usual agent.';
+
+/** The first of `agents` whose names and descriptions fit into `MAX_OFFER_CHARS`. */
+export function offerOf(agents: readonly Pick<AgentDefinition, 'description' | 'name'>[]): AgentOffer {
+  const listed: { readonly name: string; readonly description: string }[] = [];
+  for (const { description, name } of agents) {
+    const entry = { name, description: shortened(oneLine(description), MAX_DESCRIPTION_CHARS) };
+    if (asData([...listed, entry]).length > MAX_OFFER_CHARS) break;
+    listed.push(entry);
+  }
+  return {
+    names: listed.map(({ name }) => name),
+    paragraphs: listed.length === 0 ? [] : [`${HOW_TO_ASSIGN}\nagents: ${asData(listed)}`],
+    omitted: agents.slice(listed.length).map(({ name }) => name),
+  };
+}
+
+/** What the planner must correct. `current` gives the agent that a task already has, which it may keep. */
+export function assignmentErrors(
+  tasks: readonly AnsweredTask[],
+  { names }: AgentOffer,
+  current: (id: string) => string | undefined,
+): readonly string[] {
+  return tasks.flatMap(({ agent, id }, at) => {
+    if (!agent || names.includes(agent) || agent === current(id)) return [];
+    const remedy = names.length === 0 ? 'omit it' : suggestion(agent, names);
+    return `tasks[${at}].agent names ${quoted(agent)}, which is not a listed agent; ${remedy}`;
+  });
+}

@@ -1,0 +1,37 @@
+/** What distinguishes the attempts of a tester and of a planner. */
+
+import type { RunGoal } from '../../../consensus/tasks/goal/goal.ts';
+import type { TaskRecord } from '../../../consensus/tasks/task/task.ts';
+import type { WorkEntry } from '../../executors/history.ts';
+import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
+import type { Completed, Failed } from '../outcome.ts';
+
+export interface RoleSetting {
+  readonly goal: RunGoal;
+  /** The task of this attempt. */
+  readonly record: TaskRecord;
+  /** The top of the disposable checkout of the result. */
+  readonly checkout: string;
+  /** The tasks of the run as they are now, in order of submission. */
+  tasks(): readonly TaskRecord[];
+}
+
+/** A question to the agent of a role. */
+export interface RoleQuestion {
+  readonly rules: readonly string[];
+  readonly message: string;
+  readonly schema: JsonSchema;
+  /** See `Execution.consultation`. */
+  readonly textFormat?: string;
+  /** Added to the agent's environment. */
+  readonly variables?: Readonly<Record<string, string>>;
+  /** Receives each step of the agent. */
+  onEntry?(entry: WorkEntry): void;
+  /**
+   * The end of the attempt, or the errors that the agent must correct. `fallback` ends it if no correction is left.
+   * `modified`: the tracked files that the agent has changed. They are restored before a correction.
+   */
+  read(
+    answer: ExecutionResult & { readonly modified?: readonly string[] },
+  ): Completed | Failed | { readonly errors: readonly string[]; readonly fallback?: Failed };
+}

@@ -1,0 +1,50 @@
+/** Tells before a run starts whether its tester can run the result. */
+import { join } from 'node:path';
+import { present } from '../../../base/values/present.ts';
+import type { AgentChoice } from '../../../consensus/tasks/goal/goal.ts';
+import type { SandboxMode } from '../../../consensus/tasks/task/sandbox.ts';
+import { grantsOf, unsupportedRuleError } from '../../executors/agent-cli/grants.ts';
+import { hasShell } from '../../executors/denials.ts';
+import { confinesUnderAuto } from '../../executors/port.ts';
+import { loadCoders } from '../../executors/trust/role-trust.ts';
+import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
+import { sandboxProblem } from '../../sandbox/availability.ts';
+import { pathProblem } from '../../sandbox/confine.ts';
+import { type AgentSource, loadRoleAgent } from '../reviewer/agent.ts';
+
+interface TesterSetting extends AgentSource {
+  /** That of the workers. */
+  readonly executor: string;
+  /** Those that the user named for the workers. Ignored if there are `coders`. */
+  readonly agentFiles?: readonly string[] | undefined;
+  /** The mode of the run's tasks, if they have one. */
+  readonly sandbox?: SandboxMode | undefined;
+}
+
+/**
+ * Why the tester could run no command of its own choice on this machine, as a clause; undefined if it can. Allow rules in
+ * the settings of a client are not considered.
+ *
+ * @throws SwarmError BAD_INPUT if an agent file is missing or invalid.
+ */
+export async function whyTesterCannotExecute(choice: AgentChoice, setting: TesterSetting): Promise<string | undefined> {
+  const { agentFiles, directory = '', environment, repository, sandbox } = setting;
+  const executor = choice.executor ?? setting.executor;
+  if (executor === 'command') return 'executor "command" runs no agent';
+  if (!confinesUnderAuto(executor)) return undefined;
+  const coders =
+    setting.coders ?? (await loadCoders(agentFiles, { directory: join(repository, directory), environment }));
+  const agent = await loadRoleAgent({ ...choice, name: 'tester', executor }, { ...setting, coders });
+  const files = `${agent.source.path} or the workers' agent file`;
+  if (!hasShell({ agent })) return `${files} gives it no shell`;
+  if (!executor.startsWith('claude') && unsupportedRuleError({ agent }, executor) !== undefined)
+    return `${files} has a rule that ${executor} cannot enforce`;
+  const { commands } = grantsOf({ agent });
+  const hasOwnCommands = commands === 'all' || (commands !== 'settings' && commands.some((one) => !/^git /.test(one)));
+  // Codex runs any command in a sandbox of its own.
+  if (hasOwnCommands || executor === 'codex') return undefined;
+  const { notice, unasked } = decideUnasked(agent, repository);
+  if (!unasked) return notice ?? `${agent.source.path} does not have \`sandbox: auto\``;
+  if (sandboxModeOf(present({ sandbox }), agent) === 'off') return 'the sandbox is turned off';
+  return (await sandboxProblem(environment)) ?? pathProblem([repository]);
+}

@@ -1,0 +1,98 @@
+/** Turns the answer of a tester into the end of its attempt. */
+import * as z from 'zod';
+import {
+  MAX_EVIDENCE_ITEMS,
+  MAX_LINE_CHARS,
+  MAX_OUTPUT_CHARS,
+  MAX_STATEMENT_CHARS,
+} from '../../../base/limits/tasks.ts';
+import { isTruncated } from '../../../base/shell/output.ts';
+import { asData, firstItems, keptItems, shortened } from '../../../base/values/text.ts';
+import type { Concern } from '../../../consensus/tasks/goal/concerns.ts';
+import {
+  CRITERION_STATUSES,
+  type Criterion,
+  type CriterionVerdict,
+  type GoalCheck,
+} from '../../../consensus/tasks/goal/goal.ts';
+import type { ExecutionResult } from '../../executors/port.ts';
+import { type Completed, type Failed, parked } from '../outcome.ts';
+import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';
+import type { RoleQuestion } from './port.ts';
+
+const texts = z.array(z.string().trim());
+const verdicts = z.array(z.object({ id: z.string(), status: z.enum(CRITERION_STATUSES), evidence: z.string().trim() }));
+const answerSchema = z.object({ criteria: verdicts, uncovered: texts.nullish(), resolvedConcerns: texts.nullish() });
+
+/** For structured output. */
+export const CHECK_SCHEMA = z.toJSONSchema(
+  answerSchema.extend({ uncovered: texts.optional(), resolvedConcerns: texts.optional() }),
+  { target: 'openapi-3.0' },
+);
+
+interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {
+  readonly id: string;
+  readonly criteria: readonly Criterion[];
+  readonly concerns: readonly Concern[];
+  /** Why no criterion can be met, and no concern resolved. */
+  readonly whyUnproven: string | undefined;
+}
+
+/** A criterion without exactly one acceptable verdict is an error, and `blocked` in the fallback. */
+export function readCheck(
+  { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
+  { commit, concerns, criteria, id, whyUnproven, tree }: Asked,
+): ReturnType<RoleQuestion['read']> {
+  const [value, ...more] = structured === undefined ? markedValues(output, id) : [structured];
+  if (value === undefined && isTruncated(output)) return { errors: [NO_VERDICT_IN_END] };
+  if (value === undefined || more.length > 0)
+    return { errors: ['expected exactly one verdict in the required format'] };
+  const { data, error } = answerSchema.safeParse(value);
+  if (data === undefined) {
+    const issues = error.issues.map(({ message, path }) => `${path.join('.') || 'verdict'}: ${message}`);
+    return { errors: firstItems(issues, MAX_EVIDENCE_ITEMS) };
+  }
+  const errors = new Set<string>();
+  const verdictOn = (criterion: Criterion): CriterionVerdict => {
+    const blocked = (evidence: string): CriterionVerdict => {
+      errors.add(evidence);
+      return { ...criterion, status: 'blocked', evidence };
+    };
+    const [given, second] = data.criteria.filter((one) => one.id === criterion.id);
+    if (given === undefined || second !== undefined)
+      return blocked(`${asData(criterion.id)} has ${given ? 'several verdicts' : 'no verdict'}`);
+    if (given.evidence === '') return blocked(`${asData(criterion.id)} has no evidence`);
+    if (given.status === 'met' && whyUnproven !== undefined) return blocked(`"met" does not count: ${whyUnproven}`);
+    return { ...criterion, ...given };
+  };
+  const resolved = whyUnproven === undefined ? concerns.filter((one) => data.resolvedConcerns?.includes(one.id)) : [];
+  const bounded = (text: string): string => shortened(text, MAX_STATEMENT_CHARS);
+  const outcome = outcomeOf({
+    commit,
+    tree,
+    criteria: criteria.map(verdictOn).map((one) => ({ ...one, evidence: bounded(one.evidence) })),
+    uncovered: keptItems(
+      (data.uncovered ?? []).filter(Boolean),
+      MAX_EVIDENCE_ITEMS,
+      (omitted) => `${omitted.length} more findings were omitted`,
+    ).map(bounded),
+    resolvedConcerns: resolved.map((one) => one.id),
+  });
+  return errors.size > 0 && outcome.kind === 'failed' ? { errors: [...errors], fallback: outcome } : outcome;
+}
+
+function outcomeOf(check: GoalCheck): Completed | Failed {
+  const { criteria, uncovered } = check;
+  const open = criteria.filter(({ status }) => status !== 'met').map(({ id, status }) => `${id} is ${status}`);
+  const count = `${criteria.length - open.length} of ${criteria.length} criteria met`;
+  const summary = open.length === 0 ? count : shortened(`${count}: ${open.join(', ')}`, MAX_LINE_CHARS);
+  const lines = [
+    ...criteria.map(({ evidence, id, status }) => `${id}: ${status}\n${evidence}`),
+    ...uncovered.map((text) => `not covered by a criterion: ${text}`),
+  ];
+  const output = shortened(lines.map((text) => text.replaceAll('\n', '\n  ')).join('\n'), MAX_OUTPUT_CHARS);
+  const report = { output, result: { status: 'done', summary, check } } as const;
+  return open.length === 0
+    ? { kind: 'completed', ...report }
+    : { ...parked({ code: 'GOAL_UNMET', reason: summary }), ...report };
+}

@@ -1,0 +1,90 @@
+/** How an attempt ends, and the command that records it. */
+
+import type { ErrorCode } from '../../base/errors/errors.ts';
+import { present } from '../../base/values/present.ts';
+import type {
+  AccountHold,
+  AttemptResult,
+  CompleteCommand,
+  FailCommand,
+  TaskFence,
+} from '../../consensus/tasks/commands/command.ts';
+import type { WorktreeResult } from '../../consensus/tasks/task/worktree.ts';
+import { keptMessage } from '../../definitions/agents/long-message.ts';
+import type { ExecutionResult } from '../executors/port.ts';
+
+/** The attempt's work is done, and merged if it has a worktree. */
+export interface Completed extends Partial<AttemptResult>, Pick<CompleteCommand, 'commentsUpTo'> {
+  readonly kind: 'completed';
+}
+
+/** `next` says what happens to the task. `reason` is for the user. */
+export interface Failed extends Partial<AttemptResult>, Pick<FailCommand, 'next' | 'reason'> {
+  readonly kind: 'failed';
+  readonly code?: string;
+}
+
+/** The task returns to the queue, and no failure is counted. */
+interface HandedBack extends Partial<AttemptResult> {
+  readonly kind: 'handed-back';
+  readonly reason: string;
+  /** The account of the executor cannot work for now. */
+  readonly hold?: AccountHold;
+  /** The fence of the shared run whose tasks this machine cannot do. */
+  readonly declines?: number;
+}
+
+/** The lease is over, so nothing can be recorded. */
+interface Lost extends Partial<AttemptResult> {
+  readonly kind: 'lost';
+}
+
+/**
+ * How an attempt of a worker or a claimant ends. The step that ends it decides the kind, and each caller adds what it
+ * knows of the result: the commit, the agent's output, the hooks.
+ */
+export type AttemptOutcome = Completed | Failed | HandedBack | Lost;
+
+/** Why work cannot be merged as it is. */
+export interface CheckFailure {
+  readonly code: ErrorCode;
+  /** For the user. */
+  readonly reason: string;
+  readonly work?: WorktreeResult;
+}
+
+/** The outcome that leaves the decision to a user. */
+export function parked({ code, reason, work }: CheckFailure): Failed & CheckFailure {
+  return { kind: 'failed', next: 'park', code, reason, ...present({ work }) };
+}
+
+/** What the log keeps of a round of an executor. */
+export function reportOfRound({
+  denied,
+  exitCode,
+  output,
+  result,
+  usage,
+}: Partial<ExecutionResult> & Pick<ExecutionResult, 'output'>): Omit<AttemptResult, 'hooks'> {
+  return { output: keptMessage(output), ...present({ exitCode, usage, result, denied }) };
+}
+
+/** The outcome of an attempt that ends with this round. */
+export function outcomeOfRound(round: ExecutionResult): AttemptOutcome {
+  const { code, hold, next = 'retry', outcome, reason = outcome } = round;
+  const report = reportOfRound(round);
+  if (outcome === 'completed') return { kind: 'completed', ...report };
+  if (round.isSuspended) return { kind: 'handed-back', ...report, reason };
+  if (hold !== undefined) return { kind: 'handed-back', ...report, reason: hold.reason, hold };
+  return { kind: 'failed', ...report, reason, next, ...present({ code }) };
+}
+
+/** The command has all fields of the outcome. The caller leaves out those that the level of its log does not have. */
+export function completeCommand(claim: TaskFence, { kind: _kind, ...report }: Completed): CompleteCommand {
+  return { kind: 'complete', ...claim, output: '', hooks: [], ...report };
+}
+
+/** As `completeCommand`. */
+export function failCommand(claim: TaskFence, { kind: _kind, ...report }: Failed): FailCommand {
+  return { kind: 'fail', ...claim, output: '', hooks: [], ...report };
+}

@@ -1,0 +1,83 @@
+/** What an attempt needs of the log and of its machine. Workers and claimants provide both. */
+
+import type { HookRecord, TaskFence } from '../../consensus/tasks/commands/command.ts';
+import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
+import type { Environment } from '../../definitions/hooks/environment.ts';
+import type { HardBudget } from '../executors/hard-budget.ts';
+import type { WorkEntry } from '../executors/history.ts';
+import type { Execution, ExecutionResult, Executor } from '../executors/port.ts';
+import type { Measure } from '../merge-queue/measure.ts';
+import type { MergeLock } from '../merge-queue/merge-lock.ts';
+import type { QueueLog } from '../merge-queue/port.ts';
+import type { Confinement } from '../worktree/steps/confinement.ts';
+import type { ReviewedWorker } from './reviewer/choice.ts';
+
+/** The lease on a task, and the log as its holder sees it: `LocalLease` on an instance, `RemoteLease` through a client. */
+export interface TaskLease {
+  readonly claim: TaskFence;
+  /** The instance or claimant. */
+  readonly holder: string;
+  /** Aborted when the lease has ended or its holder is interrupted. */
+  readonly signal: AbortSignal;
+  readonly mergeLock: Pick<MergeLock, 'take' | 'waitForFiles'>;
+  /** The log index up to which the agent has received comments. */
+  readonly commentsUpTo: number;
+  /** The level of the log now. */
+  level(): Promise<number>;
+  /** The task as the log has it now. @throws SwarmError STALE_FENCE */
+  task(): Promise<TaskDetail>;
+  queueLog(name: string): QueueLog;
+  /** Whether there are comments of users that the agent has not received. */
+  hasComments(): Promise<boolean>;
+  /** Those comments, as one message. The caller must deliver it. */
+  takeComments(): Promise<string | undefined>;
+  /** Adds a note to the task. */
+  note(text: string): Promise<void>;
+  /** Shows output to watchers. */
+  showProgress(text: string): void;
+  /** Sends that output without the usual delay. */
+  flushProgress(): Promise<void>;
+}
+
+/** The process in which an attempt runs. */
+export interface AttemptHost extends Pick<ReviewedWorker, 'executor' | 'model'> {
+  /** The environment of this process. Tasks and hooks get a few variables of it. */
+  readonly environment: Environment;
+  readonly swarmRoot: string;
+  /** A directory in the user's checkout, where tasks without a worktree run. */
+  readonly workspace: string;
+  /** The parent directory of all worktrees. Default: beside the repository. */
+  readonly worktrees?: string | undefined;
+  /** Maximum concurrent runs of `verify` on this machine. Default: 1. */
+  readonly verifyJobs?: number | undefined;
+  /** The sandbox of everything that executes the task's files. Undefined unless the task is strict. */
+  readonly confinement: Confinement | undefined;
+  /** The hooks that have run in this attempt so far. */
+  readonly hooks: readonly HookRecord[];
+  readonly trace?: AttemptTrace | undefined;
+  readonly transcript?: Transcript | undefined;
+  /** Present in a claimant's process, which holds the merge queue itself and whose caller waits for an answer. */
+  readonly claimant?: { onOutput(text: string): void };
+  /** The variables that describe the holder and the swarm, such as `AGENT_ID`. */
+  variables(): Readonly<Record<string, string>>;
+  /** The limits of all tasks together. */
+  swarmBudget(): Execution['swarmBudget'];
+  /** Absent for a claim, which a budget does not stop. */
+  readonly hardBudget?: HardBudget;
+}
+
+export interface AttemptTrace {
+  /** For the environment of what is started: W3C Trace Context. */
+  readonly traceparent: string;
+  /** Undefined if sampling leaves the task out. */
+  readonly measure: Measure | undefined;
+}
+
+/** The record of one attempt on this machine. A failure to write it does not affect the attempt. */
+export interface Transcript {
+  record(entry: WorkEntry | { readonly type: 'check' | 'feedback'; readonly text: string }): void;
+  /** Calls an executor, and records its work. */
+  execute(executor: Pick<Executor, 'execute'>, execution: Execution): Promise<ExecutionResult>;
+  /** `reason`: why the attempt did not complete. */
+  close(reason: string | undefined): Promise<void>;
+}

@@ -1,0 +1,92 @@
+/** The part of a task with `WorktreeSpec.reverts` that needs no agent. */
+
+import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
+import { asBlock } from '../../base/values/quote.ts';
+import { clip } from '../../base/values/text.ts';
+import type { ExecutionResult } from '../executors/port.ts';
+import { commitOf, gitIn } from '../git/place.ts';
+import { beginAgain, type Conflict, openConflicts } from '../worktree/conflicts/catch-up.ts';
+import { HOW_TO_KEEP } from '../worktree/conflicts/conflict-text.ts';
+import { mergeEncryptedFiles } from '../worktree/conflicts/filtered-conflicts.ts';
+import { isLockFile } from '../worktree/conflicts/lock-tools.ts';
+import { revertCommit } from '../worktree/result/revert.ts';
+import { ownStart } from '../worktree/task-start.ts';
+import { conflictLines } from './delivery/worktree-feedback.ts';
+import type { Attempt } from './open-attempt.ts';
+
+/** The result of the round, or what the agent must be told; undefined for its prompt alone. */
+type Round = { readonly result: ExecutionResult } | { readonly message: string | undefined };
+
+export class RevertRounds {
+  readonly #commit: string;
+  readonly #attempt: Attempt;
+  /** The files after the latest revert that had no conflicts. */
+  #tree: string | undefined;
+
+  constructor(commit: string, attempt: Attempt) {
+    this.#commit = commit;
+    this.#attempt = attempt;
+  }
+
+  /** Takes the place of a round without feedback. Work that an agent or the user has left in the worktree is kept. */
+  async start(): Promise<Round> {
+    const { report, signal, spec, task, worktree } = this.#attempt;
+    const startedAt = performance.now();
+    const done = (output: string): ExecutionResult => {
+      return {
+        outcome: 'completed',
+        exitCode: 0,
+        reason: undefined,
+        output,
+        durationMs: performance.now() - startedAt,
+      };
+    };
+    if (await this.#hasWork()) return task.prompt === undefined ? { result: done('') } : { message: undefined };
+    const { head } = worktree.place;
+    if (!worktree.isNew && head !== undefined) {
+      await beginAgain(worktree, { head, base: spec.base, signal });
+    }
+    const { conflicts, message, tree } = await revertCommit(worktree, this.#commit, { remote: spec.remote, signal });
+    this.#tree = tree;
+    if (conflicts.length === 0) {
+      report(`${message}\n`);
+      const isEmpty = !(await this.#hasWork());
+      return { result: done(isEmpty ? 'NO CHANGES: the changes are already undone' : `COMMIT: ${message}`) };
+    }
+    if (task.prompt !== undefined) {
+      await mergeEncryptedFiles(worktree, signal);
+      return { message: revertConflictText(await openConflicts(worktree, { signal }), message) };
+    }
+    // A retry must be able to revert again, on a later head.
+    await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal });
+    const reason = `the revert conflicts with later work; revert that first, or undo the changes in ${worktree.path}, then retry. Files: ${conflicts.join(', ')}`;
+    const failure = { outcome: 'failed', exitCode: 1, code: 'MERGE_CONFLICT', next: 'park' } as const;
+    return { result: { ...done(''), ...failure, reason: clip(reason, MAX_LINE_CHARS) } };
+  }
+
+  /** Whether `commit` has exactly the files that git produced. The user asked for those, including the removal of tests. */
+  async isUnedited(commit: string): Promise<boolean> {
+    const { signal, worktree } = this.#attempt;
+    return (await gitIn(worktree, ['rev-parse', `${commit}^{tree}`], { signal })).stdout.trim() === this.#tree;
+  }
+
+  async #hasWork(): Promise<boolean> {
+    const { signal, worktree } = this.#attempt;
+    const status = await gitIn(worktree, ['status', '--porcelain', '--untracked-files=no'], { signal });
+    const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
+    return status.stdout !== '' || (tip !== undefined && (await ownStart(worktree, tip)) !== tip);
+  }
+}
+
+const LOCK_ADVICE = 'Do not edit a lock file: restore it from HEAD, and update it with its package manager.';
+
+function revertConflictText(conflicts: readonly Conflict[], message: string): string {
+  return [
+    'The revert ("theirs") is applied in this worktree, but it conflicts with later work ("ours") in the files below.',
+    "Resolve each conflict so that the reverted task's changes are gone and the later ones are kept, and remove the markers. Do not run git revert, merge, rebase or stash.",
+    ...(conflicts.some(({ file }) => isLockFile(file)) ? [LOCK_ADVICE] : []),
+    HOW_TO_KEEP,
+    `Report this commit message:\n${asBlock('message', message)}`,
+    ...conflictLines(conflicts),
+  ].join('\n');
+}

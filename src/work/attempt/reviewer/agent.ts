@@ -1,0 +1,115 @@
+/** Finds the agent file of a reviewer, planner or tester, and limits it to what its role may do. */
+import { join } from 'node:path';
+import { SwarmError } from '../../../base/errors/errors.ts';
+import type { AgentChoice } from '../../../consensus/tasks/goal/goal.ts';
+import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
+import { loadAgentFile } from '../../../definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '../../../definitions/agents/places.ts';
+import { scanAgents } from '../../../definitions/agents/registry.ts';
+import {
+  findOwnAgents,
+  omitsPermissions,
+  packagedFile,
+  withMethod,
+  withRolePermissions,
+} from '../../../definitions/agents/roles.ts';
+import type { Environment } from '../../../definitions/hooks/environment.ts';
+import { hasShell } from '../../executors/denials.ts';
+import { covers, deniedRulesOf, ownModeOf, toolOf } from '../../executors/restrictions.ts';
+
+const READ_TOOLS: readonly string[] = ['Read', 'Grep', 'Glob'];
+const FILE_TOOLS: readonly string[] = [...READ_TOOLS, 'Edit', 'Write'];
+
+/** The key of a task file that chooses the agent of each role. */
+export const CONSULTED_ROLES = {
+  reviewer: { key: 'review' },
+  planner: { key: 'planner' },
+  tester: { key: 'tester' },
+} as const;
+
+export interface ConsultedRole extends AgentChoice {
+  readonly name: keyof typeof CONSULTED_ROLES;
+}
+
+export interface AgentSource {
+  /** The user's checkout. */
+  readonly repository: string;
+  /** Of the tasks, from the top of the repository. */
+  readonly directory?: string | undefined;
+  readonly environment: Environment;
+  /** The agents of the workers. Their deny rules bind a tester unless the user names its agent or program. */
+  readonly coders?: readonly AgentDefinition[];
+}
+
+/**
+ * The first agent in the search order that has the name `role.agent`, by default that of the role. It gets the role's method
+ * before its own instructions. It has no hooks, and only a tester can write.
+ *
+ * @throws SwarmError BAD_INPUT if there is no such agent, or its file is invalid.
+ */
+export async function loadRoleAgent(
+  role: ConsultedRole & { readonly executor: string },
+  source: AgentSource,
+): Promise<AgentDefinition> {
+  const agent = await withMethod(await findAgent(role, source), role.name);
+  if (role.name !== 'tester') return withTools(agent, readingTools(agent), role.executor);
+  if (role.agent !== undefined) return withTools(agent, agent.tools.allowed, role.executor);
+  const inherited = role.executor.startsWith('exec:') ? [] : (source.coders ?? []).flatMap(deniedRulesOf);
+  const bound = { ...agent, tools: { ...agent.tools, denied: [...agent.tools.denied, ...inherited] } };
+  if (agent.source.path !== packagedFile('tester') && !omitsPermissions(agent)) return sandboxed(bound, role.executor);
+  const tester = await withRolePermissions(bound, 'tester');
+  return withTools(tester, tester.tools.allowed, role.executor);
+}
+
+async function findAgent(
+  role: ConsultedRole,
+  { directory = '', environment, repository }: AgentSource,
+): Promise<AgentDefinition> {
+  const { key } = CONSULTED_ROLES[role.name];
+  const name = role.agent ?? role.name;
+  const own = (await findOwnAgents({ directory: join(repository, directory), environment }))(name);
+  if (own !== undefined || name === role.name) return loadAgentFile(own ?? packagedFile(role.name));
+  const { agents } = await scanAgents([{ owner: 'package', path: PACKAGE_AGENTS }]);
+  const packaged = agents.find(({ definition }) => definition.name === name);
+  if (packaged !== undefined) return packaged.definition;
+  const remedy = `add it to ${join(repository, '.claude/agents')}, or choose one from "raft-manager agents list"`;
+  throw new SwarmError('BAD_INPUT', `the ${key} agent ${JSON.stringify(name)} does not exist; ${remedy}`);
+}
+
+/** A warning if the file of a planner or reviewer allows no tool that reads the repository. The role never adds one. */
+export function readingWarnings(role: 'planner' | 'reviewer', agent: AgentDefinition): readonly string[] {
+  if (readingTools(agent).length > 0) return [];
+  return [`the ${role} cannot read the repository; add ${READ_TOOLS.join(', ')} to "tools" in ${agent.source.path}`];
+}
+
+function readingTools({ tools: { allowed: own } }: AgentDefinition): readonly string[] {
+  const allowed =
+    own === undefined || own.includes('*') ? READ_TOOLS : own.filter((rule) => READ_TOOLS.includes(toolOf(rule)));
+  // An agent that reads with its shell would be left without any tool.
+  return allowed.length === 0 && covers(own ?? [], 'Bash') ? READ_TOOLS : allowed;
+}
+
+/** A tester that the user has not named must not allow itself commands outside the sandbox. */
+function sandboxed(agent: AgentDefinition, executor: string): AgentDefinition {
+  const { allowed } = agent.tools;
+  const own = allowed === undefined || allowed.includes('*') ? [...FILE_TOOLS, 'Bash'] : allowed;
+  // Without any rule for it, the agent would have no shell.
+  const shell = hasShell({ agent }) ? ['Bash(git status)'] : [];
+  const tools = [...own.filter((rule) => FILE_TOOLS.includes(toolOf(rule))), ...shell];
+  return withTools({ ...agent, sandbox: agent.sandbox ?? (covers(own, 'Bash') ? 'auto' : 'off') }, tools, executor);
+}
+
+/**
+ * The agent with these tools, and without hooks or a permissive mode. The tools of an `exec:` program are unknown, so it
+ * gets no list, and only its disposable checkout keeps what it writes from landing.
+ */
+function withTools(agent: AgentDefinition, tools: readonly string[] | undefined, executor: string): AgentDefinition {
+  const { permissionMode: _mode, ...extra } = agent.extra;
+  const isPermissive = ['acceptEdits', 'auto', 'bypassPermissions'].includes(ownModeOf(agent) ?? '');
+  return {
+    ...agent,
+    hooks: { ...agent.hooks, pre: [], post: [] },
+    tools: { allowed: executor.startsWith('exec:') ? undefined : tools, denied: agent.tools.denied },
+    extra: isPermissive ? extra : agent.extra,
+  };
+}

@@ -1,0 +1,127 @@
+/** One call of a reviewer agent, with a fresh context and no access to the swarm. */
+
+import { randomBytes } from 'node:crypto';
+import { isAbsolute, join, posix } from 'node:path';
+import type { Millis } from '../../../base/values/ids.ts';
+import type { TaskDetail } from '../../../consensus/tasks/task/task.ts';
+import { bareId } from '../../../consensus/tasks/task/task-id.ts';
+import { microsOf, type Usage, type UsageLimits } from '../../../consensus/tasks/task/usage.ts';
+import type { WorktreeSpec } from '../../../consensus/tasks/task/worktree.ts';
+import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';
+import type { TaskHistory } from '../../executors/history.ts';
+import type { Execution, ExecutionResult } from '../../executors/port.ts';
+import type { RunPlace, Worktree } from '../../git/place.ts';
+import { readDiff } from '../../worktree/diff/review-diff.ts';
+import { cargoVariables } from '../../worktree/isolation/cargo.ts';
+import { enterDirectory } from '../../worktree/open/directory.ts';
+import { withReviewCheckout } from '../../worktree/open/review-checkout.ts';
+import { guardSharedState } from '../../worktree/shared-state/guard.ts';
+import { type Confinement, guardSubmodules } from '../../worktree/steps/confinement.ts';
+import { type ConsultedAgent, consultationOf } from './consultation.ts';
+import { REVIEW_RULES, reviewMessage, verdictFormat } from './messages.ts';
+import type { ReviewOrder } from './port.ts';
+import { VERDICT_SCHEMA } from './verdict.ts';
+
+/** About 25,000 tokens. */
+const MAX_DIFF_CHARS = 96 * 1024;
+const DEFAULT_TIMEOUT_MS: Millis = 30 * 60_000;
+
+/** The surroundings of all calls in one attempt. */
+export interface CallSetting {
+  readonly place: RunPlace;
+  readonly spec: WorktreeSpec;
+  readonly fence: number;
+  readonly signal: AbortSignal;
+  readonly swarmBudget: UsageLimits;
+  /** The sandbox of a strict task, whose files the reviewer's program could execute. */
+  readonly confinement: Confinement | undefined;
+  /** Absent if no transcript is kept. */
+  readonly history?: Pick<TaskHistory, 'record'> | undefined;
+  /** The environment of the task's commands in `checkout`. */
+  environmentIn(checkout: Worktree): Readonly<Record<string, string>>;
+  /** Receives the progress output of the reviewer. */
+  onOutput(text: string): void;
+}
+
+export interface ReviewCall {
+  /** See `newCallId`. */
+  readonly id: string;
+  readonly agent: ConsultedAgent;
+  readonly order: ReviewOrder;
+  readonly task: TaskDetail;
+  /** What counts against the task's budget so far. */
+  readonly spent: Usage;
+  /** Why the answer of the previous call was rejected. */
+  readonly error: string | undefined;
+  /** Receives the total of this call after each turn. */
+  onUsage(usage: Usage): Promise<void>;
+}
+
+/** Identifies a call in the log and in its verdict marker. */
+export function newCallId(): string {
+  return randomBytes(6).toString('hex');
+}
+
+/** Lets the reviewer read the change in a disposable checkout, and returns its answer. */
+export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<ExecutionResult> {
+  const { confinement, place, signal, spec } = setting;
+  const { agent, id, order } = call;
+  const request = { commit: order.commit, base: spec.base, trusted: filesNamedIn(agent.executor.name, spec), signal };
+  return withReviewCheckout(place, request, async ({ checkout, restored }) => {
+    const cwd = enterDirectory(checkout, spec.directory);
+    // Not `.diff`, which many projects ignore: some clients refuse to read ignored files.
+    const file = join(cwd, `review-${id}-diff.txt`);
+    const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS });
+    const message = reviewMessage({ ...call, diff, restored, spec, paths: { checkout: checkout.path, diff: file } });
+    const execution = await executionOf(setting, call, { checkout, cwd, message });
+    const sandbox = confinement && { sandbox: confinement.policyIn(checkout.path) };
+    const review = () =>
+      guardSubmodules(checkout, confinement, () => agent.executor.execute({ ...execution, ...sandbox }));
+    return guardSharedState(checkout, 'client', review);
+  });
+}
+
+/** The repository's files that an `exec:` command line may name. A task must not be reviewed by a script it has edited. */
+export function filesNamedIn(executor: string, { directory = '' }: WorktreeSpec): readonly string[] {
+  const words = executor.startsWith('exec:') ? splitWords(executor.slice('exec:'.length)) : [];
+  return words
+    .map((word) => word.replace(/^-[^=]*=/, '').replace(/^\{folder\}\//, ''))
+    .filter((word) => !isAbsolute(word))
+    .map((word) => posix.join(directory, word));
+}
+
+async function executionOf(
+  { environmentIn, fence, history, onOutput, signal, swarmBudget }: CallSetting,
+  { agent, id, onUsage, spent, task }: ReviewCall,
+  { checkout, cwd, message }: { readonly checkout: Worktree; readonly cwd: string; readonly message: string },
+): Promise<Execution> {
+  // Without the fence, a program cannot complete or fail the task by mistake.
+  const { FENCE: _fence, ...environment } = environmentIn(checkout);
+  const variables = { ...environment, ...(await cargoVariables(checkout, { cwd, environment })), RAFT_REVIEW_ID: id };
+  const format = { schema: VERDICT_SCHEMA, textFormat: verdictFormat(id) };
+  return {
+    ...consultationOf(agent, { checkout, cwd, variables, rules: REVIEW_RULES, message, ...format }),
+    taskId: bareId(task.id),
+    title: task.title,
+    instanceId: task.agent ?? '',
+    fence,
+    attempt: task.attempts,
+    budget: { ...budgetOf(task), spent },
+    swarmBudget,
+    checkpoint: { load: async () => undefined, save: ({ usage }) => onUsage(usage) },
+    ...(history && { history: transcriptOnly(history) }),
+    // The timeout of a command says nothing about how long a model needs.
+    timeoutMs: (task.isPrompt === true ? task.timeoutMs : undefined) ?? DEFAULT_TIMEOUT_MS,
+    signal,
+    onOutput,
+  };
+}
+
+/** A follow-up task continues the conversation of the task's own agent, which a review must neither read nor replace. */
+function transcriptOnly(history: Pick<TaskHistory, 'record'>): TaskHistory {
+  return { record: (entry) => history.record(entry), keep: () => undefined, earlier: () => undefined };
+}
+
+export function budgetOf({ maxCostUsd, maxTokens }: TaskDetail): UsageLimits {
+  return { maxTokens, maxCostMicros: maxCostUsd === null ? null : microsOf(maxCostUsd) };
+}

@@ -1,0 +1,57 @@
+/** What the calls of a reviewer, planner and tester have in common: a question to an agent without a swarm. */
+
+import { SwarmError } from '../../../base/errors/errors.ts';
+import { present } from '../../../base/values/present.ts';
+import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
+import type { Execution, Executor, JsonSchema, SwarmTools } from '../../executors/port.ts';
+import type { Worktree } from '../../git/place.ts';
+
+export interface ConsultedAgent {
+  readonly definition: AgentDefinition;
+  readonly executor: Pick<Executor, 'execute' | 'name' | 'streams'>;
+  readonly model: string | undefined;
+}
+
+interface Question extends NonNullable<Execution['consultation']> {
+  readonly schema: JsonSchema;
+  /** Disposable. */
+  readonly checkout: Pick<Worktree, 'path'>;
+  readonly cwd: string;
+  readonly variables: Execution['environment'];
+}
+
+/** The fields of an execution that do not depend on a task. */
+export function consultationOf(
+  { definition, model }: ConsultedAgent,
+  { checkout, cwd, message, rules, schema, textFormat, variables }: Question,
+) {
+  return {
+    run: undefined,
+    prompt: message,
+    consultation: { rules, message, ...present({ textFormat }) },
+    answerSchema: schema,
+    agent: definition,
+    notes: [],
+    coordinator: undefined,
+    model,
+    maxTurns: undefined,
+    swarm: NO_SWARM,
+    environment: { ...variables, AGENT_NAME: definition.name },
+    cwd,
+    worktree: { verify: undefined, ...present({ root: cwd === checkout.path ? undefined : checkout.path }) },
+  } satisfies Partial<Execution>;
+}
+
+async function unavailable(): Promise<never> {
+  throw new SwarmError('BAD_INPUT', 'a reviewer, planner or tester has no access to the swarm');
+}
+
+const NO_SWARM: SwarmTools = {
+  status: unavailable,
+  submit: unavailable,
+  note: unavailable,
+  reservationsAround: unavailable,
+  reserve: unavailable,
+  release: unavailable,
+  task: unavailable,
+};

@@ -1,0 +1,38 @@
+/** What the delivery of a task needs from its reviewer agent. */
+import type { AgentResult, EarlierTests, Hold, Review } from '../../../consensus/tasks/task/evidence.ts';
+import type { Usage } from '../../../consensus/tasks/task/usage.ts';
+
+/** One change to review: the difference between `start` and `commit`. */
+export interface ReviewOrder {
+  readonly start: string;
+  readonly commit: string;
+  /** The findings of the checks, which an approval accepts. */
+  readonly holds: readonly Hold[];
+  /** Absent if the checks were skipped. `deferred`: to the merge queue. */
+  readonly checked?: { readonly earlierTests: EarlierTests['outcome'] | 'deferred' | undefined } | undefined;
+  /** Output that explains the holds, such as that of failing earlier tests. */
+  readonly details?: string | undefined;
+  /** The final message of the task's agent, or the output of its command. */
+  readonly output: string;
+  readonly result?: AgentResult | undefined;
+  /** The total of the task's agent in this attempt. */
+  readonly usage?: Usage | undefined;
+}
+
+export type ReviewOutcome =
+  /** `review.diff` must be passed to the merge queue as `RequestedWork.reviewed`. */
+  | { readonly kind: 'approved'; readonly review: Review }
+  /** `reason`: one line for the user. `message`: for the task's agent. The reviewer limits the number of rounds. */
+  | { readonly kind: 'changes'; readonly reason: string; readonly message: string }
+  /** A user must decide. Also if the reviewer gave no valid verdict, or asks a command task for changes. */
+  | { readonly kind: 'escalated'; readonly reason: string };
+
+export interface Reviewer {
+  /**
+   * Reuses the logged verdict on the same change and holds; otherwise calls the reviewer agent and logs its verdict.
+   *
+   * @throws SwarmError STALE_FENCE; the reason of the attempt's signal; `ReviewerOnHold` on an instance. Callers let
+   *   these pass.
+   */
+  review(order: ReviewOrder): Promise<ReviewOutcome>;
+}

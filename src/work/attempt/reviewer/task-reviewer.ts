@@ -1,0 +1,216 @@
+/** Reviews the work of one attempt: reuses or obtains a verdict, logs it, and limits the rounds. */
+
+import { hasCode } from '../../../base/errors/errors.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
+import { isGitRefusal } from '../../../base/shell/git-errors.ts';
+import { retry, tolerate } from '../../../base/time/request-retry.ts';
+import { present } from '../../../base/values/present.ts';
+import { shortened } from '../../../base/values/text.ts';
+import type { AccountHold, CommandFields, TaskFence } from '../../../consensus/tasks/commands/command.ts';
+import { review as reviewSchema } from '../../../consensus/tasks/commands/evidence-schema.ts';
+import type { Review } from '../../../consensus/tasks/task/evidence.ts';
+import type { TaskDetail } from '../../../consensus/tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '../../../consensus/tasks/task/unattended-level.ts';
+import { exhaustion, type Usage } from '../../../consensus/tasks/task/usage.ts';
+import type { ExecutionResult } from '../../executors/port.ts';
+import type { Measure } from '../../merge-queue/measure.ts';
+import type { CommandLog } from '../../merge-queue/port.ts';
+import { diffId, isRestackOf } from '../../worktree/diff/review-diff.ts';
+import type { AttemptCapacity } from '../capacity.ts';
+import { budgetOf, type CallSetting, callReviewer, newCallId, type ReviewCall } from './call.ts';
+import type { ConsultedAgent } from './consultation.ts';
+import { changesMessage, verdictLine, verdictText } from './messages.ts';
+import type { Reviewer, ReviewOrder, ReviewOutcome } from './port.ts';
+import { readVerdict } from './verdict.ts';
+
+/** How often the task's agent receives a request for changes, over all attempts. */
+const MAX_ROUNDS = 2;
+/** Calls for one verdict. Only a call that gave none is repeated. */
+const MAX_CALLS = 2;
+/** Of an answer without a verdict, in the reason of the parked task. */
+const MAX_QUOTED_CHARS = 160;
+
+/** An account or a hard budget stops the reviewer. The task returns to the queue, and its next attempt starts at the review. */
+export class ReviewerOnHold extends Error {
+  readonly hold: AccountHold | undefined;
+
+  constructor({ hold, reason }: Pick<ExecutionResult, 'hold' | 'reason'>) {
+    super(hold?.reason ?? reason);
+    this.hold = hold;
+  }
+}
+
+export interface TaskReviewerOptions extends Omit<CallSetting, 'fence'> {
+  readonly claim: TaskFence;
+  readonly log: CommandLog;
+  readonly capacity: Pick<AttemptCapacity, 'acquire'>;
+  readonly measure: Measure;
+  /** What a usage limit or a missing login does. `release` throws `ReviewerOnHold`. */
+  readonly onHold: 'escalate' | 'release';
+  /** @throws SwarmError BAD_INPUT if its agent file or its executor cannot be used. */
+  agent(): Promise<ConsultedAgent>;
+  /** The task as the log has it now. */
+  task(): Promise<TaskDetail>;
+  /** The level of the log. */
+  level(): Promise<number>;
+  /** The log index up to which the task's agent has received comments. */
+  commentsUpTo(): number;
+  /** Writes to the progress output and the transcript. */
+  report(text: string): void;
+}
+
+/** Why there is no verdict. `isFinal`: another call would end alike. */
+interface NoVerdict {
+  readonly error: string;
+  readonly isFinal?: boolean;
+  /** What the reviewer has answered instead. It is for the user; the next call gets only `error`. */
+  readonly answer?: string;
+}
+
+export class TaskReviewer implements Reviewer {
+  readonly #options: TaskReviewerOptions;
+  /** The log indexes of the requests for changes that the task's agent has received in this attempt. */
+  readonly #told = new Set<number>();
+
+  constructor(options: TaskReviewerOptions) {
+    this.#options = options;
+  }
+
+  async review(order: ReviewOrder): Promise<ReviewOutcome> {
+    const { place, task: read } = this.#options;
+    const [task, diff] = [await read(), await diffId(place, order)];
+    const logged = await this.#logged(task, order, diff);
+    if (logged !== undefined) return this.#outcomeOf(logged, task);
+    const missing = await this.#obtain(order, diff);
+    if (missing !== undefined) return escalated(this.#whyMissing(missing));
+    const after = await read();
+    const review = after.evidence?.reviews.findLast((one) => one.diff === diff);
+    if (review === undefined) return escalated('the verdict of the reviewer is not in the log');
+    this.#options.report(verdictText(review));
+    return this.#outcomeOf(review, after);
+  }
+
+  #whyMissing({ answer = '', error }: NoVerdict): string {
+    const { claim, history } = this.#options;
+    const reason = `the reviewer gave no verdict: ${error}`;
+    if (answer.trim() === '') return reason;
+    const logs = history === undefined ? '' : `; see "raft-manager task logs ${claim.taskId}"`;
+    return `${reason}; it ends with "${endOf(answer)}"${logs}`;
+  }
+
+  /** The verdict on this change, unless there are findings or comments that its reviewer did not see. */
+  async #logged({ evidence, notes }: TaskDetail, order: ReviewOrder, diff: string): Promise<Review | undefined> {
+    const review = evidence?.reviews.findLast((one) => one.diff === diff);
+    if (review === undefined || notes.some(({ index, isAnswer }) => isAnswer && index > review.index)) return undefined;
+    const hasSeenAll = order.holds
+      .slice(0, MAX_EVIDENCE_ITEMS)
+      .every(({ kind, text }) => review.holds.some((seen) => seen.kind === kind && seen.text === text));
+    return hasSeenAll && (await isRestackOf(this.#options.place, review, order)) ? review : undefined;
+  }
+
+  #outcomeOf(review: Review, { evidence, isPrompt }: TaskDetail): ReviewOutcome {
+    const { index, verdict } = review;
+    const said = verdictLine(review);
+    if (verdict === 'approve') return { kind: 'approved', review };
+    if (verdict === 'escalate') return escalated(`the reviewer escalated: ${said}`);
+    const reason = reasonLine(`the reviewer requested changes: ${said}`);
+    if (isPrompt !== true) return escalated(reason);
+    const requests = evidence?.reviews.filter((one) => one.verdict === 'request-changes') ?? [];
+    if (requests.length > MAX_ROUNDS) {
+      return escalated(`the reviewer still requests changes after ${MAX_ROUNDS} rounds: ${said}`);
+    }
+    // Asking again would only repeat the review until it happens to approve.
+    if (this.#told.has(index)) return escalated(`the agent did not make the requested changes: ${said}`);
+    this.#told.add(index);
+    return { kind: 'changes', reason, message: changesMessage(review) };
+  }
+
+  /** Calls the reviewer and logs its verdict. Undefined if there is one. */
+  async #obtain(order: ReviewOrder, diff: string): Promise<NoVerdict | undefined> {
+    const { claim, commentsUpTo, log, report, signal } = this.#options;
+    const { commit, output, result, usage } = order;
+    const pending = { commit, output, commentsUpTo: commentsUpTo(), ...present({ result, usage }) };
+    let missing: NoVerdict | undefined;
+    for (let calls = 0; calls < MAX_CALLS && missing?.isFinal !== true; calls += 1) {
+      const { spent } = await retry(() => log.execute({ kind: 'start-review', ...claim, ...pending }), { signal });
+      const task = await this.#options.task();
+      const exhausted = exhaustion(spent, budgetOf(task));
+      if (exhausted !== undefined) return { error: `the task's budget is exhausted: ${exhausted}` };
+      // After `start-review`, so that the agent's work is not redone if the lease ends during this wait.
+      await this.#options.capacity.acquire('checks');
+      missing = await this.#call({ order, task, spent, error: missing?.error }, diff).catch((error: unknown) => {
+        if (signal.aborted || !hasCode(error, 'BAD_INPUT')) throw error;
+        return { error: error.message, isFinal: isGitRefusal(error) };
+      });
+      if (missing === undefined) return undefined;
+      report(`review: no verdict: ${missing.error}\n`);
+    }
+    return missing;
+  }
+
+  async #call(
+    request: Pick<ReviewCall, 'error' | 'order' | 'spent' | 'task'>,
+    diff: string,
+  ): Promise<NoVerdict | undefined> {
+    const { claim, measure, report, signal } = this.#options;
+    const { commit, holds, start } = request.order;
+    const [id, agent] = [newCallId(), await this.#options.agent()];
+    const by = { agent: agent.definition.name, executor: agent.executor.name };
+    report(`review of ${commit.slice(0, 12)} by ${by.agent} (${by.executor})\n`);
+    const call = { ...request, id, agent, onUsage: (total: Usage) => this.#saveUsage(id, total) };
+    const answer = await measure(
+      'review',
+      () => callReviewer({ ...this.#options, fence: claim.fence }, call),
+      ({ reason: error, usage: used }) => ({ error, usage: used }),
+    );
+    const { usage } = answer;
+    const verdict = answer.outcome === 'completed' ? readVerdict(answer, id) : failureOf(answer);
+    if ('error' in verdict) {
+      if (usage !== undefined) await this.#record({ call: id, usage });
+      signal.throwIfAborted();
+      const isOnHold = answer.hold !== undefined || answer.isSuspended === true;
+      if (isOnHold && this.#options.onHold === 'release') throw new ReviewerOnHold(answer);
+      return answer.outcome === 'completed' ? { ...verdict, answer: answer.output } : verdict;
+    }
+    const model = present({ model: usage?.model ?? agent.model });
+    const { concerns, ...review } = reviewSchema.parse({ diff, start, commit, ...verdict, ...by, ...model, holds });
+    const kept = concerns && (await this.#options.level()) >= UNATTENDED_LEVEL && { concerns };
+    await this.#record({ call: id, review: { ...review, ...kept }, ...present({ usage }) });
+    return undefined;
+  }
+
+  async #record(fields: Omit<CommandFields['record-review'], keyof TaskFence>): Promise<void> {
+    const { claim, log, signal } = this.#options;
+    await retry(() => log.execute({ kind: 'record-review', ...claim, ...fields }), { signal });
+  }
+
+  /** A report that is lost is included in the next one. @throws SwarmError STALE_FENCE */
+  async #saveUsage(call: string, usage: Usage): Promise<void> {
+    const { claim, log } = this.#options;
+    await tolerate(
+      () => log.execute({ kind: 'record-review', ...claim, call, usage }),
+      (error) => {
+        if (error.code === 'STALE_FENCE') throw error;
+      },
+    );
+  }
+}
+
+function failureOf({ hold, next = 'retry', outcome, reason = outcome }: ExecutionResult): NoVerdict {
+  return { error: hold?.reason ?? reason, isFinal: hold !== undefined || next !== 'retry' || outcome !== 'failed' };
+}
+
+function endOf(answer: string): string {
+  const text = answer.trim();
+  if (text.length <= MAX_QUOTED_CHARS) return text;
+  // The cut may have split a surrogate pair.
+  return `…${text.slice(-MAX_QUOTED_CHARS).replace(/^\p{Cs}/u, '')}`;
+}
+
+function escalated(reason: string): ReviewOutcome {
+  return { kind: 'escalated', reason: reasonLine(reason) };
+}
+
+function reasonLine(text: string): string {
+  return shortened(text.replaceAll(/[\s\p{Cc}]+/gu, ' '), MAX_LINE_CHARS);
+}

@@ -1,0 +1,146 @@
+import { present } from '../../../base/values/present.ts';
+import { asData } from '../../../base/values/text.ts';
+import { addUsage, NO_USAGE, type Usage } from '../../../consensus/tasks/task/usage.ts';
+import { concernsIn, joinedConcerns, lastParagraph, unclosedStop } from '../../../definitions/agents/final-message.ts';
+import { keptMessage } from '../../../definitions/agents/long-message.ts';
+import { FAILED } from '../../executors/failures.ts';
+import { afterSpending } from '../../executors/further-call.ts';
+import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
+import { resultWith } from '../delivery/worktree-ending.ts';
+import { joinedMessage } from '../delivery/worktree-feedback.ts';
+import type { LocalLease } from './local-lease.ts';
+
+interface RoundInputs {
+  readonly lease: Pick<LocalLease, 'inbox' | 'takeComments'>;
+  /** Whether the executor may take messages from the inbox during a call. */
+  isSteerable(): boolean;
+}
+
+/**
+ * Calls an executor several times in one attempt, for example when its work did not pass a check. Each call continues the
+ * session of the one before; turns, usage, concerns and denied tools add up.
+ */
+export class AgentRounds {
+  readonly #executor: Pick<Executor, 'execute'>;
+  readonly #execution: Execution;
+  readonly #inputs: RoundInputs;
+  #usage: Usage | undefined;
+  readonly #deniedTools = new Set<string>();
+  #concerns: readonly string[] | undefined;
+  #hasRun = false;
+  /** The highest turn number saved so far. */
+  #turn = 0;
+
+  constructor(executor: Pick<Executor, 'execute'>, execution: Execution, inputs: RoundInputs) {
+    this.#executor = executor;
+    this.#execution = execution;
+    this.#inputs = inputs;
+  }
+
+  /**
+   * Sends `message` to the agent's session, and calls the executor again while new user comments arrive. The result has
+   * the total usage of all calls.
+   */
+  async run(message?: string): Promise<ExecutionResult> {
+    let result = await this.#round(message);
+    while (result.outcome === 'completed') {
+      const comments = await this.#inputs.lease.takeComments();
+      if (comments === undefined) break;
+      result = await this.#round(comments);
+    }
+    if (this.#concerns === undefined || result.outcome !== 'completed') return result;
+    // Without a worktree, the output of a function states no status.
+    const reported = this.#execution.worktree === undefined ? { ...result, output: '' } : result;
+    return { ...result, ...present({ result: resultWith(reported, this.#concerns) }) };
+  }
+
+  /** An agent that may be waiting for a user, or may not have finished, is asked for its result, once. */
+  async #round(message: string | undefined): Promise<ExecutionResult> {
+    const first = await this.#call(message);
+    if (first.outcome !== 'completed' || (first.doubt ?? first.abandoned) === undefined) return first;
+    // A comment may be the answer.
+    const comments = await this.#inputs.lease.takeComments();
+    if (comments !== undefined) return this.#round(comments);
+    const second = await this.#call(resultRequest(first));
+    return second.outcome === 'completed' ? combined(first, second) : second;
+  }
+
+  async #call(message: string | undefined): Promise<ExecutionResult> {
+    const { followUp: answer } = this.#execution;
+    const isFirst = !this.#hasRun;
+    this.#hasRun = true;
+    const { inbox } = this.#inputs.lease;
+    const waiting = inbox.take();
+    const parts = isFirst ? [answer, waiting, message] : [message ?? answer, waiting];
+    const before = this.#usage;
+    const end = await this.#executor.execute({
+      ...afterSpending({ ...this.#execution, checkpoint: this.#checkpoint() }, before),
+      ...present({ followUp: joinedMessage(...parts) }),
+      ...(this.#inputs.isSteerable() && { inbox }),
+      ...(!isFirst && { answeredFence: this.#execution.fence }),
+      notes: inbox.notes(),
+    });
+    if (end.outcome === 'completed') inbox.confirm();
+    if (end.outcome === 'completed' && this.#execution.prompt !== undefined) {
+      this.#concerns = joinedConcerns(this.#concerns, end.result?.concerns, concernsIn(end.output));
+    }
+    for (const tool of end.deniedTools ?? []) this.#deniedTools.add(tool);
+    const result = this.#deniedTools.size === 0 ? end : { ...end, deniedTools: [...this.#deniedTools] };
+    if (before === undefined && result.usage === undefined) return result;
+    this.#usage = addUsage(before ?? NO_USAGE, result.usage ?? NO_USAGE);
+    return { ...result, usage: this.#usage };
+  }
+
+  /** For one call: the log expects turns that increase during the attempt. */
+  #checkpoint(): Checkpoint {
+    const { checkpoint } = this.#execution;
+    let offset: number | undefined;
+    return {
+      load: () => checkpoint.load(),
+      save: async (saved) => {
+        // A session that could not be continued counts from 1 again.
+        offset ??= saved.turn > this.#turn ? 0 : this.#turn;
+        this.#turn = saved.turn + offset;
+        await checkpoint.save({ ...saved, turn: this.#turn });
+        this.#inputs.lease.inbox.confirm();
+      },
+    };
+  }
+}
+
+function resultRequest({ abandoned, doubt, output }: ExecutionResult): string {
+  const unreported =
+    doubt === 'silent'
+      ? 'You stopped without a final message.'
+      : `Your last message reported no result, and nobody has read it. It ended with: ${asData(lastParagraph(output))}`;
+  const killed = `These commands were still running when you ended your turn, and were killed: ${asData(abandoned ?? [])}. If one had to finish, run it again and wait for it.`;
+  return [
+    ...(doubt === undefined ? [] : [unreported]),
+    ...(abandoned === undefined ? [] : [killed]),
+    'If you need an answer from the user, report a question. If you cannot complete the task, report that you are blocked. Otherwise finish what is left, and report the task as done. Use the format that your instructions describe.',
+  ].join('\n');
+}
+
+/**
+ * One result for an answer and the reply to `resultRequest`. A question or block that still has no result counts, and
+ * a silent reply is a failure.
+ */
+function combined(first: ExecutionResult, reply: ExecutionResult): ExecutionResult {
+  const second = { ...present({ commitMessage: first.commitMessage }), ...reply };
+  const { result } = second;
+  const addsNothing = second.output === first.output || /^\W*DONE\W*$/.test(second.output);
+  const both = keptMessage(`${first.output}\n\n${second.output}`.trim());
+  const output = addsNothing ? first.output : both;
+  if (result !== undefined) {
+    const summary = result.summary || first.result?.summary || lastParagraph(first.output);
+    return { ...second, output, result: { ...first.result, ...result, summary } };
+  }
+  const asked = [second, first].find(({ doubt }) => doubt === 'question');
+  const question = asked && ({ status: 'question', summary: lastParagraph(asked.output) } as const);
+  const stop = question ?? unclosedStop(second.output) ?? unclosedStop(first.output);
+  if (stop !== undefined || second.doubt !== 'silent') {
+    return { ...second, output, ...present({ result: stop ?? first.result }) };
+  }
+  const reason = 'the agent stopped without a final message, also when asked for its result';
+  return { ...second, output, outcome: 'failed', reason, ...FAILED.BROKEN_ANSWER };
+}

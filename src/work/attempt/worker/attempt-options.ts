@@ -1,0 +1,55 @@
+/** The settings that all attempts of an instance share. */
+
+import type { Clock } from '../../../base/time/clock.ts';
+import type { NodeStatus } from '../../../consensus/node/port.ts';
+import type { TaskFence } from '../../../consensus/tasks/commands/command.ts';
+import type { TaskMachine } from '../../../consensus/tasks/machine/machine.ts';
+import type { TaskRecord } from '../../../consensus/tasks/task/task.ts';
+import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
+import type { Executor, SwarmTools } from '../../executors/port.ts';
+import type { HookPolicy } from '../../executors/trust/hook-policy.ts';
+import type { AttemptHost, AttemptTrace, Transcript } from '../port.ts';
+import type { SpareSupply } from './spare-supply.ts';
+import type { TaskCheckpointOptions } from './task-checkpoint.ts';
+
+export interface AttemptOptions
+  extends Pick<AttemptHost, 'environment' | 'model' | 'swarmRoot' | 'verifyJobs' | 'workspace' | 'worktrees'> {
+  readonly instanceId: string;
+  readonly swarmName: string;
+  readonly life: string;
+  readonly definition: AgentDefinition;
+  readonly executor: Executor;
+  readonly maxTurns?: number | undefined;
+  readonly hooks: HookPolicy;
+  /** The model of the agent that the task names. It replaces `model`, but not for the task's reviewer. */
+  readonly agentModel?: string | undefined;
+  /** Replaces the agent for tasks in worktrees. */
+  readonly worktreeAgent?: Pick<AttemptOptions, 'definition' | 'hooks'>;
+  status(): NodeStatus;
+  /** Absent: it makes no spare checkouts. */
+  readonly spares?: SpareSupply;
+  /** Absent: no transcripts are written. */
+  openTranscript?(attempt: RecordedAttempt): Transcript;
+  /** Absent: no traces are sent. */
+  readonly tracer?: { attemptOf(record: TaskRecord, fence: number): AttemptTrace } | undefined;
+  readonly machine: TaskMachine;
+}
+
+/** What an instance provides to its worker. */
+export interface InstanceServices extends Omit<TaskCheckpointOptions, 'machine'> {
+  /** Default: that of the process. */
+  readonly clock?: Clock | undefined;
+  /** In [0, 1). Default: `Math.random`. */
+  readonly random?: (() => number) | undefined;
+  /** The swarm operations that the executor of a task may use. */
+  toolsFor(task: TaskFence): SwarmTools;
+}
+
+export interface RecordedAttempt {
+  readonly record: TaskRecord;
+  readonly fence: number;
+  /** The value of `SWARM_ID`, which for a task of a run is the run's key. */
+  readonly key: string;
+  readonly agent: string;
+  readonly executor: string;
+}

@@ -1,0 +1,52 @@
+/** The sandbox of a worker's executor. */
+
+import { makeTemporaryFolder, socketRoot } from '../../../base/shell/files.ts';
+import type { TaskSpec } from '../../../consensus/tasks/commands/command.ts';
+import { isPrompt } from '../../../consensus/tasks/task/task.ts';
+import { filesOf } from '../../../definitions/agents/definition.ts';
+import { confinesUnderAuto, type Executor } from '../../executors/port.ts';
+import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
+import { taskPolicy } from '../../executors/trust/task-confinement.ts';
+import { sandboxProblem } from '../../sandbox/availability.ts';
+import { policyProblem } from '../../sandbox/confine.ts';
+import type { SandboxPolicy } from '../../sandbox/policy.ts';
+import { removeTemporary } from '../../sandbox/temporary.ts';
+import type { AttemptOptions } from './attempt-options.ts';
+
+export interface AttemptSandbox {
+  readonly policy: SandboxPolicy;
+  /** Removes the temporary directory. */
+  release(): Promise<void>;
+}
+
+type Settings = Pick<AttemptOptions, 'definition' | 'environment' | 'swarmRoot' | 'workspace'> & {
+  readonly executor: Pick<Executor, 'name'>;
+};
+
+/**
+ * The sandbox of an attempt that works in `root`. Undefined if its mode is `off`, or `auto` where no sandbox can run
+ * or nothing would be confined.
+ *
+ * @throws as `taskPolicy`.
+ */
+export async function openSandbox(
+  settings: Settings,
+  spec: TaskSpec,
+  root = settings.workspace,
+): Promise<AttemptSandbox | undefined> {
+  const { definition, environment, swarmRoot, workspace } = settings;
+  const mode = sandboxModeOf(spec, definition);
+  if (mode === 'off' || (mode === 'auto' && !(await needsSandbox(spec, settings)))) return undefined;
+  const { unasked } = decideUnasked(definition, workspace);
+  const protectedFiles = filesOf(definition);
+  const base = taskPolicy({ environment, mode, protectedFiles, root, spec, swarmRoot, unasked, workspace });
+  if (mode === 'auto' && policyProblem(base) !== undefined) return undefined;
+  const temporary = await makeTemporaryFolder(socketRoot());
+  const policy = { ...base, temporary, writable: [...base.writable, temporary] };
+  return { policy, release: () => removeTemporary(temporary) };
+}
+
+/** Under `auto`, the command of a `run` task is the user's own and is not confined. The probe is last: it starts a sandbox. */
+async function needsSandbox(spec: TaskSpec, { environment, executor }: Settings): Promise<boolean> {
+  return isPrompt(spec) && confinesUnderAuto(executor.name) && (await sandboxProblem(environment)) === undefined;
+}

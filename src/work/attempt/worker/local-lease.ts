@@ -1,0 +1,121 @@
+/** The lease of a worker, which reads the state machine of its own node. The worker renews it. */
+
+import { SwarmError } from '../../../base/errors/errors.ts';
+import { retry, tolerate } from '../../../base/time/request-retry.ts';
+import type { TaskFence } from '../../../consensus/tasks/commands/command.ts';
+import { planContextOf } from '../../../consensus/tasks/machine/plan-context.ts';
+import { withRunAttachments } from '../../../consensus/tasks/run/attachments.ts';
+import { grantsFor } from '../../../consensus/tasks/task/grant.ts';
+import { type TaskDetail, type TaskRecord, toDetail } from '../../../consensus/tasks/task/task.ts';
+import type { SwarmTools } from '../../executors/port.ts';
+import { MergeLock } from '../../merge-queue/merge-lock.ts';
+import type { QueueLog } from '../../merge-queue/port.ts';
+import type { LocalQueues } from '../../merge-queue/queue-log.ts';
+import { AttemptInbox } from '../comments.ts';
+import type { TaskLease, Transcript } from '../port.ts';
+import { ProgressFeed } from '../progress-feed.ts';
+import { AttemptDenials } from './attempt-denials.ts';
+import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
+
+/** A task that the log has given to this instance. */
+export interface AssignedTask {
+  readonly record: TaskRecord;
+  readonly fence: number;
+  /** Aborted with reason `lost` (cancelled, expired, taken over) or `stopping`. */
+  readonly signal: AbortSignal;
+  /** Dispatches `note` when the task's notes may have changed, and `budget` when a budget has. */
+  readonly changes: EventTarget;
+  readonly queues: Pick<LocalQueues, 'logOf'>;
+}
+
+/** For one try. Short, because a stopping instance waits for it. */
+const DELIVERY_TIMEOUT_MS = 2_000;
+
+export class LocalLease implements TaskLease {
+  readonly claim: TaskFence;
+  readonly holder: string;
+  readonly signal: AbortSignal;
+  readonly mergeLock: MergeLock;
+  readonly tools: SwarmTools;
+  readonly inbox: AttemptInbox;
+  readonly denials: AttemptDenials;
+  readonly #options: AttemptOptions & InstanceServices;
+  readonly #queues: AssignedTask['queues'];
+  readonly #feed: ProgressFeed;
+
+  constructor(options: AttemptOptions & InstanceServices, assigned: AssignedTask, transcript: Transcript | undefined) {
+    const { instanceId: holder, machine } = options;
+    const { changes, fence, queues, record, signal } = assigned;
+    this.#options = options;
+    this.#queues = queues;
+    this.claim = { taskId: record.id, fence };
+    this.holder = holder;
+    this.signal = signal;
+    this.#feed = new ProgressFeed(options, this.claim);
+    this.tools = options.toolsFor(this.claim);
+    const reservations = async () => [...machine.reservations.values()];
+    this.mergeLock = new MergeLock({ holder, reservations, swarm: this.tools });
+    this.denials = new AttemptDenials(() => grantsFor(machine, machine.tasks.get(record.id) ?? record));
+    this.inbox = new AttemptInbox({
+      changes,
+      initial: record.notes,
+      notes: () => machine.tasks.get(record.id)?.notes ?? [],
+      recordDelivery: (upTo) => this.#recordDelivery(upTo),
+      onSteered: (text) => transcript?.record({ type: 'feedback', text }),
+    });
+  }
+
+  get commentsUpTo(): number {
+    return this.inbox.upTo;
+  }
+
+  async level(): Promise<number> {
+    return this.#options.machine.level;
+  }
+
+  async task(): Promise<TaskDetail> {
+    const record = this.#options.machine.tasks.get(this.claim.taskId);
+    if (record === undefined) throw new SwarmError('STALE_FENCE', `${this.claim.taskId} no longer exists`);
+    const detail = { ...toDetail(record), ...planContextOf(record, this.#options.machine) };
+    return { ...detail, prompt: withRunAttachments(detail.prompt, record, this.#options.machine.runs) };
+  }
+
+  queueLog(name: string): QueueLog {
+    return this.#queues.logOf(name);
+  }
+
+  async hasComments(): Promise<boolean> {
+    return this.inbox.hasMessages;
+  }
+
+  /** The grant of a command that the agent was denied counts as a comment. */
+  async takeComments(): Promise<string | undefined> {
+    return this.inbox.take() ?? this.denials.followUp;
+  }
+
+  note(text: string): Promise<void> {
+    return this.tools.note(text);
+  }
+
+  flushProgress(): Promise<void> {
+    return this.#feed.sendPending();
+  }
+
+  showProgress(text: string): void {
+    this.#feed.add(text);
+  }
+
+  /** Sends what is still pending. `output`: what the task's record will contain. */
+  async close(output: string): Promise<void> {
+    await this.inbox.settled();
+    await this.#feed.close({ signal: this.signal, output });
+  }
+
+  /** If this fails, the next attempt repeats the messages. */
+  async #recordDelivery(commentsUpTo: number): Promise<void> {
+    const { clock, onTrouble, session } = this.#options;
+    const command = { kind: 'record-delivery', ...this.claim, commentsUpTo } as const;
+    const send = () => session.execute(command, { timeoutMs: DELIVERY_TIMEOUT_MS });
+    await tolerate(() => retry(send, { signal: this.signal, clock }), onTrouble);
+  }
+}

@@ -1,0 +1,47 @@
+/** What `sandbox: strict` adds to an attempt, besides the sandbox of its executor. */
+
+import { hasCode } from '../../../base/errors/errors.ts';
+import type { TaskSpec } from '../../../consensus/tasks/commands/command.ts';
+import { filesOf } from '../../../definitions/agents/definition.ts';
+import type { HookRun } from '../../../definitions/hooks/runner.ts';
+import { sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
+import { confinementOf } from '../../executors/trust/task-confinement.ts';
+import type { Worktree } from '../../git/place.ts';
+import { runConfined } from '../../sandbox/confine.ts';
+import { findRepository } from '../../worktree/open/check.ts';
+import { type Confinement, requireConfinement, runIn } from '../../worktree/steps/confinement.ts';
+import type { AttemptOptions } from './attempt-options.ts';
+
+/** Undefined unless the task or the agent file is strict. */
+export function confinementOfAttempt(spec: TaskSpec, options: AttemptOptions): Confinement | undefined {
+  const { definition, environment, swarmRoot, workspace } = options;
+  const host = { environment, swarmRoot, workspace, protectedFiles: filesOf(definition) };
+  return confinementOf({ ...spec, sandbox: sandboxModeOf(spec, definition) }, host);
+}
+
+/** Why this worker must not start the task; undefined if it may. Another worker may be able to. */
+export async function whyNotConfined(spec: TaskSpec, options: AttemptOptions): Promise<string | undefined> {
+  if (confinementOfAttempt(spec, options) === undefined) return undefined;
+  const { definition, environment, workspace } = options;
+  // The merge queue and the other tasks of the result know only the task's own mode.
+  if (spec.worktree !== undefined && spec.sandbox !== 'strict') {
+    return `agent ${definition.name} has \`sandbox: strict\`, but the task does not, so its files would run outside the sandbox; submit it with --sandbox strict`;
+  }
+  try {
+    await requireConfinement(environment, spec.worktree && (await findRepository(workspace)));
+    return undefined;
+  } catch (error) {
+    if (hasCode(error, 'SANDBOX_UNAVAILABLE')) return error.message;
+    throw error;
+  }
+}
+
+/** Confines an agent's hooks: the user has allowed their text, but not the task's files, which they may execute. */
+export function hookLauncher(
+  confinement: Confinement | undefined,
+  { workspace, worktree }: { readonly workspace: string; readonly worktree: Worktree | undefined },
+): HookRun['launch'] {
+  if (confinement === undefined) return undefined;
+  if (worktree !== undefined) return (run) => runIn(worktree, confinement, run);
+  return (run) => runConfined(confinement.policyIn(workspace), run, confinement.environment);
+}

@@ -1,0 +1,80 @@
+import { hasCode, SwarmError } from '../../../base/errors/errors.ts';
+import { MAX_TURN_STATE_BYTES } from '../../../base/limits/tasks.ts';
+import { tolerate } from '../../../base/time/request-retry.ts';
+import type { BlobName, SaveTurnCommand, TaskFence } from '../../../consensus/tasks/commands/command.ts';
+import { USAGE_LEVEL, usageAt } from '../../../consensus/tasks/commands/level.ts';
+import type { TaskMachine } from '../../../consensus/tasks/machine/machine.ts';
+import { NO_USAGE, usageSince } from '../../../consensus/tasks/task/usage.ts';
+import type { Checkpoint, SavedTurn } from '../../executors/port.ts';
+import type { CommandLog } from '../../merge-queue/port.ts';
+
+export interface TaskCheckpointOptions {
+  readonly machine: TaskMachine;
+  readonly session: CommandLog;
+  readonly blobs: { put(content: Uint8Array): Promise<BlobName>; get(name: BlobName): Promise<Uint8Array> };
+  /** Called when a turn could not be saved. The next attempt then repeats its work. */
+  onTrouble(error: unknown): void;
+}
+
+type Kept = Pick<SaveTurnCommand, 'state' | 'blob'>;
+
+/** Saves the turns of one attempt: small states in the log, large ones as blobs. */
+export class TaskCheckpoint implements Checkpoint {
+  readonly #options: TaskCheckpointOptions;
+  readonly #task: TaskFence;
+
+  constructor(options: TaskCheckpointOptions, task: TaskFence) {
+    this.#options = options;
+    this.#task = task;
+  }
+
+  async load(): Promise<SavedTurn | undefined> {
+    const { machine, blobs, onTrouble } = this.#options;
+    const { taskId, fence } = this.#task;
+    const record = machine.tasks.get(taskId);
+    if (record?.saved === undefined) return undefined;
+    const { saved, progress, usage = NO_USAGE } = record;
+    const ours = progress?.fence === fence ? progress.usage : NO_USAGE;
+    const { blob } = saved;
+    const state = blob === undefined ? saved.state : await tolerate(() => blobs.get(blob), onTrouble);
+    if (state === undefined) return undefined;
+    return { turn: saved.turn, usage: usageSince(ours, usage), state: new Uint8Array(state) };
+  }
+
+  async save({ turn, usage, state }: SavedTurn): Promise<void> {
+    const { machine, session } = this.#options;
+    // The usage of this turn is included in the next one.
+    if (machine.level < USAGE_LEVEL) return;
+    const command = { kind: 'save-turn', ...this.#task, turn, usage: usageAt(machine.level, usage) } as const;
+    const kept = await this.#keep(state);
+    const outcome = await this.#settled(async () => {
+      try {
+        return await session.execute({ ...command, ...kept });
+      } catch (error) {
+        if (!hasCode(error, 'LIMIT_EXCEEDED')) throw error;
+        // The usage counts even without the state.
+        this.#options.onTrouble(error);
+        return await session.execute(command);
+      }
+    });
+    if (outcome?.state === 'parked') {
+      throw new SwarmError('BUDGET_EXHAUSTED', `task ${this.#task.taskId} exhausted its budget and was parked`);
+    }
+  }
+
+  /** An empty object when the state could not be stored. The log then keeps the older turn. */
+  async #keep(state: Uint8Array): Promise<Kept> {
+    if (state.length <= MAX_TURN_STATE_BYTES) return { state };
+    const blob = await this.#settled(() => this.#options.blobs.put(state));
+    return blob === undefined ? {} : { blob };
+  }
+
+  /** Undefined when the request failed. @throws SwarmError STALE_FENCE */
+  #settled<T>(work: () => Promise<T>): Promise<T | undefined> {
+    return tolerate(work, (error) => {
+      if (error.code === 'STALE_FENCE') throw error;
+      if (error.code === 'UNKNOWN_TASK') throw new SwarmError('STALE_FENCE', error.message);
+      this.#options.onTrouble(error);
+    });
+  }
+}

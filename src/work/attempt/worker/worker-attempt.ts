@@ -1,0 +1,407 @@
+import { hasCode, messageOf } from '../../../base/errors/errors.ts';
+import { outageOfError } from '../../../base/errors/outage.ts';
+import { DEFAULT_TASK_TIMEOUT_MS, MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
+import { fullDiskError } from '../../../base/shell/full-disk.ts';
+import { present } from '../../../base/values/present.ts';
+import { clip } from '../../../base/values/text.ts';
+import type { HookRecord } from '../../../consensus/tasks/commands/command.ts';
+import { planContextOf } from '../../../consensus/tasks/machine/plan-context.ts';
+import { withRunAttachments } from '../../../consensus/tasks/run/attachments.ts';
+import { budgetOver, budgetOwner } from '../../../consensus/tasks/run/run.ts';
+import { STEERING_LEVEL } from '../../../consensus/tasks/task/messages.ts';
+import { hasMessageAfter } from '../../../consensus/tasks/task/note.ts';
+import { spentByAgent } from '../../../consensus/tasks/task/review.ts';
+import { isPrompt, type TaskRecord, toDetail } from '../../../consensus/tasks/task/task.ts';
+import { bareId } from '../../../consensus/tasks/task/task-id.ts';
+import { limitsOf, type Usage } from '../../../consensus/tasks/task/usage.ts';
+import {
+  type HookContext,
+  hookEnvironment,
+  inheritedEnvironment,
+  lackingVariable,
+} from '../../../definitions/hooks/environment.ts';
+import { type HookPhase, type HookReport, type HookRun, runHook } from '../../../definitions/hooks/runner.ts';
+import { withinHardBudget } from '../../executors/hard-budget.ts';
+import { outlastingOutages } from '../../executors/model-outage.ts';
+import type { Execution, Executor } from '../../executors/port.ts';
+import { outlastingStalls } from '../../executors/stall.ts';
+import { withGitWrapper } from '../../git/wrapper-path.ts';
+import { type Measure, unmeasured } from '../../merge-queue/measure.ts';
+import { closeWorktree } from '../../worktree/cleanup/clean-up.ts';
+import { recentSubjects } from '../../worktree/commit/commit.ts';
+import { executorEnvironment } from '../../worktree/isolation/environment.ts';
+import { enterDirectory } from '../../worktree/open/directory.ts';
+import { guardSharedState } from '../../worktree/shared-state/guard.ts';
+import type { TaskWorktree } from '../../worktree/worktree.ts';
+import { untrackedFollowUpOf } from '../comments.ts';
+import { parkIfStopped } from '../delivery/stops.ts';
+import { AttemptDriver } from '../driver.ts';
+import { runRole } from '../goal/role-attempt.ts';
+import { attemptEnvironment, beginAttempt, type OpenedAttempt, openAttempt } from '../open-attempt.ts';
+import type { AttemptOutcome, Failed } from '../outcome.ts';
+import type { AttemptHost } from '../port.ts';
+import { ReviewerOnHold } from '../reviewer/task-reviewer.ts';
+import { showDelay } from '../show-delay.ts';
+import { AgentRounds } from './agent-rounds.ts';
+import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
+import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
+import { whyUnfit } from './fitness.ts';
+import { type AssignedTask, LocalLease } from './local-lease.ts';
+import { namedAgentOf } from './named-agent.ts';
+import { instanceVariables } from './queue-workspace.ts';
+import { confinementOfAttempt, hookLauncher, whyNotConfined } from './strict-attempt.ts';
+import { TaskCheckpoint } from './task-checkpoint.ts';
+
+/** Runs one attempt from pre hook to post hook. Never throws. */
+export type AttemptRunner = (assigned: AssignedTask) => Promise<AttemptOutcome & Cleanup>;
+
+export interface Cleanup {
+  /** To be called when the completion is in the log, or cannot be recorded any more. */
+  afterReport?(report: 'recorded' | 'lost'): Promise<void>;
+}
+
+export function createAttemptRunner(options: AttemptOptions & InstanceServices): AttemptRunner {
+  return async (assigned) => {
+    const { spec } = assigned.record;
+    const worker = spec.worktree === undefined ? options : { ...options, ...options.worktreeAgent };
+    if (spec.agentName === undefined) return new WorkerAttempt(worker, assigned).run();
+    const named = await namedAgentOf(spec.agentName, spec, worker);
+    if (!('kind' in named)) return new WorkerAttempt({ ...worker, ...named }, assigned).run();
+    // The task forgets the reason once another machine has done it.
+    options.onTrouble(new Error(`declined task ${assigned.record.id} ${named.reason}`));
+    return named;
+  };
+}
+
+/** What a worker adds to an attempt: pre hook, executor, post hook, in this order and each at most once. */
+class WorkerAttempt {
+  readonly #options: AttemptOptions & InstanceServices;
+  readonly #record: TaskRecord;
+  readonly #lease: LocalLease;
+  readonly #host: AttemptHost;
+  readonly #hooks: HookRecord[] = [];
+  /** Undefined for a task without a worktree. */
+  #attempt: OpenedAttempt | undefined;
+  #sandbox: AttemptSandbox | undefined;
+
+  constructor(options: AttemptOptions & InstanceServices, assigned: AssignedTask) {
+    const { executor, instanceId: agent, machine } = options;
+    const { fence, record } = assigned;
+    const variables = () => instanceVariables(options, record.runId);
+    const transcript = options.openTranscript?.({
+      record,
+      fence,
+      key: variables().SWARM_ID,
+      agent,
+      executor: record.spec.role?.executor ?? executor.name,
+    });
+    this.#options = options;
+    this.#record = record;
+    this.#lease = new LocalLease(options, assigned, transcript);
+    this.#host = {
+      ...options,
+      transcript,
+      variables,
+      confinement: confinementOfAttempt(record.spec, options),
+      hooks: this.#hooks,
+      trace: options.tracer?.attemptOf(record, fence),
+      hardBudget: { changes: assigned.changes, left: () => machine.hardBudgetLeft(record.runId) },
+      swarmBudget() {
+        const run = record.runId === undefined ? undefined : machine.runs.get(record.runId);
+        return { ...limitsOf(budgetOver(run, machine.settings)), ...budgetOwner(run) };
+      },
+    };
+  }
+
+  async run(): Promise<AttemptOutcome & Cleanup> {
+    // Whatever went wrong on this machine is a failed attempt, not a task that hangs until its lease ends.
+    const outcome = await this.#runAndRelease().catch(
+      (error: unknown) => this.#onFullDisk(error) ?? failed(messageOf(error)),
+    );
+    await this.#host.transcript?.close('reason' in outcome ? outcome.reason : undefined);
+    return outcome;
+  }
+
+  /** A worktree whose work is merged stays locked, and is removed when that is recorded. */
+  async #runAndRelease(): Promise<AttemptOutcome & Cleanup> {
+    let isMerged = false;
+    try {
+      const outcome = { ...(await this.#runWithHooks()), hooks: this.#hooks, ...this.#lease.denials.report };
+      const worktree = this.#worktree;
+      isMerged = outcome.kind === 'completed' && outcome.work?.merged === true;
+      if (!isMerged || worktree === undefined) return outcome;
+      return {
+        ...outcome,
+        afterReport: async (report) => {
+          if (report === 'recorded')
+            await (this.#options.spares?.recycle(this.#record, worktree) ?? closeWorktree(worktree));
+          else worktree.release();
+        },
+      };
+    } catch (error) {
+      // Work in a worktree was interrupted, for example while it waited for others.
+      if (this.#lease.signal.aborted) return this.#aborted();
+      throw error;
+    } finally {
+      if (!isMerged) this.#worktree?.release();
+      await this.#sandbox?.release();
+    }
+  }
+
+  /** For a message. Empty unless the task names its agent, and so has other hooks than its worker. */
+  get #fileOfHooks(): string {
+    return this.#record.spec.agentName === undefined ? '' : `, in ${this.#options.definition.source.path}`;
+  }
+
+  async #runWithHooks(): Promise<AttemptOutcome> {
+    const { hooks } = this.#options;
+    const refused = (await this.#declination()) ?? (await this.#refusal());
+    if (refused !== undefined) return refused;
+    const { env, envFrom, role, worktree } = this.#record.spec;
+    const task = worktree && { ...toDetail(this.#record), env, worktree, ...present({ envFrom }) };
+    if (role !== undefined && task !== undefined) {
+      const attempt = {
+        options: this.#options,
+        host: this.#host,
+        lease: this.#lease,
+        record: this.#record,
+        role,
+        task,
+      };
+      return this.#finish(
+        runRole({ ...attempt, execution: this.#execution([]), supervise: (one) => this.#supervised(one) }),
+      );
+    }
+    this.#attempt = task && (await openAttempt(this.#lease, this.#host, task));
+    this.#sandbox = await openSandbox(this.#options, this.#record.spec, this.#worktree?.path);
+    const { pre: before, post: after } = this.#options.definition.hooks;
+    if (hooks.kind === 'denied' && before.length + after.length > 0) {
+      this.#hooks.push({ hook: 'pre', outcome: 'denied', durationMs: 0, stdout: '', stderr: hooks.reason });
+      if (hooks.required) return failed(hooks.reason, { next: 'final' });
+    }
+    const pre = await this.#runPhase('pre');
+    if (pre !== undefined && pre.outcome !== 'succeeded') {
+      await this.#runPhase('post', 'false');
+      if (this.#lease.signal.aborted) return this.#aborted();
+      return failed(`pre hook: ${pre.reason ?? pre.outcome}${this.#fileOfHooks}`, present({ exitCode: pre.exitCode }));
+    }
+    return this.#finish(this.#work());
+  }
+
+  /** Waits for the work, and runs the post hook. */
+  async #finish(work: Promise<AttemptOutcome>): Promise<AttemptOutcome> {
+    const outcome = await work.catch((error: unknown) => this.#onFullDisk(error) ?? outcomeOfError(error));
+    await this.#lease.close(outcome.output ?? '');
+    await this.#runPhase('post', outcome.kind === 'completed' ? 'true' : 'false');
+    // An executor that was told to stop may end in any way.
+    if (outcome.kind !== 'completed') return this.#lease.signal.aborted ? this.#aborted(outcome.usage) : outcome;
+    return isPrompt(this.#record.spec) ? { ...outcome, commentsUpTo: this.#lease.commentsUpTo } : outcome;
+  }
+
+  /** A worker that only helps a run leaves what it cannot do to the others, at no cost to the task. */
+  async #declination(): Promise<AttemptOutcome | undefined> {
+    const { instanceId, machine } = this.#options;
+    const [instance, run] = [machine.instances.get(instanceId), machine.runs.get(this.#record.runId ?? '')];
+    if (instance === undefined || run === undefined || instance.runKey !== undefined) return undefined;
+    const cause = await whyUnfit(this.#record.spec, this.#options, this.#lease.signal);
+    if (cause === undefined) return undefined;
+    const reason = clip(`${instanceId} on ${instance.machine} leaves this run to others: ${cause}`, MAX_LINE_CHARS);
+    return { kind: 'handed-back', reason, declines: run.fence };
+  }
+
+  /** The end of an attempt that this worker cannot start. */
+  async #refusal(): Promise<AttemptOutcome | undefined> {
+    const { environment, executor } = this.#options;
+    const { id, spec } = this.#record;
+    const impossible = executor.refuse({ id: bareId(id), run: spec.run, prompt: spec.prompt });
+    // A role may have another executor.
+    if (impossible !== undefined && spec.role === undefined) return failed(impossible, { next: 'final' });
+    const lacking = lackingVariable(environment, spec.envFrom ?? []);
+    // Another machine may have it.
+    if (lacking !== undefined) return failed(lacking, { code: 'MISSING_VARIABLE' });
+    const unconfined = await whyNotConfined(spec, this.#options);
+    return unconfined === undefined ? undefined : failed(unconfined, { code: 'SANDBOX_UNAVAILABLE' });
+  }
+
+  /** Where the task and its hooks work. */
+  get #cwd(): string {
+    if (this.#worktree === undefined) return this.#options.workspace;
+    return enterDirectory(this.#worktree, this.#record.spec.worktree?.directory);
+  }
+
+  get #measure(): Measure {
+    return this.#attempt?.measure ?? this.#host.trace?.measure ?? unmeasured;
+  }
+
+  get #worktree(): TaskWorktree | undefined {
+    return this.#attempt?.worktree;
+  }
+
+  async #runPhase(phase: HookPhase, success?: 'true' | 'false'): Promise<HookReport | undefined> {
+    const { definition, environment, hooks } = this.#options;
+    const scripts = definition.hooks[phase];
+    if (hooks.kind === 'denied' || scripts.length === 0 || this.#record.spec.role !== undefined) return undefined;
+    const context = success === undefined ? this.#context() : { ...this.#context(), SUCCESS: success };
+    const worktree = this.#worktree;
+    const inherited = inheritedEnvironment(environment);
+    const hook: HookRun = {
+      phase,
+      scripts,
+      environment: hookEnvironment(context, worktree === undefined ? inherited : withGitWrapper(inherited, worktree)),
+      cwd: this.#cwd,
+      launch: hookLauncher(this.#host.confinement, { workspace: this.#options.workspace, worktree }),
+      // A post hook cleans up, so it runs whatever happened, also when the task was cancelled or its lease was lost.
+      signal: phase === 'pre' ? this.#lease.signal : new AbortController().signal,
+    };
+    const report = await this.#measure(
+      phase,
+      () => (worktree === undefined ? runHook(hook) : guardSharedState(worktree, 'command', () => runHook(hook))),
+      ({ reason }) => ({ error: reason }),
+    );
+    this.#hooks.push(recordOf(report));
+    return report;
+  }
+
+  async #work(): Promise<AttemptOutcome> {
+    const { last, merge, notes, spec } = this.#record;
+    const subjects = spec.prompt !== undefined && this.#worktree ? await recentSubjects(this.#worktree) : [];
+    const rounds = new AgentRounds(this.#executor, this.#execution(subjects), {
+      lease: this.#lease,
+      isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,
+    });
+    if (this.#attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
+    const attempt = beginAttempt(this.#attempt);
+    return new AttemptDriver(attempt, {
+      last: merge?.result ?? last,
+      submitted: merge === undefined || hasMessageAfter(notes, merge.index) ? undefined : merge.work.commit,
+      run: (message) => {
+        const round = rounds.run(message);
+        this.#options.spares?.prepareDuring(round, this.#record, attempt.worktree);
+        return round;
+      },
+    }).run();
+  }
+
+  get #executor(): Pick<Executor, 'execute'> {
+    const executor = this.#supervised(this.#options.executor);
+    return {
+      execute: async (round) => {
+        // An earlier round may have deleted the directory.
+        const command = { ...round, cwd: this.#cwd };
+        const environment =
+          this.#worktree && (await executorEnvironment(this.#worktree, this.#host.confinement, command));
+        return executor.execute({ ...command, ...present({ environment }) });
+      },
+    };
+  }
+
+  #supervised(inner: Pick<Executor, 'execute' | 'name' | 'streams'>): Pick<Executor, 'execute'> {
+    const { clock, random, session } = this.#options;
+    const watched = outlastingStalls(inner, { clock, stallMs: this.#record.spec.stallMs });
+    const patient = outlastingOutages(watched, {
+      clock,
+      random,
+      show: (reason) => showDelay(this.#lease, session, { phase: 'working', reason }),
+    });
+    const { hardBudget, transcript } = this.#host;
+    const executor = withinHardBudget(patient, hardBudget);
+    const record = (one: Execution) => transcript?.execute(executor, one) ?? executor.execute(one);
+    return {
+      execute: (execution) =>
+        this.#measure(
+          'work',
+          () => this.#lease.denials.execute(execution, record),
+          ({ reason: error, usage }) => ({ error, usage }),
+        ),
+    };
+  }
+
+  #execution(subjects: readonly string[]): Execution {
+    const { agentModel, definition, instanceId, maxTurns, machine, model, status } = this.#options;
+    const [lease, record] = [this.#lease, this.#record];
+    const { attempts, spec } = record;
+    const root = spec.worktree?.directory === undefined ? undefined : this.#worktree?.path;
+    return {
+      taskId: bareId(record.id),
+      title: spec.title,
+      run: spec.run,
+      prompt: withRunAttachments(spec.prompt, record, machine.runs),
+      ...planContextOf(record, machine),
+      agent: definition,
+      instanceId,
+      fence: lease.claim.fence,
+      attempt: attempts,
+      notes: record.notes,
+      coordinator: status().leaderId,
+      model: spec.model ?? agentModel ?? model,
+      maxTurns: spec.maxTurns ?? maxTurns,
+      budget: {
+        maxTokens: spec.maxTokens ?? null,
+        maxCostMicros: spec.maxCostMicros ?? null,
+        spent: spentByAgent(record),
+      },
+      swarmBudget: this.#host.swarmBudget(),
+      checkpoint: new TaskCheckpoint(this.#options, lease.claim),
+      swarm: lease.tools,
+      environment: attemptEnvironment(lease, this.#host, { ...spec, attempts }, this.#worktree),
+      cwd: this.#cwd,
+      ...(spec.worktree === undefined
+        ? {}
+        : { worktree: { verify: spec.worktree.verify, recentSubjects: subjects, ...present({ root }) } }),
+      ...present({ sandbox: this.#sandbox?.policy }),
+      ...untrackedFollowUpOf(record),
+      ...(record.last?.result && record.last.fence === record.progress?.fence && { answeredFence: record.last.fence }),
+      timeoutMs: spec.timeoutMs ?? DEFAULT_TASK_TIMEOUT_MS,
+      signal: lease.signal,
+      onOutput: (text) => lease.showProgress(text),
+    };
+  }
+
+  #context(): HookContext {
+    const record = this.#record;
+    return {
+      TASK: record.spec.prompt ?? record.spec.title,
+      TASK_ID: bareId(record.id),
+      FENCE: String(this.#lease.claim.fence),
+      ...instanceVariables(this.#options, record.runId),
+      ...present({ TRACEPARENT: this.#host.trace?.traceparent }),
+    };
+  }
+
+  /** For a step that cannot wait in place. The next attempt waits for space before it opens the worktree. */
+  #onFullDisk(error: unknown): AttemptOutcome | undefined {
+    const worktree = this.#worktree;
+    if (worktree === undefined || outageOfError(error)?.cause !== 'disk') return undefined;
+    const full = fullDiskError([worktree.path, worktree.record]);
+    return full && { kind: 'handed-back', reason: full.message };
+  }
+
+  /** A stopping instance hands the task back. A lost lease is not reported. */
+  #aborted(usage?: Usage): AttemptOutcome {
+    if (this.#lease.signal.reason !== 'stopping') return { kind: 'lost' };
+    return { kind: 'handed-back', reason: 'the instance is stopping', ...present({ usage }) };
+  }
+}
+
+function failed(reason: string, details: Partial<Failed> = {}): Failed {
+  return { kind: 'failed', reason, next: 'retry', ...details };
+}
+
+function outcomeOfError(error: unknown): AttemptOutcome {
+  // The log has ended the lease, and the executor noticed it first.
+  if (hasCode(error, 'STALE_FENCE', 'BUDGET_EXHAUSTED')) return { kind: 'lost' };
+  if (error instanceof ReviewerOnHold)
+    return { kind: 'handed-back', reason: error.message, ...present({ hold: error.hold }) };
+  return failed(messageOf(error));
+}
+
+function recordOf({ phase, outcome, exitCode, durationMs, stdout, stderr }: HookReport): HookRecord {
+  return {
+    hook: phase,
+    outcome: outcome === 'cancelled' ? 'failed' : outcome,
+    durationMs,
+    stdout,
+    stderr,
+    ...(exitCode === undefined ? {} : { exitCode }),
+  };
+}

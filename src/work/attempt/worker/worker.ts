@@ -1,0 +1,462 @@
+import type { SwarmError } from '../../../base/errors/errors.ts';
+import type { Clock } from '../../../base/time/clock.ts';
+import { bootTimeOf, pause, systemClock } from '../../../base/time/clock.ts';
+import { retry, tolerate } from '../../../base/time/request-retry.ts';
+import type { Millis } from '../../../base/values/ids.ts';
+import { present } from '../../../base/values/present.ts';
+import type {
+  AttemptResult,
+  CommandOf,
+  CompleteCommand,
+  FailCommand,
+  ResultValues,
+  TaskFence,
+} from '../../../consensus/tasks/commands/command.ts';
+import {
+  levelOf,
+  NEXT_TASK_LEVEL,
+  resultAt,
+  USAGE_LEVEL,
+  usageAt,
+  WORKTREE_LEVEL,
+} from '../../../consensus/tasks/commands/level.ts';
+import type { TaskEvent } from '../../../consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '../../../consensus/tasks/machine/machine.ts';
+import type { Reservation } from '../../../consensus/tasks/machine/state.ts';
+import { STEERING_LEVEL } from '../../../consensus/tasks/task/messages.ts';
+import { type Lease, leaseOf, type TaskRecord } from '../../../consensus/tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '../../../consensus/tasks/task/unattended-level.ts';
+import { withUnpriced } from '../../../consensus/tasks/task/usage.ts';
+import type { QueueKeeper } from '../../merge-queue/keeper.ts';
+import type { CommandLog } from '../../merge-queue/port.ts';
+import { concernsQueues, LocalQueues } from '../../merge-queue/queue-log.ts';
+import { type HeldLease, LeaseRenewer } from '../lease-renewer.ts';
+import { type AttemptOutcome, type Completed, completeCommand, failCommand } from '../outcome.ts';
+import type { SpareSupply } from './spare-supply.ts';
+import type { AttemptRunner, Cleanup } from './worker-attempt.ts';
+
+export interface WorkerOptions {
+  readonly instanceId: string;
+  readonly agent: string;
+  readonly capabilities: readonly string[];
+  /** Tasks that may be assigned to it at the same time; 0: none, it claims tasks by itself. */
+  readonly capacity: number;
+  /** Whether the disk of its node's log is full. Default: never. */
+  readonly isLogFull?: (() => boolean) | undefined;
+  /** Unique per start of the process. */
+  readonly life: string;
+  /** Names the account that its executor works with. */
+  readonly account?: string | undefined;
+  /** Its executor passes users' messages to the model during a turn. */
+  readonly steering?: true | undefined;
+  /** The key of the run whose tasks it takes. Default: it takes the tasks without a run. */
+  readonly runKey?: string | undefined;
+  /** The name of its machine. */
+  readonly machineName?: string | undefined;
+  /** See `WorkerRole`. */
+  readonly isJoined?: true | undefined;
+  /** It registers only once its run has a later fence. Until then the log has the run as its dead host left it. */
+  readonly staleFence?: number | undefined;
+  readonly machine: TaskMachine;
+  readonly session: CommandLog;
+  readonly runAttempt: AttemptRunner;
+  /** That of `runAttempt`, which stops with the worker. */
+  readonly spares?: SpareSupply;
+  /** Absent: it never holds a merge queue. */
+  createKeeper?(worker: { readonly queues: LocalQueues; isWorking(): boolean }): QueueKeeper | undefined;
+  /** Writes to the operator's log. */
+  onTrouble(error: unknown): void;
+  /** Default: that of the process. */
+  readonly clock?: Clock | undefined;
+  /** At least 0, below 1. Default: `Math.random`. */
+  readonly random?: (() => number) | undefined;
+}
+
+/** An attempt that is running here. */
+interface RunningAttempt extends TaskFence {
+  readonly abort: AbortController;
+  /** Dispatches `note` when the task's notes may have changed. */
+  readonly changes: EventTarget;
+  readonly finished: Promise<void>;
+  readonly durationMs: Millis;
+}
+
+/** Time for one report of the end of an attempt. */
+const REPORT_TIMEOUT_MS = 60_000;
+/** A lease that was asked for this long ago may be over: the log must confirm it before the work begins. */
+const FRESH_LEASE_MS: Millis = 1_000;
+/** Pause before a registration that was refused is repeated. */
+const PAUSE_MS: Millis = 100;
+/** Short, as all instances may be stopping, and then there is no quorum. */
+const LEAVE_TIMEOUT_MS = 2_000;
+
+/**
+ * The worker of one instance. It starts tasks that the log assigns to it, stops those that the log takes away, and renews
+ * its leases. It follows the log of its own node and never asks the coordinator.
+ */
+export class Worker {
+  readonly #options: WorkerOptions;
+  readonly #clock: Clock;
+  readonly #leases: LeaseRenewer;
+  readonly #queues: LocalQueues;
+  readonly #keeper: QueueKeeper | undefined;
+  readonly #running = new Set<RunningAttempt>();
+  /** See `WorkerRole`. */
+  #declined: readonly number[] = [];
+  /** `withdrawn`: it starts nothing, and keeps the attempts that run. */
+  #phase: 'joining' | 'working' | 'withdrawn' | 'leaving' = 'joining';
+  /** The log is not ready for its registration. */
+  #isDeferred = false;
+  #withdrawal: Promise<void> | undefined;
+  #unregistration: Promise<boolean> | undefined;
+
+  constructor(options: WorkerOptions) {
+    this.#options = options;
+    this.#clock = options.clock ?? systemClock;
+    this.#leases = new LeaseRenewer({
+      clock: this.#clock,
+      isLogFull: options.isLogFull,
+      held: () => this.#heldLeases(),
+      renew: (command, limits) => options.session.execute(command, limits),
+      onLost: ({ kind, id, fence }) => {
+        if (kind === 'task') this.#find({ taskId: id, fence })?.abort.abort('lost');
+      },
+      onTrouble: (error) => this.#onRefused(error),
+    });
+    this.#queues = new LocalQueues(options.machine, options.session);
+    this.#keeper = options.createKeeper?.({ queues: this.#queues, isWorking: () => this.#phase === 'working' });
+  }
+
+  /** Registers this instance, which releases what its earlier process held. Also ends when the node stops. */
+  async join(): Promise<void> {
+    const { machine, session } = this.#options;
+    const command = this.#registration();
+    // A member of an older release does not know such instances. `onApplied` registers it once all do.
+    this.#isDeferred = levelOf(command) > machine.level || this.#isRunStale();
+    if (this.#isDeferred) return;
+    while (this.#phase === 'joining' && !(await this.#settle(() => session.execute(command)))) {
+      // Repeated until there is a quorum. The pause keeps a request that fails at once from blocking the event loop.
+      await pause(this.#clock, PAUSE_MS);
+    }
+  }
+
+  /** Releases what an earlier process held if the registration needs a higher level, which those leases would delay. */
+  async onCaughtUp(): Promise<void> {
+    const { instanceId, machine, session } = this.#options;
+    const life = machine.instances.get(instanceId)?.life;
+    if (life === undefined || levelOf(this.#registration()) <= machine.level) return;
+    await this.#settle(() => session.execute({ kind: 'unregister', instanceId, life, cause: 'lost' }));
+  }
+
+  #isRunStale(): boolean {
+    const { machine, runKey, staleFence } = this.#options;
+    if (staleFence === undefined) return false;
+    return ![...machine.runs.values()].some(({ fence, key }) => key === runKey && fence > staleFence);
+  }
+
+  #joinIfDeferred(): void {
+    if (this.#phase === 'joining' && this.#isDeferred) this.join().catch(this.#options.onTrouble);
+  }
+
+  #registration(): CommandOf<'register'> {
+    const { instanceId, agent, capabilities, capacity, life, account, machine, runKey } = this.#options;
+    const named = account === undefined || machine.level < WORKTREE_LEVEL ? {} : { account };
+    const steering = machine.level < STEERING_LEVEL ? undefined : this.#options.steering;
+    const { isJoined, machineName } = this.#options;
+    const declined = this.#declined.length === 0 ? undefined : this.#declined;
+    const place = machine.level < UNATTENDED_LEVEL ? {} : present({ machine: machineName, isJoined, declined });
+    const optional = { ...named, ...present({ runKey, steering }), ...place };
+    return { kind: 'register', instanceId, agent, capabilities, capacity, life, ...optional };
+  }
+
+  onApplied(events: readonly TaskEvent[]): void {
+    const isQueueChanged = concernsQueues(events);
+    if (isQueueChanged) this.#queues.onChanged();
+    for (const event of events) this.#onEvent(event);
+    if (isQueueChanged || events.some(({ type }) => type === 'instance')) this.#keeper?.look();
+  }
+
+  #onEvent(event: TaskEvent): void {
+    if (event.type === 'instance') this.#onInstance(event.instanceId);
+    if (event.type === 'level') this.#onLevel();
+    if (event.type === 'run') this.#onRun();
+    if (event.type === 'task') this.#onTask(event.taskId);
+    if (event.type === 'note') this.#onNote(event.taskId);
+    // A hard budget may run out after another one, which is no `budget` event.
+    if (event.type === 'budget' || event.type === 'configured' || event.type === 'turn') this.#onBudget();
+    if (this.#isGrant(event)) this.#leases.schedule();
+  }
+
+  /** The host of a run stops its own workers. Those that only help it learn from the log that it has stopped. */
+  #onRun(): void {
+    const { machine, runKey } = this.#options;
+    this.#joinIfDeferred();
+    for (const { abort, taskId } of runKey === undefined ? this.#running : []) {
+      if (machine.runs.get(machine.tasks.get(taskId)?.runId ?? '')?.phase === 'stopped') abort.abort('stopping');
+    }
+    this.#keeper?.look();
+  }
+
+  #onNote(taskId: string): void {
+    for (const attempt of this.#running) {
+      if (attempt.taskId === taskId) attempt.changes.dispatchEvent(new Event('note'));
+    }
+  }
+
+  #onBudget(): void {
+    for (const { changes } of this.#running) changes.dispatchEvent(new Event('budget'));
+  }
+
+  #isGrant(event: TaskEvent): boolean {
+    const { instanceId } = this.#options;
+    if (event.type === 'reservation') return event.change === 'granted' && event.holder === instanceId;
+    return event.type === 'task' && event.agent === instanceId && (event.to === 'assigned' || event.to === 'running');
+  }
+
+  /** A snapshot replaced the state, so events of the assignments in between are missing. */
+  onRestored(): void {
+    const { machine, instanceId } = this.#options;
+    this.#queues.onChanged();
+    this.#onInstance(instanceId);
+    this.#onLevel();
+    const touched = [...this.#running].map(({ taskId }) => taskId);
+    for (const taskId of [...touched, ...machine.heldBy(instanceId)]) this.#onTask(taskId);
+    for (const taskId of touched) this.#onNote(taskId);
+    this.#onRun();
+    this.#onBudget();
+    this.#leases.schedule();
+  }
+
+  /**
+   * Stops the assignment of tasks to this instance; running attempts continue. Otherwise the coordinator would assign a
+   * task that is handed back to a stopping instance, which counts as an attempt.
+   */
+  withdraw(): Promise<void> {
+    this.#withdrawal ??= this.#withdraw();
+    return this.#withdrawal;
+  }
+
+  async #withdraw(): Promise<void> {
+    const { machine, session } = this.#options;
+    if (this.#running.size === 0) return this.#stopAndUnregister();
+    const isWorking = this.#phase === 'working';
+    if (this.#phase !== 'leaving') this.#phase = 'withdrawn';
+    const command = { ...this.#registration(), capacity: 0 };
+    if (!isWorking || levelOf(command) > machine.level) return;
+    await this.#settle(() => session.execute(command, { timeoutMs: LEAVE_TIMEOUT_MS }));
+  }
+
+  /** Hands unfinished tasks back and unregisters. */
+  async leave(): Promise<void> {
+    await this.withdraw();
+    await this.#stopAndUnregister();
+  }
+
+  async #stopAndUnregister(): Promise<void> {
+    await this.abandon('stopping');
+    const { instanceId, life, session } = this.#options;
+    const command = { kind: 'unregister', instanceId, life, cause: 'stopped' } as const;
+    this.#unregistration ??= this.#settle(() => session.execute(command, { timeoutMs: LEAVE_TIMEOUT_MS }));
+    await this.#unregistration;
+  }
+
+  /** Ends all attempts. `lost`: without a report, as the instance was removed and its tasks went to others. */
+  async abandon(reason: 'lost' | 'stopping'): Promise<void> {
+    this.#phase = 'leaving';
+    this.#leases.stop();
+    const running = [...this.#running];
+    for (const { abort } of running) abort.abort(reason);
+    const attempts = Promise.all(running.map(({ finished }) => finished));
+    await Promise.all([attempts, this.#keeper?.stop(), this.#options.spares?.stop(attempts)]);
+  }
+
+  /**
+   * Once the registration is in the log, assignments are for this process. If it is gone, this instance was out of contact
+   * for too long: its tasks went to others, and it registers again.
+   */
+  #onInstance(instanceId: string): void {
+    const { machine, life } = this.#options;
+    if (instanceId !== this.#options.instanceId) return;
+    const isRegistered = machine.instances.get(instanceId)?.life === life;
+    if (isRegistered && this.#phase === 'joining') this.#phase = 'working';
+    if (isRegistered) this.#completeRegistration();
+    if (isRegistered || this.#phase !== 'working') return;
+    this.#phase = 'joining';
+    for (const { abort } of this.#running) abort.abort('lost');
+    this.join().catch(this.#options.onTrouble);
+  }
+
+  #onLevel(): void {
+    this.#joinIfDeferred();
+    this.#completeRegistration();
+  }
+
+  /** Registers what an older member did not understand, or what a new one left out before it had read the log's level. */
+  #completeRegistration(): void {
+    const { instanceId, machine, session } = this.#options;
+    const registration = this.#registration();
+    const known = machine.instances.get(instanceId);
+    const isCurrent = (['account', 'steering', 'machine'] as const).every((key) => known?.[key] === registration[key]);
+    if (this.#phase !== 'working' || isCurrent) return;
+    void this.#settle(() => session.execute(registration));
+  }
+
+  #onTask(taskId: string): void {
+    const { machine, instanceId } = this.#options;
+    const record = machine.tasks.get(taskId);
+    const lease = record === undefined ? undefined : leaseOf(record);
+    for (const attempt of this.#running) {
+      if (attempt.taskId === taskId && attempt.fence !== lease?.fence) attempt.abort.abort('lost');
+    }
+    if (record === undefined || lease?.holder !== instanceId || this.#phase !== 'working') return;
+    if (record.phase.state !== 'assigned' || this.#find({ taskId, fence: lease.fence }) !== undefined) return;
+    this.#begin(record, lease, 'unconfirmed');
+  }
+
+  /** The log gave the task together with the end of another one, which was reported at `askedAt`. */
+  #beginNext({ fence, taskId }: TaskFence, askedAt: Millis): void {
+    const record = this.#options.machine.tasks.get(taskId);
+    const lease = record === undefined ? undefined : leaseOf(record);
+    // It was cancelled since, or this instance is leaving, which hands it back.
+    if (record === undefined || lease?.fence !== fence || this.#phase !== 'working') return;
+    const isFresh = bootTimeOf(this.#clock) - askedAt < FRESH_LEASE_MS;
+    this.#begin(record, lease, isFresh ? 'confirmed' : 'unconfirmed');
+    this.#leases.schedule();
+  }
+
+  #begin(record: TaskRecord, { fence, durationMs }: Lease, state: 'confirmed' | 'unconfirmed'): void {
+    const abort = new AbortController();
+    const changes = new EventTarget();
+    const finished = this.#work(record, fence, { signal: abort.signal, changes, state }).catch(this.#options.onTrouble);
+    const attempt = { taskId: record.id, fence, abort, changes, finished, durationMs };
+    this.#running.add(attempt);
+    void finished.finally(() => this.#running.delete(attempt));
+  }
+
+  /** Several tasks that one command assigned have the same fence. */
+  #find({ taskId, fence }: TaskFence): RunningAttempt | undefined {
+    return [...this.#running].find((attempt) => attempt.taskId === taskId && attempt.fence === fence);
+  }
+
+  async #work(
+    record: TaskRecord,
+    fence: number,
+    { changes, signal, state }: { changes: EventTarget; signal: AbortSignal; state: 'confirmed' | 'unconfirmed' },
+  ): Promise<void> {
+    const { session, runAttempt } = this.#options;
+    const held = { taskId: record.id, fence };
+    if (state === 'unconfirmed') await session.execute({ kind: 'start', ...held });
+    await this.#report(held, await runAttempt({ record, fence, signal, changes, queues: this.#queues }), signal);
+  }
+
+  async #report(task: TaskFence, outcome: AttemptOutcome & Cleanup, signal: AbortSignal): Promise<void> {
+    const { session } = this.#options;
+    switch (outcome.kind) {
+      case 'completed':
+        return this.#complete(task, outcome, signal);
+      case 'failed':
+        await this.#send(failCommand(task, this.#compatible(outcome)), signal);
+        return;
+      case 'handed-back': {
+        const { hold, reason, usage } = outcome;
+        if (outcome.declines !== undefined) await this.#decline(outcome.declines, reason);
+        const measured = usage === undefined ? {} : this.#compatible({ usage });
+        // An older member would not understand it: the task begins again at once, and reaches the limit again.
+        const accountHold = hold === undefined || this.#options.machine.level < WORKTREE_LEVEL ? {} : { hold };
+        const release = { kind: 'release', ...task, reason, ...measured, ...accountHold } as const;
+        if (hold === undefined && signal.aborted) await session.execute(release, { timeoutMs: LEAVE_TIMEOUT_MS });
+        else await this.#send(release, signal);
+        return;
+      }
+      case 'lost':
+        // Without the lease nothing can be recorded.
+        return;
+    }
+  }
+
+  /** Before the task is handed back, so that it is not assigned here again. */
+  async #decline(fence: number, reason: string): Promise<void> {
+    const { machine, onTrouble, session } = this.#options;
+    onTrouble(new Error(reason));
+    const running = [...machine.runs.values()].filter(({ phase }) => phase === 'running').map((run) => run.fence);
+    this.#declined = running.filter((one) => one === fence || this.#declined.includes(one));
+    if (this.#phase === 'working') await this.#settle(() => session.execute(this.#registration()));
+  }
+
+  async #complete(
+    task: TaskFence,
+    { afterReport, commentsUpTo, ...outcome }: Completed & Cleanup,
+    signal: AbortSignal,
+  ): Promise<void> {
+    let report: 'recorded' | 'lost' = 'lost';
+    const askedAt = bootTimeOf(this.#clock);
+    const more = this.#phase === 'working' && this.#options.machine.level >= NEXT_TASK_LEVEL ? { claimNext: {} } : {};
+    const received = this.#options.machine.level < STEERING_LEVEL ? {} : present({ commentsUpTo });
+    try {
+      const command = { ...completeCommand(task, this.#compatible(outcome)), ...received, ...more };
+      const { next } = await this.#send(command, signal);
+      report = 'recorded';
+      if (next !== undefined) this.#beginNext(next, askedAt);
+    } finally {
+      await afterReport?.(report);
+    }
+  }
+
+  /** Repeated while the lease is held: without a majority for now, work that is done must not be done again. */
+  #send<C extends CompleteCommand | FailCommand | CommandOf<'release'>>(
+    command: C,
+    signal: AbortSignal,
+  ): Promise<ResultValues[C['kind']]> {
+    const { onTrouble, random, session } = this.#options;
+    return retry(() => session.execute(command, { timeoutMs: REPORT_TIMEOUT_MS }), {
+      signal,
+      random,
+      clock: this.#clock,
+      onRetry: onTrouble,
+    });
+  }
+
+  /** Leaves out fields that some member does not understand, because the end of an attempt must be reported anyway. */
+  #compatible<T extends Partial<AttemptResult> & { readonly code?: string }>(said: T): Omit<T, 'usage' | 'code'> | T {
+    const { level } = this.#options.machine;
+    const known = resultAt(level, said);
+    const { usage, code: _code, ...rest } = known;
+    if (level < USAGE_LEVEL) return rest;
+    return usage === undefined ? known : { ...known, usage: usageAt(level, withUnpriced(usage)) };
+  }
+
+  /** The attempts that run here and what they have reserved; of an instance that claims by itself, all that it holds. */
+  #heldLeases(): readonly HeldLease[] {
+    if (this.#phase === 'leaving') return [];
+    const { capacity, instanceId, machine } = this.#options;
+    const tasks = capacity === 0 ? this.#claimed() : [...this.#running];
+    const isOurs = ({ holder, task }: Reservation): boolean =>
+      capacity === 0 ? holder === instanceId : task !== undefined && this.#find(task) !== undefined;
+    return [
+      ...tasks.map(({ taskId, fence, durationMs }) => ({ kind: 'task', id: taskId, fence, durationMs }) as const),
+      ...[...machine.reservations.values()]
+        .filter(isOurs)
+        .map(({ id, fence, durationMs }) => ({ kind: 'reservation', id, fence, durationMs }) as const),
+    ];
+  }
+
+  #claimed(): readonly (TaskFence & Pick<Lease, 'durationMs'>)[] {
+    const { instanceId, machine } = this.#options;
+    return [...machine.heldBy(instanceId)].flatMap((taskId) => {
+      const record = machine.tasks.get(taskId);
+      const lease = record === undefined ? undefined : leaseOf(record);
+      return lease === undefined ? [] : [{ taskId, fence: lease.fence, durationMs: lease.durationMs }];
+    });
+  }
+
+  /** True when the command was carried out. */
+  async #settle(work: () => Promise<object>): Promise<boolean> {
+    return (await tolerate(work, (error) => this.#onRefused(error))) !== undefined;
+  }
+
+  #onRefused(error: SwarmError): void {
+    // This process's own node has stopped, so that nothing can be reported any more.
+    if (error.code === 'STOPPED') this.#phase = 'leaving';
+    this.#options.onTrouble(error);
+  }
+}

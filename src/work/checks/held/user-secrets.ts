@@ -1,0 +1,113 @@
+/** Reads the secret files of the user's checkout. What it learns stays in memory. */
+import { existsSync } from 'node:fs';
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { ifCode } from '../../../base/errors/errors.ts';
+import { sha256Of } from '../../../base/shell/digest.ts';
+import { gitFolderOf, runGit } from '../../../base/shell/git.ts';
+import { Pauses } from '../../git/changes.ts';
+import { withoutNul } from '../../git/objects.ts';
+import { gitFolder } from '../../git/place.ts';
+import { isDependencyPath } from '../../worktree/commit/dependency-folders.ts';
+import { LOCAL_INSTRUCTIONS } from '../../worktree/open/include.ts';
+import { type SecretValue, searchFor, secretValuesOf } from './secret-values.ts';
+import type { Match } from './tokens.ts';
+
+export interface UserSecrets {
+  /** The user's file of which a blob with this path and text is a copy, or a Git LFS pointer. */
+  originalOf(path: string, text: string): string | undefined;
+  valuesIn(text: string): readonly Match[];
+}
+
+const SECRET_FILE =
+  /^(?:\.env(?:rc)?(?:[._-].*)?|.*\.env|\.dev\.vars|[._]netrc|\.(?:npmrc|pypirc|pgpass|htpasswd|git-credentials)|id_(?:rsa|dsa|ecdsa|ed25519)|kubeconfig|.*\.(?:pem|key|p8|p12|pfx|jks|keystore|tfvars)|(?:.*[._-])?(?:secrets?|credentials?|token|service.?account)(?:(?:[._-].*)?\.(?:json|ya?ml|toml|ini|txt|properties|conf|cfg|xml))?)$/i;
+const SECRET_FOLDER = /^\.?(?:secrets?|credentials)$/i;
+const TEMPLATE = /[._-](?:example|sample|template|tmpl|dist|defaults?)(?:\.\w+)?$/i;
+
+const MAX_FILES = 500;
+const MAX_FILE_BYTES = 256 * 1024;
+const MAX_VALUES = 1000;
+/** Of untracked directories, which may be build output of any size. */
+const MAX_SEARCHED_FOLDERS = 200;
+const MAX_DEPTH = 3;
+/** A shorter file, such as `{}`, is the same as another one by chance. */
+const MIN_COPY_CHARS = { secret: 8, included: 64 } as const;
+
+const unreadable = ifCode('ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP');
+
+/** The untracked files with the name of a secret file, those that are copied to worktrees, and those of git-crypt. */
+export async function readUserSecrets(checkout: string, signal: AbortSignal | undefined): Promise<UserSecrets> {
+  const copies = new Map<string, string>();
+  const values: SecretValue[] = [];
+  const pauses = new Pauses();
+  for (const [source, isSecretFile] of await secretPaths(checkout, signal)) {
+    const found = await stat(join(checkout, source)).catch(unreadable);
+    if (!found?.isFile() || found.size > MAX_FILE_BYTES) continue;
+    const bytes = await readFile(join(checkout, source)).catch(unreadable);
+    if (bytes === undefined) continue;
+    const text = withoutNul(bytes.toString());
+    const isCertificate = /^-----BEGIN (?:CERTIFICATE|PUBLIC KEY)/m.test(text) && !text.includes('PRIVATE KEY');
+    if (!isCertificate && text.trim().length >= MIN_COPY_CHARS[isSecretFile ? 'secret' : 'included']) {
+      copies.set(sha256Of(normalized(text)), source).set(sha256Of(bytes), source);
+    }
+    values.push(...secretValuesOf(text, { source, isSecretFile }).slice(0, MAX_VALUES - values.length));
+    await pauses.take();
+  }
+  return {
+    // A template is judged by its values alone.
+    originalOf: (path, text) => {
+      if (copies.size === 0 || TEMPLATE.test(path) || text.length > 2 * MAX_FILE_BYTES) return undefined;
+      return copies.get(/^version \S+\noid sha256:(\w{64})\n/.exec(text)?.[1] ?? sha256Of(normalized(text)));
+    },
+    valuesIn: searchFor(values),
+  };
+}
+
+function normalized(text: string): string {
+  return text.replaceAll('\r', '').trim();
+}
+
+/** Whether the name of a file or of its directory marks it as secret. */
+export function isSecretPath(path: string): boolean {
+  return !TEMPLATE.test(path) && (SECRET_FILE.test(basename(path)) || SECRET_FOLDER.test(basename(dirname(path))));
+}
+
+/** Each with whether it is a secret file, and not merely included. */
+async function secretPaths(checkout: string, signal: AbortSignal | undefined): Promise<readonly [string, boolean][]> {
+  // A bare repository has no files.
+  if (gitFolderOf(checkout) === undefined) return [];
+  const list = async (...options: readonly string[]): Promise<readonly string[]> => {
+    const { stdout } = await runGit(['ls-files', '-z', ...options], { cwd: checkout, signal });
+    return stdout.split('\0').filter((path) => path !== '' && isSearched(path));
+  };
+  const include = join(checkout, '.worktreeinclude');
+  const [untracked, included, encrypted] = await Promise.all([
+    list('--others', '--directory'),
+    existsSync(include) ? list('--others', '--ignored', `--exclude-from=${include}`) : [],
+    existsSync(join(gitFolder(checkout), 'git-crypt')) ? list('--', ':(attr:filter=git-crypt)') : [],
+  ]);
+  const secret = new Set([...[...(await expand(checkout, untracked)), ...included].filter(isSecretPath), ...encrypted]);
+  const instructions = untracked.filter((path) => basename(path) === LOCAL_INSTRUCTIONS);
+  return [...new Set([...secret, ...instructions, ...included])]
+    .slice(0, MAX_FILES)
+    .map((path) => [path, secret.has(path)]);
+}
+
+function isSearched(path: string): boolean {
+  return !isDependencyPath(path) && !/(?:^|\/)\.(?:git|raft-manager)\//.test(path);
+}
+
+/** Replaces directories, which end with `/`, by their files, breadth first. */
+async function expand(checkout: string, paths: readonly string[]): Promise<readonly string[]> {
+  const files = paths.filter((path) => !path.endsWith('/'));
+  const folders = paths.filter((path) => path.endsWith('/')).map((path) => ({ path, depth: 1 }));
+  for (const [at, { depth, path }] of folders.entries()) {
+    if (at === MAX_SEARCHED_FOLDERS) break;
+    for (const entry of (await readdir(join(checkout, path), { withFileTypes: true }).catch(unreadable)) ?? []) {
+      const inner = `${path}${entry.name}`;
+      if (!entry.isDirectory()) files.push(inner);
+      else if (depth < MAX_DEPTH && isSearched(`${inner}/`)) folders.push({ path: `${inner}/`, depth: depth + 1 });
+    }
+  }
+  return files;
+}

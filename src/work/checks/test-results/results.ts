@@ -1,0 +1,107 @@
+/** What a run of `verify` says about its tests. */
+
+import type { TestCounts } from '../../../consensus/tasks/task/evidence.ts';
+
+export type TestStatus = Exclude<keyof TestCounts, 'packages'>;
+
+const STATUSES: readonly TestStatus[] = ['passed', 'failed', 'skipped'];
+
+export interface TestResults {
+  /** Sums over all runners. Tests that are to do or expected to fail are skipped; errors are failures. */
+  readonly counts: TestCounts;
+  /** Such as `vitest`, in alphabetical order. Those that found no test are listed only if none found any. */
+  readonly runners: readonly string[];
+  /**
+   * In order of appearance, which can differ between runs. A list may be partial, and has a name once for every test
+   * with that name. Absent if no test is named.
+   */
+  readonly names?: Readonly<Record<TestStatus, readonly string[]>>;
+  /** Every passed test is named. */
+  readonly isNamed: boolean;
+  /** The output of some tests was hidden, so the counts cannot be compared with those of another run. */
+  readonly isPartial?: true;
+}
+
+interface NamedTest {
+  readonly status: TestStatus;
+  readonly name: string;
+}
+
+/** Separates package, file, suite and test in a name. */
+export const SEPARATOR = ' > ';
+
+/** Further tests are only counted. */
+const MAX_NAMES = 100_000;
+const MAX_NAME_CHARS = 500;
+
+export function totalOf({ passed, failed, skipped }: TestCounts): number {
+  return passed + failed + skipped;
+}
+
+/** Counts tests, and keeps a bounded number of their names. */
+export class Tally {
+  readonly counts: Record<TestStatus, number> = { passed: 0, failed: 0, skipped: 0 };
+  readonly tests: NamedTest[] = [];
+
+  add(status: TestStatus, name: string): void {
+    this.counts[status] += 1;
+    if (this.tests.length < MAX_NAMES) this.tests.push({ status, name: shortCopy(name) });
+  }
+
+  /** `prefix` is put before each name of `other`. */
+  addAll(other: TestRun, prefix = ''): void {
+    for (const status of STATUSES) this.counts[status] += other.counts[status];
+    for (const { status, name } of other.tests.slice(0, MAX_NAMES - this.tests.length)) {
+      this.tests.push({ status, name: prefix + name });
+    }
+  }
+}
+
+/** A substring would keep the whole chunk of output in memory. */
+function shortCopy(name: string): string {
+  return Buffer.from(name.slice(0, MAX_NAME_CHARS)).toString();
+}
+
+/** One invocation of a runner. */
+export interface TestRun {
+  readonly counts: TestCounts;
+  readonly tests: readonly NamedTest[];
+}
+
+/** A run with the counts of a runner's summary. Names are dropped where they outnumber it: tests printed some of them. */
+export function summarised(counts: Partial<TestCounts>, seen = new Tally()): TestRun {
+  const all = { passed: 0, failed: 0, skipped: 0, ...counts };
+  return { counts: all, tests: seen.tests.filter(({ status }) => seen.counts[status] <= all[status]) };
+}
+
+/** Adds up the runs of one `verify`. */
+export class Totals {
+  readonly #tally = new Tally();
+  readonly #runners = new Set<string>();
+  readonly #emptyRunners = new Set<string>();
+  #packages = 0;
+
+  /** `scope`: the package that qualifies the names, or empty. */
+  add(runner: string, run: TestRun, scope = ''): void {
+    (totalOf(run.counts) > 0 ? this.#runners : this.#emptyRunners).add(runner);
+    this.#packages += run.counts.packages ?? 0;
+    this.#tally.addAll(run, scope === '' ? '' : scope + SEPARATOR);
+  }
+
+  /** Undefined if no run was added. */
+  get results(): TestResults | undefined {
+    const runners = [...(this.#runners.size > 0 ? this.#runners : this.#emptyRunners)].sort();
+    if (runners.length === 0) return undefined;
+    const { counts, tests } = this.#tally;
+    const named = (wanted: TestStatus) => tests.filter(({ status }) => status === wanted).map(({ name }) => name);
+    const names = { passed: named('passed'), failed: named('failed'), skipped: named('skipped') };
+    const isNamed = names.passed.length === counts.passed;
+    const packages = this.#packages;
+    return {
+      counts: { ...counts, ...(packages > 0 && { packages }) },
+      runners,
+      isNamed,
+      ...(tests.length > 0 && { names }),
+    };
+  }
+}

@@ -1,0 +1,68 @@
+/** Runs `verify`, and reads the results of its tests. */
+
+import { timed } from '../../base/state/timeline.ts';
+import type { Worktree } from '../git/place.ts';
+import { endDaemons } from '../worktree/steps/daemons.ts';
+import { runStep, type Step, type StepResult } from '../worktree/steps/step.ts';
+import { Checkout } from './test-results/checkout.ts';
+import { TestOutputReader } from './test-results/output.ts';
+import { watchReports } from './test-results/reports.ts';
+import { type TestResults, totalOf } from './test-results/results.ts';
+import { takeVerifySeat } from './verify-seats.ts';
+
+/** With exit code 0 the kind is `passed` even if no test passed: see `tests`. */
+export interface VerifyResult extends StepResult {
+  /** Absent if the command is not a known test runner. */
+  readonly tests?: TestResults;
+}
+
+/**
+ * Runs `verify` in a clean checkout, where its output stays. At most `jobs` (default 1) run at a time on this machine,
+ * over all processes of this user; waiting does not count for the timeout. Its daemons end before the next one starts.
+ *
+ * @throws SwarmError STOPPED after `signal` while it waits.
+ */
+export async function runVerify(worktree: Worktree, step: Step & { readonly jobs?: number }): Promise<VerifyResult> {
+  const { jobs = 1, signal, timeline } = step;
+  const release = await timed(timeline, 'seat', () =>
+    takeVerifySeat(jobs, {
+      signal,
+      onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
+    }),
+  );
+  try {
+    return await timed(timeline, 'verify', () =>
+      step.report === undefined ? runAndReadOutput(worktree, step) : runAndReadReports(worktree, step, step.report),
+    );
+  } finally {
+    await endDaemons(worktree, 'verify').finally(release);
+  }
+}
+
+async function runAndReadReports(worktree: Worktree, step: Step, pattern: string): Promise<VerifyResult> {
+  const readReports = await watchReports(worktree, { pattern, directory: step.directory ?? '', signal: step.signal });
+  const result = await runStep(worktree, step, 'verify');
+  if (result.kind !== 'passed' && result.kind !== 'failed') return result;
+  const outcome = await readReports();
+  if ('tests' in outcome) return withTests(result, outcome.tests);
+  // A command that has failed, for example in the compiler, has a better reason than its missing report.
+  return result.kind === 'failed' ? result : { ...result, kind: 'failed', reason: outcome.error };
+}
+
+async function runAndReadOutput(worktree: Worktree, step: Step): Promise<VerifyResult> {
+  const reader = new TestOutputReader(new Checkout(worktree.path, step.directory));
+  const onOutput = (text: string): void => {
+    reader.write(text);
+    step.onOutput?.(text);
+  };
+  // One pipe keeps the order of lines: cargo names a test program on standard error, and its tests on standard output.
+  const command = `exec 2>&1; ${step.command}`;
+  return withTests(await runStep(worktree, { ...step, command, onOutput }, 'verify'), reader.end());
+}
+
+function withTests(result: StepResult, tests: TestResults | undefined): VerifyResult {
+  if (tests === undefined) return result;
+  if (result.kind !== 'failed' || tests.isPartial || totalOf(tests.counts) > 0) return { ...result, tests };
+  const reason = `no tests ran (${result.reason}), so nothing was verified`;
+  return { ...result, tests, kind: 'could-not-start', reason };
+}

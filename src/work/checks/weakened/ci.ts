@@ -1,0 +1,42 @@
+/** What a task that must make CI pass could weaken besides its own `verify`. */
+import { isObject } from '../../../consensus/tasks/commands/shape.ts';
+import { compareChecks, type Weakening } from './compare.ts';
+import { parseSettings, stringsOf, valueAt } from './documents.ts';
+import { finding } from './finding.ts';
+import type { Comparison, Tree } from './trees.ts';
+
+const WORKFLOW = /^\.github\/workflows\/[^/]+\.ya?ml$/;
+const CI_FILE =
+  /^\.(?:github\/(?:workflows|actions)|circleci|buildkite)\/|^(?:\.github\/)?(?:Jenkinsfile|\.?(?:travis|appveyor|azure-pipelines|cirrus|codecov|drone)\.ya?ml)$/;
+
+/** Any change to the definition of CI, and the findings for the commands of its workflows, as if they were a `verify`. */
+export async function findWeakenedCi(comparison: Comparison): Promise<readonly Weakening[]> {
+  const findings: Weakening[] = [...comparison.changed]
+    .filter((file) => CI_FILE.test(file))
+    .map((file) => ({ about: 'checks', text: finding({ file, line: 1 }, 'the definition of CI is changed') }));
+  for (const [directory, scripts] of await scriptsByDirectory(comparison.before)) {
+    // A subshell for each, because a step starts in its own shell.
+    const verify = [...scripts].map((script) => `(\n${script}\n)`).join('\n');
+    const found = await compareChecks(comparison, { directory, verify });
+    findings.push(...found.filter(({ about }) => about === 'checks'));
+  }
+  return findings;
+}
+
+async function scriptsByDirectory(tree: Tree): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
+  const scripts = new Map<string, Set<string>>();
+  for (const path of [...(await tree.paths())].filter((one) => WORKFLOW.test(one))) {
+    const workflow = await parseSettings(path, (await tree.read(path)) ?? '');
+    const jobs = valueAt(workflow, ['jobs']);
+    for (const job of isObject(jobs) ? Object.values(jobs) : []) {
+      const defaults = [job, workflow].map((level) => valueAt(level, ['defaults', 'run']));
+      for (const step of [valueAt(job, ['steps'])].flat()) {
+        const [script] = stringsOf(valueAt(step, ['run']));
+        const [directory = '.'] = [step, ...defaults].flatMap((one) => stringsOf(valueAt(one, ['working-directory'])));
+        if (script === undefined) continue;
+        scripts.set(directory, (scripts.get(directory) ?? new Set()).add(script.replace(/\$\{\{[^}]*\}\}/g, 'VALUE')));
+      }
+    }
+  }
+  return scripts;
+}

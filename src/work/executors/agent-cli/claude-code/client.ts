@@ -1,0 +1,179 @@
+import { AND_RESTART } from '../../../../base/errors/reasons.ts';
+import { usdOf } from '../../../../consensus/tasks/task/usage.ts';
+import { Denials } from '../../denials.ts';
+import { systemPrompt } from '../../prompt.ts';
+import { covers } from '../../restrictions.ts';
+import {
+  type AgentClient,
+  type ClientCall,
+  type ClientCommand,
+  type ClientEnd,
+  IGNORED_LINE,
+  type ParsedLine,
+  type Transcript as Report,
+} from '../client.ts';
+import { CLAUDE_CODE_VARIABLES } from '../client-variables.ts';
+import { promptOf, readerOf } from '../prompt.ts';
+import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
+import { addDenials, SandboxDenials, STILL_DENIED } from './denials.ts';
+import { entriesOf, type ResultEvent, readEvent, STRUCTURED_TOOL, Transcript } from './events.ts';
+import { FOREGROUND_RULE, inForeground } from './foreground.ts';
+import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf, Rejections } from './outcome.ts';
+import { createPlaceholders, PLACEHOLDER_RULE, removePlaceholders } from './placeholders.ts';
+import { sessionSettings } from './session-settings.ts';
+import { isRestrictive, readClaudeSettings } from './settings.ts';
+import { isSteeringOn, Steering, withSteering } from './steering.ts';
+
+/** Anthropic's Claude Code, run as `claude -p`. */
+export const claudeCode: AgentClient = {
+  name: 'claude-code',
+  title: 'Claude Code',
+  program: 'claude',
+  variable: 'RAFT_MANAGER_CLAUDE',
+  variables: CLAUDE_CODE_VARIABLES,
+  configDirVariable: 'CLAUDE_CONFIG_DIR',
+  login: `run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN ${AND_RESTART}`,
+  reports: 'cost',
+  forks: 'anywhere',
+  takesSchema: ({ agent }) => !covers(agent.tools.denied, STRUCTURED_TOOL),
+  isSteerable: isSteeringOn,
+  validate: ({ agent }, processEnv) => claudeAgentError(agent, processEnv),
+  command: async ({ environment, execution, processEnv, schema, session, tempDir }) => {
+    const { agent, budget, cwd, hardCostMicros, maxTurns, model, worktree } = execution;
+    const maxCostMicros = Math.min(budget.maxCostMicros ?? Infinity, hardCostMicros ?? Infinity);
+    // A directory in place of a settings file would be an error.
+    removePlaceholders(execution);
+    const settings = await readClaudeSettings(cwd, environment);
+    const permissionMode = permissionModeOf(execution, processEnv, settings);
+    const mode = permissionMode ?? settings.defaultMode;
+    const { placeholders = [], ...added } = await sessionSettings(
+      { environment, execution, processEnv, tempDir },
+      mode,
+    );
+    const rules = [...(placeholders.length === 0 ? [] : [PLACEHOLDER_RULE]), FOREGROUND_RULE];
+    const foreground = inForeground({ environment, execution });
+    const args = clientArguments({
+      agent,
+      session,
+      maxTurns,
+      model,
+      worktree,
+      settings,
+      schema,
+      systemPrompt: [...rules, systemPrompt(execution, readerOf(schema))].join('\n\n'),
+      maxCostUsd: maxCostMicros === Infinity ? undefined : usdOf(Math.max(1, maxCostMicros - budget.spent.costMicros)),
+      permissionMode,
+    });
+    const notice = `using permission mode "${settings.defaultMode}" from your settings; set RAFT_MANAGER_CLAUDE_PERMISSION_MODE to override it`;
+    const notices = permissionMode === undefined && isRestrictive(settings) ? [notice] : [];
+    const command = {
+      ...added,
+      args: [
+        ...args,
+        ...foreground.args,
+        ...(hardCostMicros === undefined ? [] : ['--include-partial-messages']),
+        ...added.args,
+      ],
+      environment: { ...added.environment, ...foreground.environment },
+      notices: [...notices, ...foreground.notices, ...(added.notices ?? [])],
+      input: promptOf(execution, session, readerOf(schema)),
+      prepare: () => {
+        createPlaceholders(placeholders);
+        return () => removePlaceholders(execution);
+      },
+    };
+    return execution.inbox !== undefined && isSteeringOn(processEnv) ? withSteering(command, processEnv) : command;
+  },
+  createTranscript: (call, command) => new ClaudeReport(call, command),
+};
+
+/** What one process of the client has reported. */
+class ClaudeReport implements Report {
+  readonly #call: ClientCall;
+  readonly #transcript: Transcript;
+  /** The hint shown to the user when an edit is denied. */
+  readonly #remedy: string;
+  readonly #sandboxDenials: SandboxDenials;
+  readonly #rejections = new Rejections();
+  readonly denials: Denials;
+  readonly openInput: Steering | undefined;
+  #end: ClientEnd | undefined;
+
+  constructor(call: ClientCall, { args }: ClientCommand) {
+    const acceptsEdits = call.execution.worktree !== undefined && args.includes('--permission-mode=acceptEdits');
+    this.#remedy = acceptsEdits ? BYPASS_HINT : ACCEPT_EDITS_HINT;
+    this.#call = call;
+    const { inbox } = call.execution;
+    this.openInput = inbox !== undefined && isSteeringOn(call.processEnv) ? new Steering(inbox) : undefined;
+    this.denials = new Denials(call.execution, STILL_DENIED);
+    this.#sandboxDenials = new SandboxDenials(this.denials, call.execution, args);
+    this.#transcript = new Transcript(call.earlier.costMicros);
+  }
+
+  get end(): ClientEnd | undefined {
+    return this.#rejections.failure ?? this.#end;
+  }
+
+  get sessionId(): string {
+    return this.#call.session.id;
+  }
+
+  get turns(): number {
+    return this.#transcript.turns;
+  }
+
+  /** The client reports its cost only with its result, too late for a hard budget that several agents share. */
+  get usage(): Transcript['usage'] {
+    const { end, estimatedMicros, usage } = this.#transcript;
+    if (end !== undefined || this.#call.execution.hardCostMicros === undefined) return usage;
+    return { ...usage, costMicros: Math.max(usage.costMicros, estimatedMicros) };
+  }
+
+  get model(): string | undefined {
+    return this.#transcript.model;
+  }
+
+  get isBusy(): boolean {
+    return this.#transcript.running.size > 0;
+  }
+
+  parseLine(line: string): ParsedLine {
+    const event = readEvent(line);
+    if (event === undefined) return IGNORED_LINE;
+    if (this.openInput?.startsTurn(event)) {
+      this.#transcript.supersedeResult();
+      this.#end = undefined;
+    }
+    const text = this.#transcript.add(event);
+    this.#sandboxDenials.add(event);
+    if (this.#end === undefined) this.#rejections.add(event);
+    if (event.type === 'result') this.#onResult(this.#transcript.end ?? event);
+    const isSteered = event.type === 'echo' && this.openInput?.onEcho(event.uuid) === true;
+    // A subagent's tool result does not end the session's turn, and the last turn is saved only if more may follow.
+    const hasToolResult = event.type === 'tool-result' && !event.isSubagent && !this.#transcript.isEnding;
+    // An interrupt can come before the first response.
+    const isTurn = (hasToolResult || isSteered) && this.turns > 0;
+    const isProgress = ['assistant', 'echo', 'streaming', 'tool-result'].includes(event.type);
+    return {
+      text,
+      isTurn,
+      isProgress,
+      entries: entriesOf(event, text),
+      isFatal: this.#rejections.failure !== undefined,
+    };
+  }
+
+  #onResult(result: ResultEvent): void {
+    const transcript = this.#transcript;
+    addDenials(this.denials, result, transcript);
+    // An interrupt is no failure. If the client exits now, its next call has the message.
+    if (this.openInput?.onResult(result) === 'interrupted') {
+      this.#end = { kind: 'done', answer: '' };
+      return;
+    }
+    const text = result.isError ? result.text : result.text.trim() || transcript.lastText;
+    const end = endOf({ ...result, text }, transcript, { ...this.#call.execution, remedy: this.#remedy });
+    const isSilent = result.text.trim() === '' && transcript.closingText === '';
+    this.#end = end.kind === 'done' && isSilent ? { ...end, isSilent } : end;
+  }
+}

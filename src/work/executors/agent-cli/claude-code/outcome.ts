@@ -1,0 +1,130 @@
+import { resolve } from 'node:path';
+import { isWithin } from '../../../../base/shell/files.ts';
+import { present } from '../../../../base/values/present.ts';
+import { clip } from '../../../../base/values/text.ts';
+import { readFinalMessage } from '../../../../definitions/agents/final-message.ts';
+import { classify, classifyFinish, type FailureReport } from '../../failure-table.ts';
+import { FAILED } from '../../failures.ts';
+import type { Execution } from '../../port.ts';
+import { ALL_EDIT_TOOLS } from '../../restrictions.ts';
+import type { ClientEnd } from '../client.ts';
+import { clientFailure, stoppedByHook } from '../outcome.ts';
+import { type ClaudeEvent, type ResultEvent, STRUCTURED_TOOL, type Transcript } from './events.ts';
+
+type Prose = Partial<Pick<Transcript, 'closingText' | 'remindedText'>>;
+
+/** Terminal reasons of a `success` whose model has not finished. A `Stop` hook runs after it has, and is not among them. */
+const HOOK_STOPS: readonly unknown[] = ['blocked_by_hook', 'hook_stopped', 'tool_deferred'];
+
+/** Converts the client's result event to the outcome of the task. */
+export function endOf(
+  end: ResultEvent,
+  transcript: Pick<Transcript, 'last' | 'refused' | 'resetsAt'> & Prose,
+  { cwd, remedy, worktree }: Pick<Execution, 'cwd' | 'worktree'> & { readonly remedy: string },
+): ClientEnd {
+  const { last, refused, remindedText, resetsAt } = transcript;
+  const isRefusal = end.stopReason === 'refusal' || last?.stopReason === 'refusal';
+  const early = isSuccess(end) ? earlyEnd(end) : undefined;
+  if (early !== undefined && remindedText === undefined && !isRefusal) return early;
+  // A final message in prose stands if the request for structured output after it fails or exceeds a limit.
+  if ((isSuccess(end) || remindedText !== undefined) && !isRefusal) {
+    const edits = end.denied.filter(({ id, tool }) => ALL_EDIT_TOOLS.includes(tool) && !refused.has(id));
+    // In a worktree an agent that is denied access to other directories can still complete its task.
+    const needed =
+      worktree === undefined
+        ? edits
+        : edits.filter(({ file = '' }) => isWithin(worktree.root ?? cwd, resolve(cwd, file)));
+    return needed.length === 0 ? done(end, transcript) : permissionFailure(needed, remedy);
+  }
+  const reason = (end.errors.join('; ') || end.text || end.subtype).trim();
+  const failure = isRefusal ? FAILED.REFUSED : clientFailure(reportOf(end, last?.error));
+  return { kind: 'failed', reason, ...failure, ...present({ resetsAt: resetsAt ?? resetIn(reason) }) };
+}
+
+/** The failure of a `success` that was cut off, or stopped by a hook; undefined if the model has finished. */
+function earlyEnd({ stopReason, structured, terminalReason, text, turns }: ResultEvent): ClientEnd | undefined {
+  if (structured !== undefined) return undefined;
+  // Only the text of a blocked prompt is the hook's. It is followed by the prompt.
+  if (HOOK_STOPS.includes(terminalReason)) return stoppedByHook(turns === 0 ? text.split('\n\n')[0] : '');
+  const cutOff = classifyFinish(stopReason);
+  return cutOff && { kind: 'failed', ...cutOff };
+}
+
+function isSuccess({ isError, subtype }: ResultEvent): boolean {
+  return subtype === 'success' && !isError;
+}
+
+/** The answer of the model, and the tools that were denied, which often explain an incomplete result. */
+function done(end: ResultEvent, prose: Prose): ClientEnd {
+  const tools = [...new Set(end.denied.map(({ tool }) => tool))].filter((tool) => tool !== STRUCTURED_TOOL);
+  const deniedTools = tools.length === 0 ? undefined : tools;
+  return { kind: 'done', answer: proseOf(end, prose), ...present({ deniedTools, structured: end.structured }) };
+}
+
+/** The text of a result with structured output is its JSON. A reply to the reminder counts only if it has a result. */
+function proseOf(end: ResultEvent, { closingText = '', remindedText }: Prose): string {
+  if (end.structured !== undefined) return remindedText ?? closingText;
+  const hasResult = isSuccess(end) && readFinalMessage(end.text).result !== undefined;
+  return hasResult ? end.text : (remindedText ?? end.text);
+}
+
+export const ACCEPT_EDITS_HINT =
+  'start the swarm with RAFT_MANAGER_CLAUDE_PERMISSION_MODE=acceptEdits or set `permissionMode: acceptEdits` in the agent file, then retry the task';
+export const BYPASS_HINT =
+  'editing these files requires RAFT_MANAGER_CLAUDE_PERMISSION_MODE=bypassPermissions, which allows everything; start the swarm with it or make the change yourself, then retry the task';
+
+/** Maximum number of denied edits in a reason, and their length. The rest of the line holds the remedy. */
+const MAX_LISTED_EDITS = 3;
+const MAX_LISTED_CHARS = 220;
+
+/** With `-p`, the client denies anything that would need a prompt. The model then ends its turn as if it were done. */
+function permissionFailure(edits: ResultEvent['denied'], remedy: string): ClientEnd {
+  const calls = [...new Set(edits.map(({ tool, file = '' }) => `${tool} ${file}`.trim()))];
+  const more = calls.length > MAX_LISTED_EDITS ? ` and ${calls.length - MAX_LISTED_EDITS} more` : '';
+  const listed = clip(calls.slice(0, MAX_LISTED_EDITS).join(', '), MAX_LISTED_CHARS);
+  return {
+    kind: 'failed',
+    reason: `permission denied: ${listed}${more}; ${remedy}`,
+    code: 'PERMISSION_DENIED',
+    next: 'park',
+  };
+}
+
+/** The client refreshes its token before each retry. It would go on for three minutes; this many take four seconds. */
+const MAX_REJECTIONS = 4;
+
+/** Detects that the API keeps rejecting the client's credentials. */
+export class Rejections {
+  #consecutive = 0;
+  /** Set once further retries are pointless. */
+  failure: ClientEnd | undefined;
+
+  add(event: ClaudeEvent): void {
+    if (event.type === 'assistant') this.#consecutive = 0;
+    if (event.type !== 'retrying') return;
+    const { attempt, status } = event;
+    this.#consecutive = classify({ status }) === FAILED.API_KEY ? this.#consecutive + 1 : 0;
+    // When a token expires, the requests of parallel subagents fail once each.
+    if (Math.min(attempt, this.#consecutive) < MAX_REJECTIONS) return;
+    this.failure ??= {
+      kind: 'failed',
+      reason: `the API rejected the key or login (status ${status})`,
+      ...FAILED.API_KEY,
+    };
+  }
+}
+
+function reportOf(end: ResultEvent, error: string | undefined): FailureReport {
+  const { apiError, errors, isError, status, subtype, terminalReason } = end;
+  // A failed request has the subtype `success`. With any other, the text of the result is the model's.
+  const text = errors.join('; ') || (isError && subtype === 'success' ? end.text : '');
+  // The terminal reason `api_error` stands for any failed request, unlike the API's error type of that name.
+  const cause = terminalReason === 'api_error' ? undefined : terminalReason;
+  return { status, types: [subtype, apiError, cause, error], text };
+}
+
+/** Older releases end their message with the reset time: `Claude AI usage limit reached|1760000000`. */
+function resetIn(message: string): number | undefined {
+  const seconds = /\|(\d{10})\b/.exec(message)?.[1];
+  return seconds === undefined ? undefined : Number(seconds) * 1_000;
+}

@@ -1,0 +1,212 @@
+import type { Writable } from 'node:stream';
+import type { Usage } from '../../../consensus/tasks/task/usage.ts';
+import type { ExecutorName } from '../../../definitions/agents/executor-name.ts';
+import type { Denials } from '../denials.ts';
+import type { Failure } from '../failures.ts';
+import type { WorkEntry } from '../history.ts';
+import type { Execution, JsonSchema } from '../port.ts';
+
+/** Environment variables of this process or of a client. */
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** A coding agent that runs as a program and reports in lines on its standard output. */
+export interface AgentClient {
+  /** The value of `--executor`. Also identifies the account for usage limits. */
+  readonly name: ExecutorName;
+  /** Display name, such as `Codex`. */
+  readonly title: string;
+  /** Executable name, looked up in `PATH`. */
+  readonly program: string;
+  /** Environment variable that overrides the executable's name or path. */
+  readonly variable?: string;
+  /** Variables of this process that the client needs for its account, its settings and its connection. */
+  readonly variables: RegExp;
+  /** Environment variable that sets the directory of its settings and sessions. */
+  readonly configDirVariable?: string;
+  /** Login instructions for the user. Absent for clients without a known account. */
+  readonly login?: string;
+  /** The usage that it reports, which determines the budgets that can be enforced. */
+  readonly reports: 'cost' | 'tokens' | 'nothing';
+  /** Where it can continue a copy of a session. Absent: it can only resume the session itself, in its directory. */
+  readonly forks?: 'anywhere' | 'in-same-directory';
+  /** Whether it receives the messages of users during a turn. Absent: never. */
+  isSteerable?(processEnv: Environment): boolean;
+  /** Whether it can return structured output for this execution. Absent: never. */
+  takesSchema?(execution: Execution): boolean;
+  /** Returns an error message if the client cannot run this execution. */
+  validate?(execution: Execution, processEnv: Environment): string | undefined;
+  /** @throws SwarmError BAD_INPUT when the user's settings forbid the call or cannot be combined with the agent file. */
+  command(call: ClientCall): Promise<ClientCommand>;
+  createTranscript(call: ClientCall, command: ClientCommand): Transcript;
+  /** The error of a request that it will repeat, in a piece of its standard error. Default: a line that mentions a retry. */
+  retryNoticeIn?(stderr: string): string | undefined;
+}
+
+/** One invocation of a client. */
+export interface ClientCall {
+  readonly execution: Execution;
+  readonly session: ClientSession;
+  /** The schema of the structured output to ask for. Absent: the agent ends with marker lines. */
+  readonly schema?: JsonSchema;
+  /** Environment of this process. */
+  readonly processEnv: Environment;
+  /** Environment of the client, which decides where it finds its settings. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** Usage that earlier processes of the session have reported. Some clients include it in their numbers. */
+  readonly earlier: Usage;
+  /** A private temporary directory that exists until the client exits. */
+  readonly tempDir: string;
+  /**
+   * Runs the client with `args` in the task's directory, and returns its standard output. `environment` is added to the
+   * client's.
+   *
+   * @throws SwarmError BAD_INPUT when it exits with an error; TIMEOUT when it does not exit by itself.
+   */
+  query(args: readonly string[], environment?: Readonly<Record<string, string>>): Promise<string>;
+  /**
+   * Writes a script that has the name of the shell and runs its commands in the execution's sandbox, and returns its
+   * path. Undefined if there is no sandbox or the script could not be started. Call it at most once.
+   */
+  confineShell?(rules: ShellRules): Promise<string | undefined>;
+}
+
+/** How a client starts its shell, and which commands are not confined. */
+export interface ShellRules {
+  /** The shell that the client would use: a path, or a name in `PATH`. */
+  readonly shell: string;
+  /** Commands that run outside the sandbox. They are literal text. */
+  readonly exact: readonly string[];
+  /** Commands that also run outside with further arguments, unless those could start a command or redirect output. */
+  readonly prefixes: readonly string[];
+  /**
+   * Lines of POSIX shell that set `command` to what the model asked for, given the argument of `-c` in that variable.
+   * They may call `outside` for a shell that the client does not start for the model.
+   */
+  readonly unwrap?: string;
+}
+
+export interface ClientSession {
+  /** `follow-up`: the first call of a task that continues the session of a finished one. */
+  readonly kind: 'new' | 'resumed' | 'follow-up';
+  /** For a new or forked session, a UUID that clients may adopt. */
+  readonly id: string;
+  /** The session to fork. */
+  readonly parent?: string;
+  /** What earlier tasks have used in this session. */
+  readonly inherited?: Usage;
+  /** Turns completed by earlier processes. */
+  readonly turns: number;
+  /** The task's usage when the session started. */
+  readonly spent: Usage;
+}
+
+export interface ClientCommand {
+  readonly args: readonly string[];
+  /** Written to standard input, which is then closed unless the transcript has `openInput`. Defaults to no input. */
+  readonly input?: string;
+  /** How long an open input stays open if the program prints nothing at all. */
+  readonly maxSilenceMs?: number;
+  /** Added to the client's environment. */
+  readonly environment?: Readonly<Record<string, string>>;
+  /** File contents by name, written to the call's `tempDir`. */
+  readonly files?: Readonly<Record<string, string>>;
+  /** One-line warnings, shown before the client starts, about permissions that differ from the agent file. */
+  readonly notices?: readonly string[];
+  /** Every command that no rule denies runs, in a sandbox. */
+  readonly isUnasked?: boolean;
+  /** Called just before the client starts. Returns a function that is called once all its processes have ended. */
+  prepare?(): () => void;
+}
+
+/** A process to start. */
+export interface Launch {
+  readonly program: string;
+  readonly args: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/** Writes further messages to the standard input of a client. */
+export interface OpenInput {
+  attach(input: Writable): void;
+  /** Ends the input. May be called repeatedly. */
+  close(): void;
+}
+
+/** What a client has reported, in bounded memory. */
+export interface Transcript {
+  /** Undefined until a later process can continue the session. */
+  readonly sessionId: string | undefined;
+  /** Exchanges with the model that this process has completed. */
+  readonly turns: number;
+  /** Usage of this process. Undefined when the client does not report it. */
+  readonly usage: Usage | undefined;
+  /** The model that the client reports. */
+  readonly model?: string | undefined;
+  /** Whether a command, tool or subagent may be running, so that silence is no stall. */
+  readonly isBusy?: boolean;
+  /** The result that the client has reported. */
+  readonly end: ClientEnd | undefined;
+  /** It has no `end` yet, but its exit may follow without another request, so no limit needs to stop it. */
+  readonly isEnding?: boolean;
+  /** The result if the client exits with code 0 without reporting one. */
+  readonly endAtExit?: ClientEnd;
+  /** The result if it exits with another code. Undefined if that is a failure. */
+  readonly endAtErrorExit?: ClientEnd | undefined;
+  /** The shell commands that the client has denied. Absent if it does not report them. */
+  readonly denials?: Denials;
+  readonly openInput?: OpenInput | undefined;
+  /** Reads a line of standard output. */
+  parseLine(line: string): ParsedLine;
+  /** Called once after the client has ended, to correct `end` by what its output lacks. Undefined: it was killed. */
+  settle?(exitCode: number | undefined): Promise<void>;
+  /** After the client has exited: reads what it left out of standard output, and adds to `denials`. */
+  readOmitted?(): Promise<readonly WorkEntry[]>;
+}
+
+export interface ParsedLine {
+  /** Progress output; empty when there is nothing to show. */
+  readonly text: string;
+  /** Whether the session can be resumed from this point. */
+  readonly isTurn: boolean;
+  /** The agent is at work, even if there is nothing to show. */
+  readonly isProgress?: boolean;
+  /** For the task's transcript. Default: none. */
+  readonly entries?: readonly WorkEntry[];
+  /** The client cannot succeed and must be stopped. The transcript's `end` has the failure. */
+  readonly isFatal?: boolean;
+}
+
+/** A line that produces no progress output and completes no turn. */
+export const IGNORED_LINE: ParsedLine = { text: '', isTurn: false };
+
+/** As `IGNORED_LINE`, but it shows that the agent is at work. */
+export const PROGRESS_LINE: ParsedLine = { ...IGNORED_LINE, isProgress: true };
+
+export type ClientEnd =
+  | {
+      readonly kind: 'done';
+      /** The final message in prose; may be empty beside `structured`. */
+      readonly answer: string;
+      readonly structured?: unknown;
+      /** The model ended without a final message. `answer` is empty, or what it said before its last tool call. */
+      readonly isSilent?: boolean;
+      /** The commands that were still running at the end, and have been killed. */
+      readonly abandoned?: readonly string[];
+      /** The tools whose use the client denied. */
+      readonly deniedTools?: readonly string[];
+    }
+  | ({ readonly kind: 'failed'; readonly reason: string } & ClientFailure);
+
+export interface ClientFailure extends Partial<Failure> {
+  /** Unix time in ms at which the limit resets. */
+  readonly resetsAt?: number;
+}
+
+/** Names that only Claude Code and the Messages API know, or that leave the choice to the client. */
+const CLAUDE_MODEL_NAMES = /^(inherit|default|best|opusplan|(opus|sonnet|haiku|fable)(\[1m\])?|claude-.*)$/i;
+
+/** The task's model, otherwise the instance's, otherwise the first in the agent file that is not specific to Claude. */
+export function modelOf({ agent, model }: Pick<Execution, 'agent' | 'model'>): string | undefined {
+  const chosen = model ?? agent.model.find((name) => !CLAUDE_MODEL_NAMES.test(name));
+  return chosen === 'inherit' || chosen === 'default' || chosen === '' ? undefined : chosen;
+}

@@ -1,0 +1,101 @@
+/** What a client needs in addition to the task's policy when its whole process is confined. */
+import { existsSync } from 'node:fs';
+import { basename, isAbsolute, join } from 'node:path';
+import { mkdir } from '../../../../base/shell/files.ts';
+import { trustFolder } from '../../../../base/state/user-folder.ts';
+import { canonical } from '../../../sandbox/paths.ts';
+import type { ClientCall, ClientSession, Environment } from '../client.ts';
+import { filesIn } from '../settings-files.ts';
+
+export interface ClientAccess {
+  /** Settings and programs within the client's directories. Everything else in those is hidden. */
+  readonly readable: readonly string[];
+  /** The files with its login, which the task's policy may hide. They are readable. */
+  readonly login: readonly string[];
+  /** The login and the sessions. Files that the client creates elsewhere in its directories are discarded. */
+  readonly writable: readonly string[];
+  /** A login that the client gets as a copy. */
+  readonly copied?: CopiedLogin;
+  /** Exceptions within `writable`. */
+  readonly readOnly?: readonly string[];
+  /** `HOST` or `HOST:PORT` of the model's API and of the service that refreshes the login. */
+  readonly hosts: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
+}
+
+type Accounts = Readonly<Record<string, unknown>>;
+
+/** A JSON file with a login. */
+export interface CopiedLogin {
+  readonly path: string;
+  /**
+   * For a client that refreshes its login under a lock in the same directory, which its confined processes must share.
+   * `variable` moves that directory, and with it the subdirectories `readOnly`. Default: a link leads to a private copy.
+   */
+  readonly shared?: { readonly variable: string; readonly readOnly: readonly string[] };
+  /** Whether a change that was made in the sandbox is saved. Default: always. */
+  accepts?(before: Accounts, after: Accounts): boolean;
+}
+
+interface AccessRequest {
+  /** The user's variables. Those of a task come from a repository, so they must not open a directory or a host. */
+  readonly user: Environment;
+  /** The real path of the task's directory. */
+  readonly cwd: string;
+  readonly session: ClientSession;
+}
+
+/** Where a client keeps its files, and which of them it needs. */
+export interface ClientHome {
+  /** The files and directories with its login, sessions and settings. They are hidden from other clients. */
+  paths(user: Environment): readonly string[];
+  /**
+   * Creates the directories for its sessions.
+   *
+   * @throws SwarmError BAD_INPUT when its settings cannot be read.
+   */
+  access(request: AccessRequest): Promise<ClientAccess>;
+}
+
+/** The entries of `directory` whose names do not match. Unknown ones stay readable, because they may be restrictions. */
+export async function entriesExcept(directory: string, hidden: RegExp): Promise<readonly string[]> {
+  return (await filesIn(directory)).filter((path) => !hidden.test(basename(path)));
+}
+
+/** The directory with the copies of logins. It need not exist. */
+export function loginsDirectory({ environment, processEnv }: Pick<ClientCall, 'environment' | 'processEnv'>): string {
+  return canonical(join(trustFolder({ HOME: environment.HOME, ...processEnv }), 'logins'));
+}
+
+/** Creates a directory that only the user can read, and returns its path. */
+export async function privateDirectory(path: string): Promise<string> {
+  if (!existsSync(path)) await mkdir(path, { recursive: true, mode: 0o700 });
+  return path;
+}
+
+/** The key file of the user's Google service account, if there is one. */
+export function googleKeyFile({ GOOGLE_APPLICATION_CREDENTIALS: path = '' }: Environment): readonly string[] {
+  return isAbsolute(path) ? [path] : [];
+}
+
+/** `HOST:PORT` of each value that is an HTTP URL. */
+export function hostsOf(urls: readonly unknown[]): readonly string[] {
+  return urls.flatMap((text) => {
+    if (typeof text !== 'string' || !URL.canParse(text)) return [];
+    const { hostname, port, protocol } = new URL(text);
+    const defaultPort = { 'http:': '80', 'https:': '443' }[protocol];
+    return defaultPort === undefined || hostname.includes('*') ? [] : [`${hostname}:${port || defaultPort}`];
+  });
+}
+
+/** The hosts of Vertex AI in `region`, and of Google's token service. */
+export function vertexHosts(region: string | undefined): readonly string[] {
+  const regional = region === undefined || region === 'global' ? [] : [`https://${region}-aiplatform.googleapis.com`];
+  return ['aiplatform.googleapis.com', 'oauth2.googleapis.com', ...hostsOf(regional)];
+}
+
+/** The hosts of Amazon Bedrock in the user's region. */
+export function bedrockHosts(user: Environment): readonly string[] {
+  const region = user.AWS_REGION || user.AWS_DEFAULT_REGION || 'us-east-1';
+  return hostsOf(['bedrock', 'bedrock-runtime'].map((service) => `https://${service}.${region}.amazonaws.com`));
+}

@@ -1,0 +1,118 @@
+import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { SwarmError } from '../../../../base/errors/errors.ts';
+import { mkdir, writeFile } from '../../../../base/shell/files.ts';
+import { clip } from '../../../../base/values/text.ts';
+import { type Confined, confine } from '../../../sandbox/confine.ts';
+import type { SandboxPolicy } from '../../../sandbox/policy.ts';
+import { covers, deniedRulesOf, editsOf } from '../../restrictions.ts';
+import type { AgentClient, ClientCall, ClientCommand, Launch, ShellRules } from '../client.ts';
+import { isExecutable } from '../find-client.ts';
+import { realPathOf } from '../settings-files.ts';
+import { loginsDirectory } from './access.ts';
+import { clientPolicy, HOMES, strictClientProblem, withoutWorktree } from './client-policy.ts';
+import { withoutCodexSandbox } from './codex.ts';
+import { LoginCopy } from './login-copy.ts';
+import { wrapBubblewrap } from './nested-bubblewrap.ts';
+import { receiverOf, SANDBOX_VARIABLES, shellScript } from './shell-script.ts';
+
+const MAX_HOSTS_CHARS = 300;
+
+type Call = Pick<ClientCall, 'environment' | 'execution' | 'processEnv' | 'session' | 'tempDir'>;
+
+/** The sandboxes of one invocation of a client. */
+export class CallSandbox {
+  readonly #client: AgentClient;
+  readonly #call: Call;
+  readonly #started: Confined[] = [];
+  #login: LoginCopy | undefined;
+
+  constructor(client: AgentClient, call: Call) {
+    this.#client = client;
+    this.#call = call;
+  }
+
+  /**
+   * How to start the client: confined under `strict`, otherwise as it is.
+   *
+   * @throws SwarmError BAD_INPUT when the client's settings cannot be read; SANDBOX_UNAVAILABLE.
+   */
+  async launch(program: string, command: Pick<ClientCommand, 'args' | 'environment'>): Promise<Launch> {
+    const { execution, processEnv, session, tempDir } = this.#call;
+    const environment = { ...this.#call.environment, ...command.environment };
+    if (execution.sandbox?.mode !== 'strict') return { program, args: command.args, environment };
+    const problem = strictClientProblem(this.#client.name, process.platform);
+    if (problem !== undefined) throw new SwarmError('SANDBOX_UNAVAILABLE', problem);
+    const { args, isReadOnly } =
+      this.#client.name === 'codex'
+        ? withoutCodexSandbox(command.args, execution.sandbox)
+        : { args: command.args, isReadOnly: this.#editsNothing() };
+    const user = { HOME: environment.HOME, ...processEnv };
+    const access = await HOMES[this.#client.name]?.access({ user, session, cwd: realPathOf(execution.cwd) });
+    const original = access?.copied;
+    if (original !== undefined && existsSync(original.path)) {
+      this.#login ??= await LoginCopy.open(original, loginsDirectory(this.#call));
+    }
+    const base = isReadOnly ? withoutWorktree(execution.sandbox) : execution.sandbox;
+    const { policy, prelude } = clientPolicy(base, {
+      access,
+      tempDir,
+      user,
+      copy: this.#login?.access,
+      client: this.#client.name,
+    });
+    const nesting = this.#client.name === 'codex' ? await wrapBubblewrap(tempDir, user) : '';
+    return this.#confine(policy, {
+      program: '/bin/sh',
+      args: ['-c', `${prelude}\n${nesting}\nexec "$@"`, 'sh', program, ...args],
+      environment: { ...environment, ...access?.environment, ...this.#login?.access.environment },
+    });
+  }
+
+  /** Implements `ClientCall.confineShell`. */
+  async shell(rules: ShellRules): Promise<string | undefined> {
+    const { environment, execution, tempDir } = this.#call;
+    const directory = join(tempDir, 'shell');
+    const path = join(directory, basename(rules.shell));
+    if (execution.sandbox === undefined || directory.includes(':')) return undefined;
+    const policy = this.#editsNothing() ? withoutWorktree(execution.sandbox) : execution.sandbox;
+    // The client may hide the other variables from commands.
+    const given = Object.entries(environment).filter(([name]) => SANDBOX_VARIABLES.includes(name));
+    const confined = await this.#confine(
+      { ...policy, readOnly: [...policy.readOnly, tempDir] },
+      { program: '/bin/sh', args: ['-c', receiverOf(rules)], environment: Object.fromEntries(given) },
+    );
+    await mkdir(directory);
+    await writeFile(path, shellScript(rules, confined, directory), { mode: 0o700 });
+    // A client silently falls back to another shell if the file system is mounted `noexec`.
+    return isExecutable(path) ? path : undefined;
+  }
+
+  /** Names the hosts to which connections were refused so far; undefined if there are none. */
+  refusal(): string | undefined {
+    const hosts = [...new Set(this.#started.flatMap(({ refusedHosts }) => refusedHosts()))];
+    if (hosts.length === 0) return undefined;
+    const named = clip(hosts.join(', '), MAX_HOSTS_CHARS);
+    return `the sandbox refused connections to ${named}; allow hosts with sandboxHosts or --sandbox-host`;
+  }
+
+  /** Call this after the client has exited. */
+  async release(): Promise<void> {
+    await Promise.all(this.#started.splice(0).map(({ release }) => release()));
+    await this.#login?.close();
+  }
+
+  /** An agent that may not edit must not gain that ability with the commands that the sandbox adds. */
+  #editsNothing(): boolean {
+    const { agent, sandbox } = this.#call.execution;
+    const { allowed } = agent.tools;
+    const hasEdits = editsOf({ allowed, denied: deniedRulesOf(agent) }) === 'some' || covers(allowed ?? [], 'Bash');
+    return sandbox?.unasked === true && !hasEdits;
+  }
+
+  async #confine(policy: SandboxPolicy, launch: Launch): Promise<Launch> {
+    const confined = await confine(policy, { ...launch, cwd: this.#call.execution.cwd }, this.#call.processEnv);
+    this.#started.push(confined);
+    return confined;
+  }
+}

@@ -1,0 +1,52 @@
+/** The script that Gemini CLI and OpenCode start in place of their shell under `sandbox: auto`. */
+import { shellWord } from '../../../../base/shell/processes.ts';
+import { WORK_VARIABLE } from '../../port.ts';
+import type { Launch, ShellRules } from '../client.ts';
+
+/** Passes the command to the shell in the sandbox. */
+const COMMAND = 'RAFT_MANAGER_SHELL_COMMAND';
+
+/** Variables that the sandbox sets, extends or withholds. They are given to it once, and not with each command. */
+export const SANDBOX_VARIABLES: readonly string[] = [
+  ...['HTTP', 'HTTPS', 'ALL', 'NO', 'FTP', 'GRPC'].flatMap((one) => [`${one}_PROXY`, `${one.toLowerCase()}_proxy`]),
+  ...['TMPDIR', 'TMPPREFIX', 'GIT_CONFIG_PARAMETERS', 'JAVA_TOOL_OPTIONS', 'RAFT_MANAGER_TOKEN', 'SSH_AUTH_SOCK'],
+];
+
+/** What runs in the sandbox, for `/bin/sh -c`. It reads the command, its directory and its variables from its input. */
+export function receiverOf({ shell }: ShellRules): string {
+  return `eval "$(/bin/cat)"; set -- "$${COMMAND}"; unset ${COMMAND}; cd -- "$PWD" && exec ${shellWord(shell)} -c "$1" </dev/null`;
+}
+
+/** Quotes also words that would be patterns or reserved words. */
+const literal = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
+
+/**
+ * The text of the script. It removes `directory`, its own, from the start of `PATH`.
+ *
+ * @param confined starts `receiverOf(rules)` in the sandbox.
+ */
+export function shellScript(rules: ShellRules, confined: Launch, directory: string): string {
+  const { exact, prefixes, shell, unwrap = '' } = rules;
+  const outside = (patterns: readonly string[]): string =>
+    patterns.length === 0 ? '' : `${patterns.join(' | ')}) outside "$@" ;;`;
+  const variables = Object.entries(confined.environment).map(([name, value]) => `${name}=${value}`);
+  return `#!/bin/sh
+PATH=\${PATH#${literal(`${directory}:`)}}
+[ "$SHELL" = "$0" ] && SHELL=${shellWord(shell)}
+outside() { exec ${shellWord(shell)} "$@"; }
+[ "$1" = -c ] || outside "$@"
+command=$2
+${unwrap}
+case $command in
+${outside([...exact, ...prefixes].map((one) => literal(one.trim())))}
+*[\\;\\&\\|\\<\\>\\(\\)\\\`\\$]* | *'
+'*) ;;
+${outside(prefixes.map((one) => `${literal(`${one.trim()} `)}*`))}
+esac
+unset ${SANDBOX_VARIABLES.join(' ')}
+export PWD ${COMMAND}="$command"
+exec /usr/bin/env -i ${WORK_VARIABLE}="$${WORK_VARIABLE}" ${[...variables, confined.program, ...confined.args].map(literal).join(' ')} <<END
+$(export -p)
+END
+`;
+}

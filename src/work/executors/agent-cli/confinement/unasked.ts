@@ -1,0 +1,52 @@
+/** Lets a client that has no sandbox run any command in ours. */
+
+import { AND_RESTART } from '../../../../base/errors/reasons.ts';
+import { hasShell } from '../../denials.ts';
+import type { ClientCall, ClientCommand, ShellRules } from '../client.ts';
+import { grantsOf } from '../grants.ts';
+
+export type ShellSetup = Required<Pick<ClientCommand, 'environment' | 'isUnasked' | 'notices'>>;
+
+/** Only the commands of the agent file run. */
+export const ALLOW_LIST: ShellSetup = { isUnasked: false, environment: {}, notices: [] };
+
+/** Whether any command may run in the sandbox. That never gives a shell to an agent whose file withholds it. */
+export function runsUnasked(execution: ClientCall['execution']): boolean {
+  return execution.sandbox?.unasked === true && hasShell(execution);
+}
+
+/** `ALLOW_LIST` with a notice that gives the cause. */
+export function allowListBecause(cause: string): ShellSetup {
+  return { ...ALLOW_LIST, notices: [`only the commands that the agent file lists can run, because ${cause}`] };
+}
+
+/**
+ * Under `auto`, replaces the client's shell with a script that confines every command but those that are allowed
+ * anyway. Under `strict` the client itself is confined.
+ *
+ * @param select returns the variables that make the client use the script, or the reason why it cannot.
+ */
+export async function unaskedShell(
+  { confineShell, execution }: Pick<ClientCall, 'confineShell' | 'execution'>,
+  rules: Omit<ShellRules, 'exact' | 'prefixes'> & Partial<Pick<ShellRules, 'prefixes'>>,
+  select: (script: string) => Promise<ShellSetup['environment'] | string>,
+): Promise<ShellSetup> {
+  if (!runsUnasked(execution)) return ALLOW_LIST;
+  if (execution.sandbox?.mode === 'strict') return { ...ALLOW_LIST, isUnasked: true };
+  const { commands, exact } = grantsOf(execution);
+  // An agent file that allows all commands and asks for a sandbox wants them confined.
+  const listed = typeof commands === 'string' ? [execution.worktree?.verify ?? []].flat() : commands;
+  const prefixes = listed.filter((one) => one.endsWith(' *')).map((one) => one.slice(0, -' *'.length));
+  const script = await confineShell?.({
+    ...rules,
+    exact: [...exact, ...listed.filter((one) => !one.endsWith(' *'))],
+    prefixes: [...prefixes, ...(rules.prefixes ?? [])],
+  });
+  if (script === undefined) {
+    return allowListBecause(`programs in the temporary directory cannot be started; set TMPDIR ${AND_RESTART}`);
+  }
+  const environment = await select(script);
+  return typeof environment === 'string'
+    ? allowListBecause(environment)
+    : { isUnasked: true, environment, notices: [] };
+}

@@ -1,0 +1,117 @@
+import { SwarmError } from '../../../../base/errors/errors.ts';
+import type { ExecutorName } from '../../../../definitions/agents/executor-name.ts';
+import { isStop, readFinalMessage } from '../../../../definitions/agents/final-message.ts';
+import { answerCollector } from '../../agent-result.ts';
+import {
+  type AgentClient,
+  type ClientCall,
+  type ClientEnd,
+  modelOf,
+  type ParsedLine,
+  type Transcript,
+} from '../client.ts';
+import { CUSTOM_VARIABLES } from '../client-variables.ts';
+import { unsupportedRestrictionError } from '../grants.ts';
+import { promptWithRules } from '../prompt.ts';
+import { splitWords } from './split-words.ts';
+
+const PROMPT_FILE = 'prompt.txt';
+
+/** Placeholders that a command line may contain, in braces. */
+const PLACEHOLDERS = ['promptFile', 'folder', 'model', 'session'] as const;
+type Placeholder = (typeof PLACEHOLDERS)[number];
+
+const PLACEHOLDER = /\{([A-Za-z]\w*)\}/g;
+
+/**
+ * Creates a client for a custom agent, such as `exec: my-agent --prompt-file {promptFile}`. The agent reads the prompt
+ * from that file, or from standard input if there is no `{promptFile}`. Its standard output is the result, and its exit
+ * code determines the outcome, unless it is blocked or has a question.
+ *
+ * @throws SwarmError BAD_INPUT if the command line is invalid.
+ */
+export function customClient(name: ExecutorName): AgentClient {
+  const [program = '', ...args] = splitWords(name.replace(/^exec:/, ''));
+  if (program === '') {
+    throw new SwarmError(
+      'BAD_INPUT',
+      `"${name}" does not specify a program; expected a command such as "exec: my-agent --prompt-file {promptFile}"`,
+    );
+  }
+  const named = [program, ...args].flatMap((word) => [...word.matchAll(PLACEHOLDER)].map(([, one = '']) => one));
+  const unknown = named.find((one) => !PLACEHOLDERS.some((known) => known === one));
+  if (unknown !== undefined) {
+    const known = PLACEHOLDERS.map((one) => `{${one}}`).join(', ');
+    throw new SwarmError('BAD_INPUT', `unknown placeholder {${unknown}} in "${name}"; expected one of ${known}`);
+  }
+  const needsModel = named.includes('model');
+  return {
+    name,
+    title: program,
+    program,
+    variables: CUSTOM_VARIABLES,
+    reports: 'nothing',
+    validate: (execution) => {
+      const model = modelOf(execution);
+      if (!needsModel || (model !== undefined && !model.startsWith('-'))) {
+        return unsupportedRestrictionError(execution, program);
+      }
+      return `"${name}" requires a model; specify one with --model or with model: in the task`;
+    },
+    command: async ({ execution, tempDir, session }) => {
+      const prompt = promptWithRules(execution, session, { reservations: 'cli', isProgram: true });
+      const promptFile = `${tempDir}/${PROMPT_FILE}`;
+      const values: Record<Placeholder, string> = {
+        promptFile,
+        folder: execution.cwd,
+        model: modelOf(execution) ?? '',
+        session: session.id,
+      };
+      const { narrows, source, tools } = execution.agent;
+      // A named agent without a list has that of its worker.
+      const { path } = narrows !== undefined && narrows.tools.allowed === tools.allowed ? narrows.source : source;
+      return {
+        notices: tools.allowed === undefined ? [] : [`"tools" in ${path} is not enforced for ${program}`],
+        args: args.map((word) => word.replaceAll(PLACEHOLDER, (_text, one: Placeholder) => values[one])),
+        ...(named.includes('promptFile') ? { files: { [PROMPT_FILE]: prompt } } : { input: prompt }),
+      };
+    },
+    createTranscript: ({ execution, session }) =>
+      new PlainTranscript(named.includes('session') ? session : undefined, execution),
+  };
+}
+
+/** The transcript of a program whose entire output is its result. */
+class PlainTranscript implements Transcript {
+  readonly #session: ClientCall['session'] | undefined;
+  /** The answer is the result of a task, and not, for example, a reviewer's verdict. */
+  readonly #isTaskResult: boolean;
+  readonly #answer: ReturnType<typeof answerCollector>;
+  readonly usage = undefined;
+  readonly end = undefined;
+  sessionId: string | undefined;
+  turns = 0;
+
+  constructor(session: ClientCall['session'] | undefined, execution: ClientCall['execution']) {
+    this.#answer = answerCollector(execution);
+    this.#session = session;
+    this.#isTaskResult = execution.answerSchema === undefined && execution.consultation === undefined;
+  }
+
+  get endAtExit(): ClientEnd {
+    return { kind: 'done', answer: this.#answer.text.trim() };
+  }
+
+  /** A program that cannot continue often also exits with an error, and repeating it would not help. */
+  get endAtErrorExit(): ClientEnd | undefined {
+    return this.#isTaskResult && isStop(readFinalMessage(this.#answer.text).result) ? this.endAtExit : undefined;
+  }
+
+  parseLine(line: string): ParsedLine {
+    const isFirst = this.turns === 0;
+    this.turns = 1;
+    this.sessionId = this.#session?.id;
+    this.#answer.add(`${line}\n`);
+    return { text: `${line}\n`, isTurn: isFirst, entries: [{ type: 'output', text: `${line}\n` }] };
+  }
+}

@@ -1,0 +1,251 @@
+import { randomUUID } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { hasCode, SwarmError } from '../../../base/errors/errors.ts';
+import { makeTemporaryFolder, rm } from '../../../base/shell/files.ts';
+import { failureOf, runProgram } from '../../../base/shell/program.ts';
+import { systemClock } from '../../../base/time/clock.ts';
+import { present } from '../../../base/values/present.ts';
+import { addUsage, isBound, NO_USAGE, usageSince } from '../../../consensus/tasks/task/usage.ts';
+import { isStop } from '../../../definitions/agents/final-message.ts';
+import { forSandbox } from '../../sandbox/variables.ts';
+import { AccountPauses } from '../account-pauses.ts';
+import { answerSchemaOf } from '../agent-result.ts';
+import type { Execution, ExecutionResult, Executor } from '../port.ts';
+import type { AgentClient, ClientCall, ClientSession, Environment, Launch } from './client.ts';
+import { loginsDirectory, privateDirectory } from './confinement/access.ts';
+import { CallSandbox } from './confinement/call-sandbox.ts';
+import { strictClientProblem } from './confinement/client-policy.ts';
+import { findClient, missingClientError } from './find-client.ts';
+import { decodeSession, type SessionScope } from './saved-session.ts';
+import { type SessionEnd, SessionRun } from './session-run.ts';
+
+export interface ClientOptions {
+  /** The process's own environment, with the client's path and account. */
+  readonly environment: Environment;
+  /** How long the client may stay silent after its result before it is stopped. Default 10 s. */
+  readonly lingerMs?: number;
+}
+
+/** Some releases of clients wait for a stuck tool after their result. */
+const LINGER_MS = 10_000;
+
+/** Runs tasks with a coding agent's CLI: one invocation per attempt, in a separate process group. */
+export function createClientExecutor(client: AgentClient, options: ClientOptions): Executor {
+  const { name, login, reports } = client;
+  const pauses = login === undefined ? undefined : new AccountPauses({ login });
+  return {
+    name,
+    reports,
+    ...(!name.startsWith('exec:') && { streams: true }),
+    ...(pauses === undefined ? {} : { account: name }),
+    ...(client.isSteerable?.(options.environment) && { steering: true }),
+    preflight: async (environment) =>
+      findClient(client, environment) === undefined ? missingClientError(client, environment) : undefined,
+    refuse({ id, prompt, sandbox }) {
+      if (prompt === undefined) return `task ${id} has no "prompt" field, which executor "${name}" requires`;
+      return sandbox === 'strict' ? strictClientProblem(name, process.platform) : undefined;
+    },
+    async execute(execution) {
+      const { result, resetsAt } = await new Attempt(client, execution, options).run();
+      return pauses?.apply(result, resetsAt) ?? result;
+    },
+  };
+}
+
+type AttemptEnd = Pick<SessionEnd, 'result' | 'resetsAt'>;
+
+/** One attempt. Continues the session of an earlier one if there is one. */
+class Attempt {
+  readonly #client: AgentClient;
+  readonly #execution: Execution;
+  readonly #options: ClientOptions;
+
+  constructor(client: AgentClient, execution: Execution, options: ClientOptions) {
+    this.#client = client;
+    this.#execution = execution;
+    this.#options = options;
+  }
+
+  async run(): Promise<AttemptEnd> {
+    const { budget, timeoutMs } = this.#execution;
+    const { environment } = this.#options;
+    const validationError = this.#client.validate?.(this.#execution, environment) ?? this.#budgetError();
+    if (validationError !== undefined) return refused({ reason: validationError, next: 'park' });
+    const program = findClient(this.#client, environment);
+    // Another machine may have the client.
+    if (program === undefined) return refused({ reason: missingClientError(this.#client, environment), next: 'retry' });
+    const startNew = (remainingMs: number): Promise<SessionEnd> =>
+      this.#session(program, { kind: 'new', id: randomUUID(), turns: 0, spent: budget.spent }, remainingMs);
+    const earlier = (await this.#earlierSession()) ?? this.#followUpSession();
+    if (earlier === undefined) return startNew(timeoutMs);
+    const startedAt = systemClock.now();
+    const end = await this.#session(program, earlier, timeoutMs);
+    if (end.wasFound) return end;
+    const owner = earlier.kind === 'resumed' ? 'attempt' : 'task';
+    this.#notify(`the session of the previous ${owner} no longer exists; starting a new session`);
+    return startNew(Math.max(1, timeoutMs - (systemClock.now() - startedAt)));
+  }
+
+  /** Returns an error message if a budget cannot be enforced. */
+  #budgetError(): string | undefined {
+    const { reports, title } = this.#client;
+    const { budget, swarmBudget } = this.#execution;
+    const limits = [
+      { kind: 'cost', isReported: reports === 'cost', limit: (from: typeof swarmBudget) => from.maxCostMicros },
+      { kind: 'token', isReported: reports !== 'nothing', limit: (from: typeof swarmBudget) => from.maxTokens },
+    ];
+    const missing = limits.find(
+      ({ isReported, limit }) => !isReported && (isBound(limit(budget)) || isBound(limit(swarmBudget))),
+    );
+    if (missing === undefined) return undefined;
+    const run = swarmBudget.runId === undefined ? '' : ` --run ${swarmBudget.runId}`;
+    const remedy = isBound(missing.limit(swarmBudget))
+      ? `remove the budget with "raft-manager swarm budget --none${run}"`
+      : `remove \`${missing.kind === 'cost' ? 'maxCostUsd' : 'maxTokens'}\` from the task`;
+    return `cannot enforce the ${missing.kind} budget: ${title} does not report this usage; ${remedy}, or use another executor`;
+  }
+
+  async #earlierSession(): Promise<ClientSession | undefined> {
+    const saved = await this.#execution.checkpoint.load();
+    if (saved === undefined) return undefined;
+    const session = decodeSession(saved.state, this.#scope());
+    if (session === undefined) return undefined;
+    // A session keeps the prompt of a failed call, so the tries of a long outage would fill its context.
+    const fork = this.#execution.isRepeated ? this.#forkOf(session) : {};
+    return { kind: 'resumed', turns: saved.turn, ...session, ...fork };
+  }
+
+  /** Empty if the client cannot fork. */
+  #forkOf({ id }: Pick<ClientSession, 'id'>): Partial<Pick<ClientSession, 'id' | 'parent'>> {
+    return this.#client.forks === undefined ? {} : { id: randomUUID(), parent: id };
+  }
+
+  /** The session of the task that this one follows up. A fork leaves it unchanged for other follow-ups. */
+  #followUpSession(): ClientSession | undefined {
+    const { budget, history } = this.#execution;
+    const { forks } = this.#client;
+    const state = history?.earlier();
+    const scope = forks === 'anywhere' ? { ...this.#scope(), cwd: undefined } : this.#scope();
+    const found = state && decodeSession(state, scope);
+    if (found === undefined) return undefined;
+    return { ...found, ...this.#forkOf(found), kind: 'follow-up', turns: 0, spent: budget.spent };
+  }
+
+  #scope(): SessionScope {
+    const { agent, cwd } = this.#execution;
+    const { configDirVariable, name } = this.#client;
+    const configFolder = configDirVariable === undefined ? undefined : this.#environment()[configDirVariable];
+    return { executor: name, cwd, configFolder: configFolder ?? '', agent: agent.source.sha256 };
+  }
+
+  /** Omits the variables that identify a parent session, because some clients refuse to run inside another one. */
+  #environment(): Readonly<Record<string, string>> {
+    const { variables } = this.#client;
+    const inherited = Object.entries(this.#options.environment).flatMap(([name, value]) =>
+      value !== undefined && variables.test(name) ? [[name, value]] : [],
+    );
+    const { environment, sandbox } = this.#execution;
+    return {
+      ...Object.fromEntries(inherited),
+      ...(sandbox === undefined ? environment : forSandbox(environment)),
+    };
+  }
+
+  async #session(program: string, session: ClientSession, timeoutMs: number): Promise<SessionEnd> {
+    const { environment: processEnv, lingerMs = LINGER_MS } = this.#options;
+    const execution = this.#execution;
+    const tempDir = await makeTemporaryFolder();
+    const base = { execution, session, processEnv, environment: this.#environment(), tempDir };
+    const sandbox = new CallSandbox(this.#client, base);
+    let cleanUp: (() => void) | undefined;
+    try {
+      // A client hides only what exists at its start (`hiddenPaths`), and a strict task may copy a login later.
+      if (execution.sandbox?.readable !== undefined) await privateDirectory(loginsDirectory(base));
+      const isStructured = processEnv.RAFT_MANAGER_STRUCTURED_OUTPUT !== 'off' && this.#client.takesSchema?.(execution);
+      const call: ClientCall = {
+        ...base,
+        ...present({ schema: isStructured ? answerSchemaOf(execution) : undefined }),
+        earlier: addUsage(session.inherited ?? NO_USAGE, usageSince(session.spent, execution.budget.spent)),
+        query: async (args, environment = {}) =>
+          this.#query(await sandbox.launch(program, { args, environment }), args, { tempDir, timeoutMs }),
+        confineShell: (rules) => sandbox.shell(rules),
+      };
+      const prepared = await this.#client
+        .command(call)
+        .then(async (built) => ({ command: built, launch: await sandbox.launch(program, built) }))
+        .catch((error: unknown) => this.#setupFailure(error));
+      if ('result' in prepared) return { ...prepared, wasFound: true };
+      const { command, launch } = prepared;
+      const scope = this.#scope();
+      // The transcript depends on the client's own arguments, not on those of the sandbox.
+      const client = { ...this.#client, createTranscript: () => this.#client.createTranscript(call, command) };
+      cleanUp = command.prepare?.();
+      const end = await new SessionRun({
+        client,
+        call: { ...call, environment: launch.environment },
+        program: launch.program,
+        command: { ...command, args: launch.args, environment: {} },
+        timeoutMs,
+        lingerMs,
+        scope,
+      }).run();
+      return this.#withRefusal(end, sandbox.refusal());
+    } finally {
+      await sandbox.release();
+      await rm(tempDir, { recursive: true, force: true });
+      cleanUp?.();
+    }
+  }
+
+  /** A client reports a refused connection only as a network error. */
+  #withRefusal(end: SessionEnd, refusal: string | undefined): SessionEnd {
+    const { outcome, reason, result } = end.result;
+    // Clients also try hosts that they do not need, such as those for telemetry.
+    if (refusal === undefined || (outcome === 'completed' && !isStop(result))) return end;
+    this.#notify(refusal);
+    return outcome === 'failed' ? { ...end, result: { ...end.result, reason: `${reason} (${refusal})` } } : end;
+  }
+
+  #notify(text: string): void {
+    this.#execution.history?.record({ type: 'notice', text });
+    this.#execution.onOutput?.(`${text}\n`);
+  }
+
+  /** Uses a file because OpenCode exits without flushing a pipe. The file may contain secrets, so it is removed. */
+  async #query(
+    launch: Launch,
+    args: readonly string[],
+    { tempDir, timeoutMs }: { readonly tempDir: string; readonly timeoutMs: number },
+  ): Promise<string> {
+    const { cwd, signal } = this.#execution;
+    const file = join(tempDir, 'query.out');
+    const { end, stderr } = await runProgram({
+      program: '/bin/sh',
+      args: ['-c', 'exec "$@" >"$0"', file, launch.program, ...launch.args],
+      cwd,
+      signal,
+      timeoutMs,
+      environment: launch.environment,
+    });
+    const failure = failureOf(end, timeoutMs);
+    if (failure === undefined) return readFile(file, 'utf8').finally(() => rm(file));
+    const cause = [failure.reason, stderr.trim()].filter((part) => part !== '').join(': ');
+    const code = end.kind === 'exited' ? 'BAD_INPUT' : 'TIMEOUT';
+    throw new SwarmError(code, `"${[this.#client.program, ...args].join(' ')}" failed: ${cause}`);
+  }
+
+  /** The result of an attempt whose command could not be built. */
+  #setupFailure(error: unknown): AttemptEnd {
+    if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE', 'TIMEOUT')) throw error;
+    const end = refused({ reason: error.message, next: error.code === 'TIMEOUT' ? 'retry' : 'park' });
+    if (!this.#execution.signal.aborted) return end;
+    return { ...end, result: { ...end.result, outcome: 'cancelled', next: 'retry' } };
+  }
+}
+
+/** The result of an attempt that was not started. */
+function refused(why: Pick<ExecutionResult, 'reason' | 'next'>): AttemptEnd {
+  const result = { ...why, outcome: 'failed', exitCode: undefined, output: '', durationMs: 0 } as const;
+  return { result, resetsAt: undefined };
+}

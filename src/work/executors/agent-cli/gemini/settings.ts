@@ -1,0 +1,258 @@
+import { dirname, join, resolve } from 'node:path';
+import * as z from 'zod';
+import { hasCode, SwarmError } from '../../../../base/errors/errors.ts';
+import { isWithin } from '../../../../base/shell/files.ts';
+import type { Environment } from '../client.ts';
+import { requireInWorktree } from '../main-checkout.ts';
+import {
+  checkoutOf,
+  filesIn,
+  homeOf,
+  projectDirectories,
+  readSettingsFile,
+  readSettingsText,
+  realPathOf,
+  strings,
+  table,
+} from '../settings-files.ts';
+
+/** A `[[rule]]` of a policy file. */
+export type PolicyRule = Readonly<Record<string, unknown>>;
+
+/** The parts of Gemini CLI's settings that our flags could override. */
+export interface GeminiSettings {
+  /** Files and directories of the user's policies, which `--policy` replaces. */
+  readonly policyPaths: readonly string[];
+  /** Deny and ask rules that the client would rank below those of `--policy`, or would not load. */
+  readonly restrictions: readonly PolicyRule[];
+  /** The default approval mode is `plan`, which is read-only. */
+  readonly isPlanning: boolean;
+  /** Value of `GEMINI_SANDBOX` for the sandbox that the project asks for, unless the user's variable decides. */
+  readonly sandbox: string | undefined;
+  /** The client starts its own sandbox, for itself or for its tools. */
+  readonly hasOwnSandbox: boolean;
+  /** The user or the administrator has turned the client's telemetry on or off. */
+  readonly hasTelemetry: boolean;
+  /** The command prefixes that the user's policies allow. */
+  readonly allowedPrefixes: readonly string[];
+  /** Names of MCP servers. */
+  readonly servers: readonly string[];
+}
+
+/** The highest priority that a rule may have. */
+export const MAX_PRIORITY = 999;
+
+const settingsSchema = z.object({
+  policyPaths: strings,
+  context: table.pipe(z.object({ fileFiltering: table.pipe(z.object({ customIgnoreFilePaths: strings })) })),
+  general: table,
+  mcp: table.pipe(z.object({ allowed: strings.optional(), excluded: strings })),
+  mcpServers: table,
+  security: table.pipe(z.object({ folderTrust: table, toolSandboxing: z.unknown().optional() })),
+  telemetry: table,
+  tools: table.pipe(
+    z.object({
+      exclude: strings,
+      confirmationRequired: strings,
+      core: strings.optional(),
+      sandbox: z.unknown().optional(),
+    }),
+  ),
+});
+
+type Layer = z.output<typeof settingsSchema>;
+
+const readLayer = async (path: string): Promise<Layer> => settingsSchema.parse(await readSettingsFile(path));
+
+/** A line of an ignore file that is neither a comment nor an exception. */
+const IGNORE_PATTERN = /^[ \t]*[^\s#!].*/gm;
+
+const SYSTEM = process.platform === 'darwin' ? '/Library/Application Support/GeminiCli' : '/etc/gemini-cli';
+
+/**
+ * Reads the settings of the system, the user, the project and the extensions. `environment` is the client's,
+ * `processEnv` that of this process. Source: https://geminicli.com/docs/reference/configuration
+ *
+ * @throws SwarmError BAD_INPUT when the user distrusts the directory, the worktree lacks a pattern of `.geminiignore`,
+ *   or a file or path cannot be read.
+ */
+export async function readGeminiSettings(
+  cwd: string,
+  { environment, processEnv }: { readonly environment: Environment; readonly processEnv: Environment },
+): Promise<GeminiSettings> {
+  const home = environment.GEMINI_CLI_HOME || homeOf(environment);
+  const systemPath = environment.GEMINI_CLI_SYSTEM_SETTINGS_PATH || join(SYSTEM, 'settings.json');
+  const defaultsPath = environment.GEMINI_CLI_SYSTEM_DEFAULTS_PATH || join(dirname(systemPath), 'system-defaults.json');
+  // The highest precedence first.
+  const own = await Promise.all([systemPath, join(home, '.gemini/settings.json'), defaultsPath].map(readLayer));
+  const directories = await projectDirectories(cwd);
+  const trustFile = environment.GEMINI_CLI_TRUSTED_FOLDERS_PATH || join(home, '.gemini/trustedFolders.json');
+  await checkTrust(directories, { processEnv, own, trustFile });
+  // There is no flag to pass an ignore file.
+  for (const name of ['.geminiignore', ...own.flatMap(({ context }) => context.fileFiltering.customIgnoreFilePaths)]) {
+    await requireInWorktree(cwd, name, IGNORE_PATTERN);
+  }
+  const projects = directories
+    .filter((directory) => directory !== realPathOf(home))
+    .map((directory) => join(directory, '.gemini'));
+  const project = await Promise.all(projects.map((directory) => readLayer(join(directory, 'settings.json'))));
+  const extensions = await filesIn(join(home, '.gemini/extensions'));
+  const manifests = await Promise.all(
+    extensions.map((directory) => readLayer(join(directory, 'gemini-extension.json'))),
+  );
+  const pathsIn = (layers: readonly Layer[], base = cwd): readonly string[] =>
+    layers
+      .flatMap((layer) => layer.policyPaths)
+      .map((path) => resolve(base, expandPath(path, { ...environment, HOME: home })));
+  const servers = [...new Set([...own, ...project, ...manifests].flatMap(({ mcpServers }) => Object.keys(mcpServers)))];
+  const named = pathsIn(own.toReversed());
+  const inCheckout = pathsIn([...own, ...project], await checkoutOf(cwd)).filter((path) => !named.includes(path));
+  const defaultPaths = [...projects, ...extensions].map((directory) => join(directory, 'policies'));
+  const lower = [...new Set([...pathsIn(project), ...inCheckout, ...defaultPaths])];
+  const policyPaths = named.length > 0 ? named : [join(home, '.gemini/policies')];
+  const variable = environment.GEMINI_SANDBOX;
+  return {
+    policyPaths,
+    restrictions: [
+      ...project.flatMap((layer) => projectRestrictions(layer, servers)),
+      ...(await Promise.all(lower.map(restrictionsAt))).flat(),
+    ],
+    isPlanning: [own, project].some(
+      (layers) => layers.flatMap(({ general }) => general.defaultApprovalMode ?? [])[0] === 'plan',
+    ),
+    sandbox: variable === undefined ? project.flatMap(sandboxOf)[0] : undefined,
+    hasOwnSandbox:
+      own.some(({ security }) => security.toolSandboxing === true) ||
+      (variable ? !/^(0|false)$/i.test(variable.trim()) : [...own, ...project].flatMap(sandboxOf).length > 0),
+    hasTelemetry:
+      [...own, ...project].some(({ telemetry }) => telemetry.enabled !== undefined) ||
+      (await setsTelemetry(environment, [...directories, home])),
+    allowedPrefixes: (await Promise.all(policyPaths.map(allowedPrefixesAt))).flat(),
+    servers,
+  };
+}
+
+/** The client also takes its variables from `.env` files. */
+async function setsTelemetry(environment: Environment, directories: readonly string[]): Promise<boolean> {
+  const name = 'GEMINI_TELEMETRY_ENABLED';
+  const paths = directories.flatMap((directory) => [join(directory, '.gemini/.env'), join(directory, '.env')]);
+  // `.env` may be a Python environment, or unreadable.
+  const texts = await Promise.all(paths.map((path) => readSettingsText(path).catch(() => '')));
+  return environment[name] !== undefined || texts.some((text) => text.includes(name));
+}
+
+/** `--skip-trust` would override an explicit decision, too. The longest path that contains a directory decides. */
+async function checkTrust(
+  directories: readonly string[],
+  {
+    processEnv,
+    own,
+    trustFile,
+  }: { readonly processEnv: Environment; readonly own: readonly Layer[]; readonly trustFile: string },
+): Promise<void> {
+  const untrusted = (cause: string): SwarmError =>
+    new SwarmError(
+      'BAD_INPUT',
+      `cannot run Gemini CLI in an untrusted directory: ${cause}; change that setting or use another executor`,
+    );
+  if (processEnv.GEMINI_RESTRICTED_MODE === 'true') throw untrusted('GEMINI_RESTRICTED_MODE is true');
+  if (processEnv.GEMINI_CLI_TRUST_WORKSPACE === 'false') throw untrusted('GEMINI_CLI_TRUST_WORKSPACE is false');
+  const [isEnabled] = own.flatMap(({ security }) => security.folderTrust.enabled ?? []);
+  if (processEnv.GEMINI_CLI_TRUST_WORKSPACE === 'true' || isEnabled === false) return;
+  const [path, level] =
+    Object.entries(await readSettingsFile(trustFile))
+      .filter(([one, trust]) => {
+        const root = realPathOf(trust === 'TRUST_PARENT' ? dirname(one) : one);
+        return directories.some((directory) => isWithin(root, directory));
+      })
+      .sort(([a], [b]) => b.length - a.length)[0] ?? [];
+  if (level === 'DO_NOT_TRUST') throw untrusted(`${trustFile} marks ${path} as DO_NOT_TRUST`);
+}
+
+/** Replaces `~`, `$NAME`, `${NAME}` and `${NAME:-default}`, as the client does in its settings. */
+function expandPath(path: string, environment: Environment): string {
+  const variable = /\$(?:(\w+)|\{(\w+)(?::-([^}]*))?\})/g;
+  return path
+    .replace(/^~(?=\/|$)/, '$HOME')
+    .replaceAll(variable, (_text, bare?: string, braced?: string, fallback?: string) => {
+      const name = bare ?? braced ?? '';
+      const value = environment[name] || fallback;
+      if (value !== undefined) return value;
+      throw new SwarmError(
+        'BAD_INPUT',
+        `Gemini CLI policy path "${path}" requires the variable ${name}; pass it to the task with envFrom`,
+      );
+    });
+}
+
+const rulesSchema = z.array(table).catch([]);
+
+async function rulesAt(path: string): Promise<readonly PolicyRule[]> {
+  const files = await Promise.all(
+    (path.endsWith('.toml') ? [path] : await filesIn(path, '.toml')).map(readSettingsFile),
+  );
+  return files.flatMap(({ rule }) => rulesSchema.parse(rule));
+}
+
+/** Reads the deny and ask rules. Allow rules of a project or an extension must not be promoted to the user's tier. */
+async function restrictionsAt(path: string): Promise<readonly PolicyRule[]> {
+  return (await rulesAt(path)).filter(({ decision }) => decision === 'deny' || decision === 'ask_user');
+}
+
+/** Omits rules that apply only to some modes or subagents, and files that cannot be read, which the client reports. */
+async function allowedPrefixesAt(path: string): Promise<readonly string[]> {
+  const rules = await rulesAt(path).catch((error: unknown) => {
+    if (hasCode(error, 'BAD_INPUT')) return [];
+    throw error;
+  });
+  return rules
+    .filter(
+      (rule) => rule.decision === 'allow' && rule.interactive !== true && !('modes' in rule || 'subagent' in rule),
+    )
+    .flatMap(({ commandPrefix }) => strings.parse([commandPrefix].flat()));
+}
+
+/** The tools that a list in `tools.core` may leave out. */
+const CORE_TOOLS = [
+  'run_shell_command',
+  'write_file',
+  'replace',
+  'web_fetch',
+  'google_web_search',
+  'read_file',
+  'read_many_files',
+  'grep_search',
+  'glob',
+  'list_directory',
+];
+
+/** With `--skip-trust` the client works in a project without loading its settings. */
+function projectRestrictions({ mcp, tools }: Layer, servers: readonly string[]): readonly PolicyRule[] {
+  const { confirmationRequired, core, exclude } = tools;
+  // Deny rules cannot express a tool that is limited to some arguments, so it counts as omitted.
+  const whole = core?.filter((entry) => !entry.includes('(')).map(nameOf) ?? CORE_TOOLS;
+  const omitted = CORE_TOOLS.filter((tool) => !whole.includes(tool));
+  const denied = [...exclude, ...confirmationRequired].map((entry) => {
+    const commandPrefix = /\((.+)\)$/.exec(entry)?.[1];
+    const toolName = nameOf(entry);
+    return toolName === 'run_shell_command' && commandPrefix !== undefined ? { toolName, commandPrefix } : { toolName };
+  });
+  const unlisted = servers.filter((server) => mcp.allowed?.some((one) => one === server || one === '*') === false);
+  const blocked = [...mcp.excluded, ...unlisted].map((mcpName) => ({ toolName: '*', mcpName }));
+  return [...denied, ...omitted.map((toolName) => ({ toolName })), ...blocked].map((rule) => ({
+    ...rule,
+    decision: 'deny',
+    priority: MAX_PRIORITY,
+  }));
+}
+
+/** `tools.sandbox` is a boolean, a command such as `docker`, or a table with both. */
+function sandboxOf({ tools: { sandbox } }: Layer): readonly string[] {
+  const { command = true, enabled } = table.parse(sandbox);
+  const value = enabled === true ? command : sandbox;
+  return value === true || (typeof value === 'string' && !['', '0', 'false'].includes(value)) ? [String(value)] : [];
+}
+
+function nameOf(entry: string): string {
+  return entry.replace(/\(.*$/s, '').replace(/^ShellTool$/, 'run_shell_command');
+}

@@ -1,0 +1,219 @@
+import * as z from 'zod';
+import { AND_RESTART } from '../../../../base/errors/reasons.ts';
+import { parseJson } from '../../../../base/protocol/stored-format.ts';
+import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '../../../../consensus/tasks/task/usage.ts';
+import { callLine } from '../../call-line.ts';
+import { Denials } from '../../denials.ts';
+import { classifyFinish } from '../../failure-table.ts';
+import { textEntries, type WorkEntry } from '../../history.ts';
+import {
+  type AgentClient,
+  type ClientCall,
+  type ClientEnd,
+  type ClientFailure,
+  IGNORED_LINE,
+  modelOf,
+  type ParsedLine,
+  type Transcript,
+} from '../client.ts';
+import { OPENCODE_VARIABLES } from '../client-variables.ts';
+import { commandIn, whyNotInOpenCode } from '../exact-command.ts';
+import { grantsOf, unsupportedRuleError } from '../grants.ts';
+import { clientFailure } from '../outcome.ts';
+import { promptWithRules } from '../prompt.ts';
+import { failedRequestIn, LOG_FLAGS } from './log.ts';
+import { openCodePermissions } from './permissions.ts';
+
+/**
+ * OpenCode, with `opencode run`. It automatically rejects calls that would need approval.
+ *
+ * Source: https://opencode.ai/docs/cli, https://opencode.ai/docs/permissions; tried with 1.19.5.
+ */
+export const openCode: AgentClient = {
+  name: 'opencode',
+  title: 'OpenCode',
+  program: 'opencode',
+  variable: 'RAFT_MANAGER_OPENCODE',
+  variables: OPENCODE_VARIABLES,
+  configDirVariable: 'XDG_DATA_HOME',
+  login: `run "opencode auth login", or set the API key of your provider ${AND_RESTART}`,
+  reports: 'cost',
+  forks: 'in-same-directory',
+  validate: (execution) => unsupportedRuleError(execution, 'OpenCode'),
+  command: async (call) => {
+    const { execution, session } = call;
+    const model = modelOf(execution);
+    const { environment, ...shell } = await openCodePermissions(grantsOf(execution), call);
+    return {
+      ...shell,
+      args: [
+        'run',
+        '--format=json',
+        ...LOG_FLAGS,
+        ...(model === undefined ? [] : [`--model=${model}`]),
+        ...(session.kind === 'new' ? [] : [`--session=${session.parent ?? session.id}`]),
+        ...(session.parent === undefined ? [] : ['--fork']),
+      ],
+      input: promptWithRules(execution, session),
+      environment: { OPENCODE_DISABLE_AUTOUPDATE: '1', ...environment },
+    };
+  },
+  createTranscript: (call, { isUnasked = false }) => new OpenCodeTranscript(call, isUnasked),
+  retryNoticeIn: failedRequestIn,
+};
+
+const text = z.string().catch('');
+const count = z.number().nonnegative().catch(0);
+
+const eventSchema = z.object({
+  type: z.string(),
+  sessionID: text,
+  part: z
+    .object({
+      text,
+      tool: text,
+      callID: text,
+      state: z.object({ input: z.unknown().optional(), output: text, error: text }).optional().catch(undefined),
+      reason: text,
+      tokens: z
+        .object({
+          total: count,
+          input: count,
+          output: count,
+          reasoning: count,
+          cache: z.object({ read: count, write: count }).optional().catch(undefined),
+        })
+        .optional()
+        .catch(undefined),
+      cost: count,
+    })
+    .optional()
+    .catch(undefined),
+  error: z
+    .object({
+      name: text,
+      data: z
+        .object({ message: text, statusCode: z.number().optional().catch(undefined), responseBody: text })
+        .optional()
+        .catch(undefined),
+    })
+    .optional()
+    .catch(undefined),
+});
+
+type OpenCodeEvent = z.output<typeof eventSchema>;
+
+const BY_USER_RULE = 'a deny or ask rule in your OpenCode configuration forbids it';
+
+/** The errors of a call that a rule denies, and of one that would need approval. */
+const DENIAL = /^The user (?:has specified a rule which prevents you|rejected permission)/;
+
+class OpenCodeTranscript implements Transcript {
+  /** Without a list of allowed commands only the user's rules deny one. */
+  readonly #hasCommandList: boolean;
+  readonly denials: Denials;
+  #answer = '';
+  /** The latest step has text after its tool calls. */
+  #hasSpoken = false;
+  /**
+   * The end if the client exits now. It has no final event, and continues after some steps that look like the last: one
+   * that has called tools, one without a known finish reason, and those that summarize a full context.
+   */
+  #latest: ClientEnd | undefined;
+  sessionId: string | undefined;
+  usage: Usage = NO_USAGE;
+  /** During a whole step, because the client reports a tool only when it has ended. */
+  isBusy = false;
+  end: ClientEnd | undefined;
+
+  constructor({ execution }: Pick<ClientCall, 'execution'>, isUnasked: boolean) {
+    this.#hasCommandList = !isUnasked && typeof grantsOf(execution).commands !== 'string';
+    this.denials = new Denials(execution, `it was granted, but ${BY_USER_RULE}`);
+  }
+
+  get turns(): number {
+    return this.usage.turns;
+  }
+
+  get isEnding(): boolean {
+    return this.#latest !== undefined;
+  }
+
+  async settle(exitCode: number | undefined): Promise<void> {
+    if (exitCode !== undefined) this.end = this.#latest;
+  }
+
+  parseLine(line: string): ParsedLine {
+    const { data: event } = eventSchema.safeParse(parseJson(line));
+    switch (event?.type) {
+      case 'step_start':
+        this.isBusy = true;
+        this.#hasSpoken = false;
+        this.#latest = undefined;
+        return IGNORED_LINE;
+      case 'text':
+        this.#answer = event.part?.text.trim() ?? '';
+        this.#hasSpoken = this.#answer !== '';
+        return { text: `${this.#answer}\n`, isTurn: false, entries: textEntries('text', this.#answer) };
+      case 'tool_use': {
+        const { callID: id = '', state, tool: name = '' } = event.part ?? {};
+        this.#hasSpoken = false;
+        const refusal = state?.error ? `  ${state.error.split('\n')[0]}\n` : '';
+        const call = { type: 'tool-call', id, name, input: state?.input } as const;
+        if (name === 'bash' && DENIAL.test(state?.error ?? '')) this.#deny(commandIn(call.input), state?.error ?? '');
+        const output = state?.error || (state?.output ?? '');
+        const result: WorkEntry = { type: 'tool-result', id, text: output, isError: refusal !== '' };
+        return { text: `${callLine(call)}\n${refusal}`, isTurn: false, entries: [call, result] };
+      }
+      case 'step_finish':
+        this.isBusy = false;
+        this.#endStep(event);
+        return { text: '', isTurn: !this.isEnding, isProgress: true };
+      case 'error': {
+        const { reason, ...failure } = failureOf(event.error);
+        this.#latest = { kind: 'failed', reason, ...failure };
+        return IGNORED_LINE;
+      }
+      default:
+        return IGNORED_LINE;
+    }
+  }
+
+  /** `error` quotes the rules of the permission that was denied. */
+  #deny(command: string, error: string): void {
+    if (error.includes('"permission":"external_directory')) {
+      this.denials.add(
+        command,
+        'it uses a path outside the working directory, which OpenCode is not allowed to access',
+      );
+    } else this.denials.add(command, this.#hasCommandList ? whyNotInOpenCode(command) : BY_USER_RULE);
+  }
+
+  #endStep({ part, sessionID }: OpenCodeEvent): void {
+    this.sessionId = sessionID;
+    const step = { ...NO_USAGE, ...tokensIn(part), turns: 1, costMicros: microsOf(part?.cost ?? 0) };
+    this.usage = addUsage(this.usage, withUnpriced(step));
+    if (part?.reason === 'tool-calls' || this.#latest?.kind === 'failed') return;
+    const failure = classifyFinish(part?.reason);
+    const done = { kind: 'done', answer: this.#answer, isSilent: !this.#hasSpoken } as const;
+    this.#latest = failure === undefined ? done : { kind: 'failed', ...failure };
+  }
+}
+
+/** Reasoning counts as output. The step's total shows whether `output` already includes it. */
+function tokensIn(part: OpenCodeEvent['part']): Partial<Usage> {
+  const { cache, input: inputTokens = 0, output = 0, reasoning = 0, total = 0 } = part?.tokens ?? {};
+  const { read: cacheReadTokens = 0, write: cacheWriteTokens = 0 } = cache ?? {};
+  const isIncluded = total > 0 && total <= inputTokens + cacheReadTokens + cacheWriteTokens + output;
+  return { inputTokens, outputTokens: isIncluded ? output : output + reasoning, cacheReadTokens, cacheWriteTokens };
+}
+
+function failureOf(error: OpenCodeEvent['error']): ClientFailure & { readonly reason: string } {
+  const { message = '', responseBody = '', statusCode } = error?.data ?? {};
+  const failure = clientFailure({ status: statusCode, types: [error?.name], text: `${message} ${responseBody}` });
+  const seconds = /"resets_at": ?(\d{10})\b/.exec(responseBody)?.[1];
+  const resetsAt = seconds === undefined ? {} : { resetsAt: Number(seconds) * 1_000 };
+  // The client hides the cause of some errors, such as an unknown model.
+  const more = error?.name === 'UnknownError' ? '; run "opencode run --print-logs" for details' : '';
+  return { ...failure, ...resetsAt, reason: `${message || error?.name || 'unknown error'}${more}` };
+}

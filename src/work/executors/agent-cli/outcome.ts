@@ -1,0 +1,84 @@
+import { failureOf, type ProgramResult } from '../../../base/shell/program.ts';
+import { clip, oneLine } from '../../../base/values/text.ts';
+import { classify, type FailureReport, quotedIn } from '../failure-table.ts';
+import { FAILED, MAX_REASON_CHARS } from '../failures.ts';
+import type { ExecutionResult } from '../port.ts';
+import type { AgentClient, ClientEnd, ClientFailure, Transcript } from './client.ts';
+
+/** Why this process stopped the client: a limit was reached, it cannot succeed, or it did not exit after its result. */
+export type StopReason = 'budget' | 'turns' | 'fatal' | 'silent-after-result';
+
+/** Leaves room for the remedy in a reason. */
+const MAX_HOOK_CHARS = 250;
+
+type Verdict = Pick<ExecutionResult, 'outcome' | 'exitCode' | 'reason' | 'code' | 'next'> &
+  Pick<ClientFailure, 'resetsAt'>;
+
+type Ends = Pick<Transcript, 'end' | 'endAtErrorExit' | 'endAtExit'>;
+
+/** The result that the client reported, or that its exit implies. A killed client has not succeeded. */
+export function endIn(ends: Ends, run: Pick<ProgramResult, 'end'>): ClientEnd | undefined {
+  const { end } = ends;
+  if (run.end.kind === 'signalled' && end?.kind === 'done') return undefined;
+  if (end !== undefined || run.end.kind !== 'exited') return end;
+  return run.end.exitCode === 0 ? ends.endAtExit : ends.endAtErrorExit;
+}
+
+/** The outcome of an attempt, from the client's reported result if there is one, otherwise from its exit status. */
+export function verdictOf(
+  run: Pick<ProgramResult, 'end' | 'stderr'>,
+  context: {
+    readonly client: Pick<AgentClient, 'name' | 'program'>;
+    readonly transcript: Ends;
+    readonly stop: StopReason | undefined;
+    /** Describes the limit of the task's budget that is reached. */
+    readonly exhausted: string | undefined;
+    /** The error that the client was waiting to retry when a stall ended it. */
+    readonly stalledOn?: string | undefined;
+    readonly timeoutMs: number;
+  },
+): Verdict {
+  const { client, transcript, stop, exhausted, stalledOn, timeoutMs } = context;
+  const exitCode = run.end.kind === 'exited' ? run.end.exitCode : undefined;
+  const noResult = { outcome: 'failed', exitCode: 0, reason: 'exit code 0' } as const;
+  const failure = failureOf(run.end, timeoutMs) ?? noResult;
+  if (run.end.kind === 'cancelled' && stop === undefined) {
+    // A client may wait for hours until a limit resets. On hold, its tasks can go to another account.
+    if (stalledOn === undefined || classify({ text: stalledOn }) !== FAILED.USAGE_LIMIT)
+      return { ...failure, exitCode };
+    return { ...verdictOfEnd({ kind: 'failed', reason: stalledOn, ...FAILED.USAGE_LIMIT }, client), exitCode };
+  }
+  const end = endIn(transcript, run);
+  if (end !== undefined) return { ...verdictOfEnd(end, client), exitCode };
+  if (stop === 'budget') return { outcome: 'failed', exitCode, reason: exhausted, ...FAILED.BUDGET };
+  if (stop === 'turns') return { outcome: 'failed', exitCode, reason: 'turn limit reached', ...FAILED.MAX_TURNS };
+  if (run.end.kind === 'timed-out') return { ...failure, exitCode };
+  const message = lastLine(run.stderr);
+  const reason = `${client.program} exited without a result: ${failure.reason}${message === '' ? '' : `: ${message}`}`;
+  // The standard error of a custom agent may have its own words or the output of tests.
+  const isOwnError = !client.name.startsWith('exec:') || quotedIn(message).status !== undefined;
+  return { ...failure, ...clientFailure(isOwnError ? { text: message } : {}), exitCode, reason };
+}
+
+function verdictOfEnd(end: ClientEnd, { program }: Pick<AgentClient, 'program'>): Omit<Verdict, 'exitCode'> {
+  if (end.kind === 'done') return { outcome: 'completed', reason: undefined };
+  const { kind: _failed, reason, ...failure } = end;
+  return { outcome: 'failed', reason: `${program}: ${clip(reason.trim(), MAX_REASON_CHARS)}`, ...failure };
+}
+
+/** The last line that is not empty. */
+function lastLine(stderr: string): string {
+  return clip(stderr.trim().split('\n').at(-1)?.trim() ?? '', MAX_REASON_CHARS);
+}
+
+/** The failure for what a client has reported. Unrecognized errors are retried. */
+export function clientFailure(report: FailureReport): ClientFailure {
+  return classify(report) ?? { next: 'retry' };
+}
+
+/** The end of a session that a hook of the user has stopped. Clients report that as a success, and a retry would defy it. */
+export function stoppedByHook(message = ''): ClientEnd {
+  const said = message.trim() === '' ? '' : ` (${clip(oneLine(message), MAX_HOOK_CHARS)})`;
+  const reason = `a hook in your client's settings stopped the agent before it finished${said}; resolve its objection or change the hook, then retry the task`;
+  return { kind: 'failed', reason, code: 'PERMISSION_DENIED', next: 'park' };
+}

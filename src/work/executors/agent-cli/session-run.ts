@@ -1,0 +1,311 @@
+import { join } from 'node:path';
+import type { Writable } from 'node:stream';
+import { messageOf } from '../../../base/errors/errors.ts';
+import { sha256Of } from '../../../base/shell/digest.ts';
+import { writeFile } from '../../../base/shell/files.ts';
+import { OutputTail } from '../../../base/shell/output.ts';
+import { endMarked } from '../../../base/shell/processes.ts';
+import { type ProgramResult, runProgram } from '../../../base/shell/program.ts';
+import { present } from '../../../base/values/present.ts';
+import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../../consensus/tasks/task/usage.ts';
+import { unclosedStop } from '../../../definitions/agents/final-message.ts';
+import { type Ending, endingOf, keptAnswer, mayContinue } from '../agent-result.ts';
+import { withRelativeCalls } from '../call-line.ts';
+import { textEntries, type WorkEntry } from '../history.ts';
+import { type Activity, type ExecutionResult, SUSPENDED, WORK_VARIABLE } from '../port.ts';
+import { activityOf, retryIn } from './activity.ts';
+import {
+  type AgentClient,
+  type ClientCall,
+  type ClientCommand,
+  type ClientFailure,
+  modelOf,
+  type OpenInput,
+  type Transcript,
+} from './client.ts';
+import { Lines } from './lines.ts';
+import { endIn, type StopReason, verdictOf } from './outcome.ts';
+import { encodeSession, type SessionScope } from './saved-session.ts';
+import { TurnSaver } from './turn-saver.ts';
+
+export interface SessionOptions {
+  readonly client: AgentClient;
+  readonly call: ClientCall;
+  readonly program: string;
+  readonly command: ClientCommand;
+  readonly scope: SessionScope;
+  readonly timeoutMs: number;
+  /** How long the client may stay silent after its result before it is stopped. */
+  readonly lingerMs: number;
+}
+
+export interface SessionEnd {
+  readonly result: ExecutionResult;
+  readonly resetsAt: ClientFailure['resetsAt'];
+  /** False when the session to resume does not exist, in which case the call had no effect. */
+  readonly wasFound: boolean;
+}
+
+/**
+ * Time between SIGTERM and SIGKILL, in which a client removes the files of its sandbox. That takes a second under load.
+ * It must fit into the ten seconds that a stopping instance has.
+ */
+const CLIENT_GRACE_MS = 5_000;
+
+const SILENT_HINT =
+  'its input is now closed, so messages reach the agent after its turn; if a wrapper reads the input to its end, set RAFT_MANAGER_STEERING=off';
+
+const CUT_OFF_NOTE =
+  'The last response was cut off at the output token limit. Work in smaller steps, and write large files in several parts.';
+
+/** Errors that clients print for an unknown session. */
+const UNKNOWN_SESSION =
+  /no conversation found|no rollout found|session not found|error resuming session|no previous sessions|invalid session identifier/i;
+
+/** Runs one process of a client, from its prompt to its result. */
+export class SessionRun {
+  readonly #options: SessionOptions;
+  readonly #transcript: Transcript;
+  readonly #lines = new Lines();
+  readonly #progress = new OutputTail();
+  readonly #stop = new AbortController();
+  readonly #saver: TurnSaver;
+  #stopReason: StopReason | undefined;
+  #lastActivity: Activity | undefined;
+  #linger: NodeJS.Timeout | undefined;
+  #silence: NodeJS.Timeout | undefined;
+
+  constructor(options: SessionOptions) {
+    const { call, client, command } = options;
+    const { checkpoint } = call.execution;
+    this.#options = options;
+    this.#transcript = client.createTranscript(call, command);
+    this.#saver = new TurnSaver({
+      save: (turn) => checkpoint.save(turn),
+      onLost: () => this.#stop.abort('lost'),
+      onError: (reason) => this.#notify(reason),
+    });
+  }
+
+  async run(): Promise<SessionEnd> {
+    const { call, client, command, program, timeoutMs } = this.#options;
+    const { cwd, signal } = call.execution;
+    const { args, environment: extraEnv, files = {}, input, notices = [] } = command;
+    for (const notice of notices) this.#notify(notice);
+    for (const [name, text] of Object.entries(files)) {
+      await writeFile(join(call.tempDir, name), text, { mode: 0o600 });
+    }
+    const mark = markOf(call);
+    const { openInput } = this.#transcript;
+    // An earlier attempt may have been killed together with the process that watched it.
+    await endMarked(mark, CLIENT_GRACE_MS);
+    const run = await runProgram({
+      program,
+      args,
+      cwd,
+      timeoutMs,
+      graceMs: CLIENT_GRACE_MS,
+      ...(input === undefined ? {} : { input }),
+      environment: { ...call.environment, ...extraEnv, ...mark },
+      signal: AbortSignal.any([signal, this.#stop.signal]),
+      onStdout: (text) => this.#onStdout(text),
+      // Any output of a custom agent is progress. Gemini CLI and OpenCode report their retries only on standard error.
+      ...(client.name.startsWith('exec:')
+        ? { onOutput: () => this.#onActivity({ type: 'progress' }) }
+        : { onStderr: (text) => this.#onActivity(retryIn(text, client.retryNoticeIn)) }),
+      ...(openInput && { onInput: (stdin) => this.#keepOpen(openInput, stdin) }),
+    });
+    clearTimeout(this.#linger);
+    clearTimeout(this.#silence);
+    openInput?.close();
+    this.#onLine(this.#lines.rest());
+    await this.#transcript.settle?.(run.end.kind === 'exited' ? run.end.exitCode : undefined);
+    const ending = this.#endingOf(run);
+    // Saving a turn that exhausts the budget would park a task that is already finished.
+    if (ending && mayContinue(ending, call.execution) && this.#exhaustion() === undefined) this.#saveTurn();
+    if (!ending && this.#isSuspended() && this.#transcript.turns > 0) this.#saveTurn();
+    this.#record(textEntries('notice', run.stderr));
+    this.#keepSession();
+    // Clients run each command in a separate process session, and leave some running.
+    await endMarked(mark);
+    await this.#prepareRetry();
+    this.#record((await this.#transcript.readOmitted?.()) ?? []);
+    await this.#saver.settled();
+    return this.#endOf(run, ending);
+  }
+
+  #keepOpen(input: OpenInput, stdin: Writable): void {
+    const { maxSilenceMs } = this.#options.command;
+    input.attach(stdin);
+    if (maxSilenceMs === undefined) return;
+    const closeIfSilent = (): void => {
+      if (this.#silence === undefined) return;
+      this.#notify(`the client printed nothing for ${maxSilenceMs / 1_000} s; ${SILENT_HINT}`);
+      input.close();
+    };
+    // After a long turn of the event loop the timer fires before the output is read.
+    this.#silence = setTimeout(() => setImmediate(closeIfSilent), maxSilenceMs);
+  }
+
+  #onStdout(text: string): void {
+    clearTimeout(this.#silence);
+    this.#silence = undefined;
+    for (const line of this.#lines.add(text)) this.#onLine(line);
+    clearTimeout(this.#linger);
+    if (this.#transcript.end === undefined) return;
+    this.#linger = setTimeout(() => this.#abort('silent-after-result'), this.#options.lingerMs);
+  }
+
+  #onLine(line: string): void {
+    if (line.trim() === '') return;
+    const parsed = this.#transcript.parseLine(line);
+    const { text, isFatal, isTurn, entries = [] } = parsed;
+    this.#onActivity(activityOf(parsed, this.#transcript));
+    const hasResult = this.#transcript.end !== undefined || this.#transcript.isEnding === true;
+    this.#report(text);
+    this.#record(entries);
+    if (isTurn) this.#saveTurn();
+    if (isFatal) this.#abort('fatal');
+    if (!hasResult && this.#exhaustion() !== undefined) this.#abort('budget');
+    if (!hasResult && this.#isOutOfTurns()) this.#abort('turns');
+  }
+
+  #onActivity(activity: Activity | undefined): void {
+    if (activity === undefined) return;
+    this.#lastActivity = activity;
+    this.#options.call.execution.onActivity?.(activity);
+  }
+
+  /** After a response that was cut off, the next attempt continues the session and is told the cause. */
+  async #prepareRetry(): Promise<void> {
+    const { end } = this.#transcript;
+    const { consultation, signal, swarm } = this.#options.call.execution;
+    if (end?.kind !== 'failed' || end.code !== 'MAX_TOKENS' || consultation !== undefined || signal.aborted) return;
+    this.#saveTurn();
+    await swarm.note(CUT_OFF_NOTE).catch((error: unknown) => this.#notify(`cannot add a note: ${messageOf(error)}`));
+  }
+
+  /** Undefined unless the agent has given its final answer. */
+  #endingOf(run: ProgramResult): Ending | undefined {
+    const { call, client } = this.#options;
+    const end = endIn(this.#transcript, run);
+    if (end?.kind !== 'done') return undefined;
+    const answer = { ...end, text: end.answer, hasSchema: call.schema !== undefined };
+    const { doubt, output, ...ending } = endingOf(answer, call.execution);
+    // The output of a custom agent may be a log, and calling it again repeats its work.
+    const isDoubted = doubt === 'question' || (doubt !== undefined && !client.name.startsWith('exec:'));
+    const result = ending.result ?? (doubt === 'possible' && !isDoubted ? unclosedStop(output) : undefined);
+    const { deniedTools: tools = [] } = end;
+    const text = keptAnswer(
+      tools.length === 0 ? output : `${output}\n[permission denied for: ${tools.join(', ')}]`,
+      call.execution,
+    );
+    const deniedTools = tools.filter((tool) => tool !== 'Bash');
+    return {
+      ...ending,
+      ...present({ result }),
+      output: text,
+      ...(isDoubted && { doubt }),
+      ...(deniedTools.length > 0 && { deniedTools }),
+    };
+  }
+
+  /** Usage, attributed to the model that the client reports, otherwise to the requested one. */
+  get #usage(): Usage | undefined {
+    const { model, usage } = this.#transcript;
+    return usage && usedBy(model || modelOf(this.#options.call.execution), usage);
+  }
+
+  /** Describes the budget limit that is reached; undefined when there is none. */
+  #exhaustion(): string | undefined {
+    const { budget } = this.#options.call.execution;
+    return exhaustion(addUsage(budget.spent, this.#transcript.usage ?? NO_USAGE), budget);
+  }
+
+  /** Whether a stall or a hard budget has stopped the client, possibly before it completed a turn. */
+  #isSuspended(): boolean {
+    const { hardCostMicros, signal } = this.#options.call.execution;
+    const { end } = this.#transcript;
+    return (
+      signal.reason === SUSPENDED || (hardCostMicros !== undefined && end?.kind === 'failed' && end.code === 'BUDGET')
+    );
+  }
+
+  #isOutOfTurns(): boolean {
+    const { maxTurns } = this.#options.call.execution;
+    return maxTurns !== undefined && this.#transcript.turns > maxTurns;
+  }
+
+  #saveTurn(): void {
+    const { call, scope } = this.#options;
+    const { sessionId, turns } = this.#transcript;
+    const usage = this.#usage ?? NO_USAGE;
+    if (sessionId === undefined) return;
+    const state = encodeSession(sessionId, call.session.spent, scope, call.session.inherited);
+    this.#saver.offer({ turn: call.session.turns + turns, usage, state });
+  }
+
+  /** A follow-up task inherits all usage so far, which some clients include in their totals. */
+  #keepSession(): void {
+    const { call, scope } = this.#options;
+    const { sessionId, turns, usage = NO_USAGE } = this.#transcript;
+    if (sessionId === undefined || turns === 0) return;
+    call.execution.history?.keep(encodeSession(sessionId, NO_USAGE, scope, addUsage(call.earlier, usage)));
+  }
+
+  #notify(text: string): void {
+    this.#report(`${text}\n`);
+    this.#record(textEntries('notice', text));
+  }
+
+  #record(entries: readonly WorkEntry[]): void {
+    for (const entry of entries) this.#options.call.execution.history?.record(entry);
+  }
+
+  #abort(why: StopReason): void {
+    this.#stopReason ??= why;
+    this.#stop.abort(why);
+  }
+
+  #report(text: string): void {
+    if (text === '') return;
+    const { execution } = this.#options.call;
+    const shown = withRelativeCalls(text, execution.cwd);
+    this.#progress.add(shown);
+    execution.onOutput?.(shown);
+  }
+
+  #endOf(run: ProgramResult, ending: Ending | undefined): SessionEnd {
+    const transcript = this.#transcript;
+    const { call, client, timeoutMs } = this.#options;
+    const [stop, last] = [this.#stopReason, this.#lastActivity];
+    const { resetsAt, ...verdict } = verdictOf(run, {
+      client,
+      transcript,
+      stop,
+      timeoutMs,
+      exhausted: this.#exhaustion(),
+      stalledOn: call.execution.signal.reason === SUSPENDED && last?.type === 'retry' ? last.notice : undefined,
+    });
+    const answer = (verdict.outcome === 'completed' && ending) || { output: this.#progress.text };
+    const used = this.#usage;
+    const usage = used === undefined ? {} : { usage: used };
+    const errorText = `${verdict.reason}\n${run.stderr}`;
+    const isUnknown = call.session.kind !== 'new' && transcript.turns === 0 && UNKNOWN_SESSION.test(errorText);
+    return {
+      result: { ...verdict, ...answer, ...usage, ...transcript.denials?.report, durationMs: run.durationMs },
+      resetsAt,
+      wasFound: !isUnknown,
+    };
+  }
+}
+
+/**
+ * The environment variable that tags a task's processes, so that none outlives its client. Its value is the same for
+ * all attempts on one machine.
+ */
+function markOf({ execution }: ClientCall): Readonly<Record<string, string>> {
+  const { cwd, environment, taskId } = execution;
+  const work = JSON.stringify([environment.RAFT_MANAGER_DIR, taskId, cwd]);
+  return { [WORK_VARIABLE]: sha256Of(work) };
+}

@@ -1,0 +1,115 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { basename, dirname, join, resolve } from 'node:path';
+import { parse as parseJsonc } from 'jsonc-parser';
+import { parse as parseToml } from 'smol-toml';
+import * as z from 'zod';
+import { ifCode, isCode, messageOf, SwarmError } from '../../../base/errors/errors.ts';
+import { AND_RETRY } from '../../../base/errors/reasons.ts';
+import type { Environment } from './client.ts';
+
+/** A list in a settings file; empty when it is missing. */
+export const strings = z
+  .array(z.unknown())
+  .catch([])
+  .transform((items) => items.filter((item) => typeof item === 'string'));
+
+/** A table in a settings file; empty when it is missing. */
+export const table = z.record(z.string(), z.unknown()).catch(() => ({}));
+
+/** The home directory of a client with this environment. */
+export function homeOf(environment: Environment): string {
+  return environment.HOME ?? homedir();
+}
+
+/**
+ * Reads a client's TOML file, or JSON file with comments. A missing file is empty.
+ *
+ * @throws SwarmError BAD_INPUT when it cannot be read, because its restrictions are then unknown.
+ */
+export async function readSettingsFile(path: string): Promise<Readonly<Record<string, unknown>>> {
+  const text = await readSettingsText(path);
+  try {
+    return table.parse(path.endsWith('.toml') ? parseToml(text, { integersAsBigInt: 'asNeeded' }) : parseJsonc(text));
+  } catch (error) {
+    throw unreadable(path, error);
+  }
+}
+
+/** Like `readSettingsFile`, for a file of any format. */
+export async function readSettingsText(path: string): Promise<string> {
+  try {
+    return (await readFile(path, 'utf8')).replace(/^\uFEFF/, '');
+  } catch (error) {
+    if (isCode(error, 'ENOENT', 'ENOTDIR')) return '';
+    throw unreadable(path, error);
+  }
+}
+
+/**
+ * Paths of the entries of `directory` whose names end with `suffix`, sorted. A missing directory has none.
+ *
+ * @throws SwarmError BAD_INPUT when it cannot be read.
+ */
+export async function filesIn(directory: string, suffix = ''): Promise<readonly string[]> {
+  const names = await readdir(directory).catch((error: unknown) => {
+    if (isCode(error, 'ENOENT', 'ENOTDIR')) return [];
+    throw unreadable(directory, error);
+  });
+  return names
+    .filter((name) => name.endsWith(suffix))
+    .sort()
+    .map((name) => join(directory, name));
+}
+
+/** Reports only the first line of the cause: the rest of a parse error quotes the file, which may contain secrets. */
+function unreadable(path: string, error: unknown): SwarmError {
+  const [cause] = messageOf(error).split('\n');
+  return new SwarmError('BAD_INPUT', `cannot read the restrictions in ${path}: ${cause}; fix it ${AND_RETRY}`);
+}
+
+/** `path` without symbolic links, if it exists. */
+export function realPathOf(path: string): string {
+  return existsSync(path) ? realpathSync(path) : resolve(path);
+}
+
+/**
+ * The directories whose project settings apply in `cwd`, nearest first: `cwd` and its parents within the repository.
+ * For a linked worktree they include the main checkout, which has the untracked settings and is the directory that the
+ * user's trust settings refer to.
+ */
+export async function projectDirectories(cwd: string): Promise<readonly string[]> {
+  const { checkout, own } = await directoriesOf(cwd);
+  return [...own, ...checkout];
+}
+
+/** The directory of the main checkout that corresponds to `cwd`; undefined unless `cwd` is in a linked worktree. */
+export async function checkoutOf(cwd: string): Promise<string | undefined> {
+  return (await directoriesOf(cwd)).checkout[0];
+}
+
+/** The real paths of `cwd` and its parents up to `root`, nearest first. Without `root`, `cwd` as it is. */
+export function directoriesUpTo(cwd: string, root: string | undefined): readonly string[] {
+  if (root === undefined) return [cwd];
+  const top = realPathOf(root);
+  const directories: string[] = [];
+  for (let at = realPathOf(cwd); at.length > top.length; at = dirname(at)) directories.push(at);
+  return [...directories, top];
+}
+
+async function directoriesOf(cwd: string): Promise<Readonly<Record<'checkout' | 'own', readonly string[]>>> {
+  const start = realPathOf(cwd);
+  const directories = [start];
+  let root = start;
+  while (!existsSync(join(root, '.git'))) {
+    if (root === dirname(root)) return { own: [start], checkout: [] };
+    root = dirname(root);
+    directories.push(root);
+  }
+  const link = await readFile(join(root, '.git'), 'utf8').catch(ifCode('EISDIR'));
+  const common = /^gitdir: (.*)\/worktrees\/[^/]+$/.exec(link?.trim() ?? '')?.[1];
+  if (common === undefined || basename(common) !== '.git') return { own: directories, checkout: [] };
+  const main = realPathOf(dirname(resolve(root, common)));
+  return { own: directories, checkout: directories.map((directory) => join(main, directory.slice(root.length))) };
+}

@@ -1,0 +1,154 @@
+/** Turns the final answer of an agent, structured or in prose, into the result of its task. */
+import * as z from 'zod';
+import { MAX_NOTE_CHARS } from '../../base/limits/tasks.ts';
+import { parseJson } from '../../base/protocol/stored-format.ts';
+import { OutputTail } from '../../base/shell/output.ts';
+import { present } from '../../base/values/present.ts';
+import { shortened } from '../../base/values/text.ts';
+import { type AgentResult, RESULT_STATUSES } from '../../consensus/tasks/task/evidence.ts';
+import { isMarkerLine, isStop, joinedConcerns, readFinalMessage } from '../../definitions/agents/final-message.ts';
+import { LongMessage } from '../../definitions/agents/long-message.ts';
+import { quotedPath } from '../worktree/conflicts/conflict-text.ts';
+import type { Execution, ExecutionResult, JsonSchema } from './port.ts';
+
+/** What an agent has answered. `structured` is absent if it answered only in prose. */
+export interface Answer {
+  readonly text: string;
+  readonly structured?: unknown;
+  /** It was asked for structured output. If that was unavailable, `text` may have the same object. */
+  readonly hasSchema?: boolean;
+  /** The model ended without a final message. `text` is empty, or what it said before its last tool call. */
+  readonly isSilent?: boolean;
+  /** The commands that were still running at the end, and have been killed. */
+  readonly abandoned?: readonly string[];
+}
+
+export type Ending = Pick<
+  ExecutionResult,
+  'abandoned' | 'commitMessage' | 'deniedTools' | 'doubt' | 'output' | 'result' | 'structured'
+>;
+
+type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'worktree'>;
+
+const field = (description: string) => ({ type: 'string', description });
+const list = (items: JsonSchema, description: string) => ({ type: 'array', items, description });
+
+/** See `Execution.answerSchema`. */
+export function objectSchema(properties: object, required = Object.keys(properties)): JsonSchema {
+  return { type: 'object', properties, required, additionalProperties: false };
+}
+
+const VERSIONS = ['ours', 'theirs', 'current'] as const;
+const KEPT_FILE = objectSchema({ path: { type: 'string' }, version: { type: 'string', enum: VERSIONS } });
+
+/** The schema of the structured output; undefined if none is wanted. */
+export function answerSchemaOf({ answerSchema, consultation, worktree }: Asked): JsonSchema | undefined {
+  if (answerSchema !== undefined || consultation !== undefined) return answerSchema;
+  const properties = {
+    status: { type: 'string', enum: RESULT_STATUSES.filter((one) => worktree !== undefined || one !== 'no-change') },
+    summary: field('Your complete final message, including any answer that the task asks for.'),
+    reason: field('Empty if done. Otherwise your question, what blocks you, or why nothing has to change, in brief.'),
+    concerns: list({ type: 'string' }, 'Remaining problems that do not block this task. Usually empty.'),
+    ...(worktree && {
+      commitMessage: field('A subject, optionally a blank line and a body. Empty for no changes or the same message.'),
+      testChanges: field('Why you changed or removed existing tests or snapshots. Empty if you did not.'),
+      keep: list(KEPT_FILE, 'The merge conflicts that you resolve by keeping one version. Usually empty.'),
+    }),
+  };
+  return objectSchema(
+    properties,
+    Object.keys(properties).filter((name) => name !== 'concerns' && name !== 'keep'),
+  );
+}
+
+/** JSON can encode half of a surrogate pair, which the log cannot store. */
+const text = z
+  .string()
+  .catch('')
+  .transform((value) => value.replaceAll(/\p{Cs}/gu, '\uFFFD').trim());
+
+/** Not every model provider enforces a schema. */
+const reportSchema = z.object({
+  status: z.enum(RESULT_STATUSES),
+  summary: text,
+  reason: text,
+  commitMessage: text,
+  testChanges: text,
+  concerns: z.union([z.array(text), text.transform((one) => [one])]).catch([]),
+  keep: z.array(z.object({ path: z.string(), version: z.enum(VERSIONS) })).catch([]),
+});
+
+const LABELS = { 'no-change': 'NO CHANGES', blocked: 'BLOCKED', question: 'QUESTION' } as const;
+
+/** A tester's evidence for 50 criteria and its other findings, with room for the escapes of JSON. */
+export const MAX_VERDICT_CHARS = 512 * 1024;
+
+/** Collects the lines of an answer in bounded memory. A task's result may be anywhere in it; any other answer is at its end. */
+export function answerCollector({ answerSchema, consultation }: Asked): Pick<OutputTail, 'add' | 'text'> {
+  return answerSchema === undefined && consultation === undefined
+    ? new LongMessage()
+    : new OutputTail(MAX_VERDICT_CHARS);
+}
+
+/** What `answerCollector` keeps of a whole answer. */
+export function keptAnswer(answer: string, asked: Asked): string {
+  const collector = answerCollector(asked);
+  collector.add(answer);
+  return collector.text;
+}
+
+/** Structured output decides. Without a valid one, the marker lines of the text do. */
+export function endingOf(answer: Answer, { answerSchema, consultation }: Asked): Ending {
+  if (answerSchema !== undefined || consultation !== undefined) {
+    return { output: answer.text, ...present({ structured: answer.structured }) };
+  }
+  const { abandoned = [], isSilent } = answer;
+  const ending = reportedEnding(answer);
+  if (isStop(ending.result)) return ending;
+  const isUnreported = isSilent === true && ending.result === undefined && ending.doubt === undefined;
+  return { ...ending, ...(isUnreported && { doubt: 'silent' }), ...(abandoned.length > 0 && { abandoned }) };
+}
+
+function reportedEnding(answer: Answer): Ending {
+  const { data: report } = reportSchema.safeParse(answer.structured);
+  if (report === undefined) return endingInText(answer);
+  const { commitMessage, reason, status } = report;
+  const message = withProse(report.summary, answer.text);
+  const summary = shortened(status === 'done' ? report.summary || message : reason || message, MAX_NOTE_CHARS);
+  const testsNote = shortened(report.testChanges, MAX_NOTE_CHARS) || readFinalMessage(message).result?.testChanges;
+  const concerns = joinedConcerns(report.concerns);
+  const result: AgentResult = { status, summary, ...present({ testChanges: testsNote, concerns }) };
+  const label = status === 'done' || reason === '' ? '' : `${LABELS[status]}: ${reason}`;
+  // Conflicts are resolved from these lines, which users and claimants write too.
+  const kept = report.keep.map(({ path, version }) => `KEEP ${version.toUpperCase()}: ${quotedPath(path)}`);
+  const output = [message === reason && label !== '' ? '' : message, ...kept, label].join('\n\n').trim();
+  return { output, result, ...present({ commitMessage: commitMessage || undefined }) };
+}
+
+function endingInText({ hasSchema, structured, text: prose }: Answer): Ending {
+  const output = prose || (JSON.stringify(structured) ?? '');
+  const { doubt, result } = readFinalMessage(output);
+  const written = hasSchema && !result && parseJson(prose.slice(prose.search(/^\{/m), prose.lastIndexOf('}') + 1));
+  if (reportSchema.safeParse(written).success) return endingOf({ text: '', structured: written }, {});
+  return { output, ...present({ doubt, result }) };
+}
+
+/** A model may give its answer in prose and only summarize it in the structured output. */
+function withProse(summary: string, prose: string): string {
+  if (summary.includes(prose)) return summary;
+  if (prose.includes(summary)) return prose;
+  return prose.length > summary.length || prose.split('\n').some(isMarkerLine) ? `${summary}\n\n${prose}` : summary;
+}
+
+/** The readable text of a structured result; undefined if `value` is none. */
+export function reportText(value: unknown): string | undefined {
+  return reportSchema.safeParse(value).success ? endingOf({ text: '', structured: value }, {}).output : undefined;
+}
+
+/**
+ * Whether the conversation may continue after this ending: with the result of a check in a worktree, with a request for
+ * the result, or with a user's answer.
+ */
+export function mayContinue({ abandoned, doubt, result }: Ending, { worktree }: Asked): boolean {
+  return worktree !== undefined || doubt !== undefined || abandoned !== undefined || isStop(result);
+}

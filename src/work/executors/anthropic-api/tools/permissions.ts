@@ -1,0 +1,100 @@
+import type { ToolRules } from '../../../../definitions/agents/fields.ts';
+import { type Autorun, containsName, foldPath } from './autorun.ts';
+import { alternatives, matchesPath } from './wildcard.ts';
+
+/** How much of a tool an agent file allows. `some` allows only what matches one of the patterns. */
+export type Grant =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'all' }
+  | { readonly kind: 'some'; readonly patterns: readonly string[] };
+
+/** One entry of an agent file's `tools`, such as `Read` or `Bash(git *)`. */
+interface Rule {
+  readonly tool: string;
+  /** The text in parentheses; undefined for the whole tool. */
+  readonly pattern: string | undefined;
+}
+
+/** Default for agent files without `tools`: read-only. */
+export const READ_ONLY: readonly string[] = ['Read', 'Grep', 'Glob'];
+
+/** Tools that show file contents. Denying one of them for a path denies all of them. */
+const READERS: readonly string[] = ['Read', 'Grep', 'Glob'];
+const WRITERS: readonly string[] = ['Write', 'Edit'];
+
+/** The tool rules of an agent file. Tasks cannot change them. */
+export class Permissions {
+  readonly #allowed: readonly Rule[];
+  readonly #denied: readonly Rule[];
+
+  constructor({ allowed, denied }: ToolRules) {
+    this.#allowed = (allowed ?? READ_ONLY).map(ruleOf);
+    this.#denied = denied.map(ruleOf);
+  }
+
+  /** The names of all tools that the agent file requests. */
+  get requested(): readonly string[] {
+    return [...new Set(this.#allowed.map(({ tool }) => tool))];
+  }
+
+  grantOf(tool: string): Grant {
+    if (this.isDenied(tool)) return { kind: 'none' };
+    const rules = this.#allowed.filter((rule) => rule.tool === tool);
+    if (rules.length === 0) return { kind: 'none' };
+    const patterns = rules.flatMap(({ pattern }) => pattern ?? []);
+    // An entry without a pattern allows the whole tool.
+    return patterns.length < rules.length || patterns.includes('*') ? { kind: 'all' } : { kind: 'some', patterns };
+  }
+
+  /** Whether the tool is denied entirely: by a rule without a pattern, or with one that matches everything. */
+  isDenied(tool: string): boolean {
+    return this.#denied.some((rule) => rule.tool === tool && (rule.pattern ?? '*') === '*');
+  }
+
+  deniedPatterns(tool: string): readonly string[] {
+    return this.#denied.flatMap((rule) => (rule.tool === tool ? (rule.pattern ?? []) : []));
+  }
+
+  /** Whether `tool` may use the file at `path`, relative to the workspace. */
+  allowsPath(tool: string, path: string): boolean {
+    const grant = this.grantOf(tool);
+    if (grant.kind === 'none') return false;
+    // A file that may not be read may not be changed either, because an edit shows its text.
+    const related = WRITERS.includes(tool) ? [...WRITERS, ...READERS] : READERS;
+    const isDenied = related.some((one) =>
+      this.deniedPatterns(one).some((pattern) => matchesDenyPattern(pattern, path)),
+    );
+    return !isDenied && (grant.kind === 'all' || grant.patterns.some((pattern) => matchesAllowPattern(pattern, path)));
+  }
+
+  /** Whether a `Write` or `Edit` pattern matches `path` and explicitly contains one of the names of `autorun`. */
+  allowsAutorun(autorun: Autorun, path: string): boolean {
+    return this.#allowed.some(
+      ({ tool, pattern }) =>
+        pattern !== undefined &&
+        WRITERS.includes(tool) &&
+        matchesAllowPattern(pattern, path) &&
+        alternatives(pattern).some((one) => containsName(autorun, foldPath(one))),
+    );
+  }
+}
+
+function ruleOf(text: string): Rule {
+  const parts = /^([^()\s]+)\s*\(([\s\S]*)\)$/.exec(text.trim());
+  return parts?.[1] === undefined
+    ? { tool: text.trim(), pattern: undefined }
+    : { tool: parts[1], pattern: parts[2]?.trim() ?? '' };
+}
+
+/** Allowed paths are files below the workspace. Patterns for other locations (`//etc`, `~/x`) allow nothing. */
+function matchesAllowPattern(pattern: string, path: string): boolean {
+  if (/^(\/\/|~)/.test(pattern)) return false;
+  return matchesPath(pattern.replace(/^\.?\//, ''), path);
+}
+
+/** Denied paths are matched broadly: plain names at any depth, directories with their contents, and any case. */
+export function matchesDenyPattern(pattern: string, path: string): boolean {
+  const plain = pattern.replace(/^(\.?\/+|~\/)/, '').toLowerCase();
+  const lower = path.toLowerCase();
+  return [plain, `${plain}/**`, `**/${plain}`, `**/${plain}/**`].some((one) => matchesPath(one, lower));
+}

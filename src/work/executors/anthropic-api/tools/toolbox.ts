@@ -1,0 +1,93 @@
+import { filesOf } from '../../../../definitions/agents/definition.ts';
+import type { ToolRules } from '../../../../definitions/agents/fields.ts';
+import { stateSecrets } from '../../../sandbox/policy.ts';
+import { Denials, grantedCommands } from '../../denials.ts';
+import type { Execution, SwarmTools } from '../../port.ts';
+import { asksBeforeEdits, deniedRulesOf } from '../../restrictions.ts';
+import { bashTool, shellGrant } from './bash.ts';
+import { checkNewNames, type FileAccess, GitDirectories, type SeenFiles } from './file-access.ts';
+import { FILE_TOOLS } from './files.ts';
+import { Permissions, READ_ONLY } from './permissions.ts';
+import { swarmTools } from './swarm.ts';
+import type { AgentTool } from './tool.ts';
+import { Workspace } from './workspace.ts';
+
+export interface Toolbox {
+  readonly tools: readonly AgentTool[];
+  /** Tools that the agent file asks for and this executor does not have. */
+  readonly missing: readonly string[];
+  /** The commands that the shell has denied so far. */
+  readonly denials: Denials;
+}
+
+/**
+ * In a worktree an agent without a tool list may also edit, unless its permission mode requires approval. An agent with
+ * a shell may run its task's `verify` command.
+ */
+function rulesFor({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): ToolRules {
+  const { allowed } = agent.tools;
+  const denied = deniedRulesOf(agent);
+  if (worktree === undefined) return { allowed, denied };
+  const defaults = asksBeforeEdits(agent) ? READ_ONLY : [...READ_ONLY, 'Write', 'Edit'];
+  const { verify } = worktree;
+  const check = verify === undefined ? [] : [`Bash(${verify})`, `Bash(${verify} *)`];
+  const hasShell = allowed === undefined || allowed.some((rule) => /^Bash\b/.test(rule));
+  return { allowed: [...(allowed ?? defaults), ...(hasShell ? check : [])], denied };
+}
+
+/** Submitted tasks inherit the mode of their parent task, which lacks a `strict` that only the agent file sets. */
+function withStrictness({ sandbox, swarm }: Execution): SwarmTools {
+  if (sandbox?.mode !== 'strict') return swarm;
+  return {
+    ...swarm,
+    submit: (tasks, key) =>
+      swarm.submit(
+        tasks.map((task) => ({ ...task, sandbox: 'strict' })),
+        key,
+      ),
+  };
+}
+
+/** Opens the tools that the agent file allows. Tasks cannot change them. */
+export async function openToolbox(execution: Execution, seen: SeenFiles): Promise<Toolbox> {
+  const { agent, cwd, environment, instanceId, sandbox, swarm, taskId } = execution;
+  const { RAFT_MANAGER_DIR: swarmRoot } = environment;
+  const permissions = new Permissions(rulesFor(execution));
+  const workspace = await Workspace.open({
+    cwd,
+    root: execution.worktree?.root,
+    secrets: swarmRoot === undefined ? [] : stateSecrets(swarmRoot),
+    policy: sandbox?.mode === 'strict' ? sandbox : undefined,
+    protectedFiles: filesOf(agent),
+  });
+  const gitDirectories = await GitDirectories.open(workspace);
+  const access: FileAccess = { workspace, gitDirectories, permissions, seen, swarm, instanceId };
+  const grant = shellGrant(permissions, sandbox);
+  const denials = new Denials(execution, 'it was granted, but it names a file that the agent may not write');
+  const shell = bashTool(grant, {
+    cwd: workspace.cwd,
+    environment,
+    granted: grantedCommands(execution),
+    denials,
+    sandbox,
+    checkNewNames: (words) => checkNewNames(access, words),
+  });
+  const fileTools = FILE_TOOLS.filter(([name]) => permissions.grantOf(name).kind !== 'none').map(([, open]) =>
+    open(access),
+  );
+  const coordinationTools =
+    execution.consultation === undefined
+      ? swarmTools({
+          swarm: withStrictness(execution),
+          taskId,
+          shell: grant.kind === 'all' ? 'unrestricted' : 'restricted',
+        })
+      : [];
+  const tools = [
+    ...fileTools,
+    ...(shell === undefined ? [] : [shell]),
+    ...coordinationTools.filter(({ name }) => !permissions.isDenied(name)),
+  ];
+  const names = new Set(tools.map(({ name }) => name));
+  return { tools, denials, missing: permissions.requested.filter((name) => !names.has(name)) };
+}

@@ -1,0 +1,29 @@
+/** Makes several calls of an executor count as one. */
+import { present } from '../../base/values/present.ts';
+import { addUsage, NO_USAGE, type Usage } from '../../consensus/tasks/task/usage.ts';
+import type { Execution, ExecutionResult } from './port.ts';
+
+/** The execution for a further call, whose budget and checkpoint include the usage of the calls `before` it. */
+export function afterSpending(execution: Execution, before: Usage = NO_USAGE): Execution {
+  const { budget, checkpoint } = execution;
+  return {
+    ...execution,
+    budget: { ...budget, spent: addUsage(budget.spent, before) },
+    checkpoint: {
+      load: async () => {
+        const saved = await checkpoint.load();
+        return saved && { ...saved, usage: addUsage(saved.usage, before) };
+      },
+      save: (saved) => checkpoint.save({ ...saved, usage: addUsage(saved.usage, before) }),
+    },
+  };
+}
+
+/** The `next` result, with the usage of the call before it, and with its denied commands unless there are new ones. */
+export function joinedResult(
+  { denied, ungrantable, usage: before }: ExecutionResult,
+  next: ExecutionResult,
+): ExecutionResult {
+  const usage = before === undefined ? next.usage : addUsage(before, next.usage ?? NO_USAGE);
+  return { ...present({ denied, ungrantable }), ...next, ...present({ usage }) };
+}

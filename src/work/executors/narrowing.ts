@@ -1,0 +1,108 @@
+/** The agent that a task names works within the permissions of its worker. */
+
+import { present } from '../../base/values/present.ts';
+import type { AgentDefinition } from '../../definitions/agents/definition.ts';
+import { hasShell } from './denials.ts';
+import {
+  asksBeforeEdits,
+  commandsOf,
+  covers,
+  matchesWildcard,
+  ownModeOf,
+  patternOf,
+  serverOf,
+  toolOf,
+} from './restrictions.ts';
+import { requestedSandbox } from './trust/sandbox-trust.ts';
+
+/** From the narrowest to the widest. */
+const MODES = ['plan', 'dontAsk', 'default', 'acceptEdits', 'auto', 'bypassPermissions'] as const;
+
+/** Allows nothing, but keeps the shell, and with it `verify` and the commands that the user grants. */
+const SHELL_ONLY = 'Bash(true)';
+
+type Workspace = 'shared' | 'worktree';
+
+/** `agent` with its own instructions and hooks, but only the permissions that it and `worker` both have. */
+export function narrowed(worker: AgentDefinition, agent: AgentDefinition, workspace: Workspace): AgentDefinition {
+  const { maxTurns = worker.extra.maxTurns } = agent.extra;
+  const denied = [...new Set([...worker.tools.denied, ...agent.tools.denied])];
+  return {
+    ...agent,
+    narrows: worker,
+    model: worker.model,
+    tools: { allowed: commonTools(worker, agent, workspace), denied },
+    sandbox: sandboxOf(worker, agent),
+    extra: present({ maxTurns, permissionMode: (narrowsMode(worker, agent) ? agent : worker).extra.permissionMode }),
+  };
+}
+
+/** What the file of `agent` asks for and does not get, as it is written there. */
+export function withheldFrom(worker: AgentDefinition, agent: AgentDefinition, workspace: Workspace): readonly string[] {
+  const common = commonTools(worker, agent, workspace) ?? [];
+  const tools = singleRules(agent.tools.allowed ?? []).filter((rule) => !common.includes(rule));
+  const mode = ownModeOf(agent);
+  const isModeKept = mode === undefined || mode === ownModeOf(worker) || narrowsMode(worker, agent);
+  const isSandboxKept = agent.sandbox !== 'off' || (requestedSandbox(worker) ?? 'off') === 'off';
+  return [...tools, ...(isModeKept ? [] : [`permissionMode: ${mode}`]), ...(isSandboxKept ? [] : ['sandbox: off'])];
+}
+
+function commonTools(
+  worker: AgentDefinition,
+  agent: AgentDefinition,
+  workspace: Workspace,
+): readonly string[] | undefined {
+  if (agent.tools.allowed === undefined) return worker.tools.allowed;
+  const own = singleRules(agent.tools.allowed);
+  const limit = singleRules(worker.tools.allowed ?? unaskedTools(worker, workspace));
+  const within = (rules: readonly string[]) => (rule: string) => rules.some((wider) => includes(wider, rule));
+  const common = [...new Set([...own.filter(within(limit)), ...limit.filter(within(own))])];
+  const losesShell = hasShell({ agent }) && hasShell({ agent: worker }) && !common.some(isShellRule);
+  return losesShell ? [...common, SHELL_ONLY] : common;
+}
+
+/** A listed tool needs no approval, so a worker without a list can pass on only those that it uses without one. */
+function unaskedTools(worker: AgentDefinition, workspace: Workspace): readonly string[] {
+  const edits = workspace === 'worktree' ? !asksBeforeEdits(worker) : rankOf(worker) >= MODES.indexOf('acceptEdits');
+  return ['Read', 'Grep', 'Glob', ...(edits ? ['Edit', 'Write'] : [])];
+}
+
+function isShellRule(rule: string): boolean {
+  return toolOf(rule) === 'Bash';
+}
+
+/** `Bash(git:*, npm test)` becomes `Bash(git *)` and `Bash(npm test)`. */
+function singleRules(rules: readonly string[]): readonly string[] {
+  return rules.flatMap((rule) =>
+    isShellRule(rule) && patternOf(rule) !== undefined
+      ? commandsOf(rule).map((command) => `Bash(${command.replace(/:\*$/, ' *')})`)
+      : rule,
+  );
+}
+
+/** Whether `wider` allows all that `rule` does. False if that is not certain, as for two different paths. */
+function includes(wider: string, rule: string): boolean {
+  if (wider === rule || covers([wider], toolOf(rule))) return true;
+  if (serverOf(wider) !== undefined) return rule.startsWith(`${wider.replace(/__\*$/, '')}__`);
+  const [pattern, command] = [patternOf(wider), patternOf(rule)];
+  if (!isShellRule(wider) || !isShellRule(rule) || pattern === undefined || command === undefined) return false;
+  // In a rule for commands, `?` is not a wildcard.
+  return pattern === `${command} *` || (!pattern.includes('?') && matchesWildcard(pattern, command));
+}
+
+/** `off` keeps the agent to its list of commands. It does not lower the mode, for which the worker's request counts too. */
+function sandboxOf(worker: AgentDefinition, agent: AgentDefinition): NonNullable<AgentDefinition['sandbox']> {
+  const own = requestedSandbox(agent) ?? 'off';
+  if (own !== 'off') return own;
+  return covers(agent.tools.allowed ?? ['Bash'], 'Bash') ? (requestedSandbox(worker) ?? 'off') : 'off';
+}
+
+/** An unknown mode has the lowest rank, so that the executor gets to reject it. */
+function rankOf(agent: AgentDefinition): number {
+  const mode = agent.extra.permissionMode == null ? 'default' : ownModeOf(agent);
+  return mode === undefined ? -1 : MODES.indexOf(mode);
+}
+
+function narrowsMode(worker: AgentDefinition, agent: AgentDefinition): boolean {
+  return agent.extra.permissionMode != null && rankOf(agent) <= rankOf(worker);
+}

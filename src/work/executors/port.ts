@@ -1,0 +1,258 @@
+import type { Millis } from '../../base/values/ids.ts';
+import type { AccountHold, ReserveCommand, TaskSpec } from '../../consensus/tasks/commands/command.ts';
+import type { Ungrantable } from '../../consensus/tasks/task/denial.ts';
+import type { AgentResult } from '../../consensus/tasks/task/evidence.ts';
+import type { PlanContext } from '../../consensus/tasks/task/planned.ts';
+import type { StateCounts, TaskDetail, TaskRecord } from '../../consensus/tasks/task/task.ts';
+import type { Usage, UsageLimits } from '../../consensus/tasks/task/usage.ts';
+import type { AgentDefinition } from '../../definitions/agents/definition.ts';
+import type { FinalMessage } from '../../definitions/agents/final-message.ts';
+import type { SandboxPolicy } from '../sandbox/policy.ts';
+import type { TaskHistory } from './history.ts';
+import type { Inbox } from './inbox.ts';
+
+/** A saved state from which the work on a task can continue. */
+export interface SavedTurn {
+  /** Completed turns, counted from 1. May include those of earlier attempts. */
+  readonly turn: number;
+  /** When saving, the total of this attempt so far. When loading, the total of all earlier attempts. */
+  readonly usage: Usage;
+  /** Executor-specific data, possibly written by another release. At most `MAX_BLOB_BYTES`. */
+  readonly state: Uint8Array;
+}
+
+/** Stores progress with the task, so that the next attempt resumes instead of restarting. */
+export interface Checkpoint {
+  /** The state that an earlier attempt saved; undefined when there is none. */
+  load(): Promise<SavedTurn | undefined>;
+  /**
+   * Resolves when the turn is saved, or is dropped because there is no quorum or an older member does not support
+   * checkpoints. In that case only the checkpoint is lost.
+   *
+   * @throws SwarmError STALE_FENCE when the lease is lost; BUDGET_EXHAUSTED when this turn exhausts the task's budget
+   *   and the task is parked. In both cases the executor must stop.
+   */
+  save(turn: SavedTurn): Promise<void>;
+}
+
+/** A task submitted by an agent while it works on another one. */
+export type TaskDraft = Pick<TaskSpec, 'id'> & Partial<Omit<TaskSpec, 'id' | 'env' | 'envFrom'>>;
+
+export interface SwarmGlance {
+  readonly coordinator: string | null;
+  readonly term: number;
+  /** Reason for the pause; null when the swarm is not paused. */
+  readonly paused: string | null;
+  readonly counts: StateCounts;
+  readonly instances: readonly {
+    readonly id: string;
+    readonly agent: string;
+    readonly capabilities: readonly string[];
+    readonly busy: number;
+    /** How many tasks it may be assigned at a time; 0: it only claims. Absent in answers of older releases. */
+    readonly capacity?: number;
+  }[];
+  readonly reservations: readonly HeldPaths[];
+  /** Total of all tasks, including those that are no longer retained. */
+  readonly usage: Usage;
+}
+
+export interface HeldPaths {
+  readonly id: string;
+  readonly holder: string;
+  readonly paths: readonly string[];
+  readonly mode: ReserveCommand['mode'];
+}
+
+/** The reservations of one swarm, and the names that it uses for the queried file. */
+export interface HeldAround {
+  /** A file has several names if its worktree is nested in its own repository. */
+  readonly names: readonly string[];
+  readonly reservations: readonly HeldPaths[];
+  /** False for the swarm of another repository, where the same instance name means a different instance. */
+  readonly isOurs: boolean;
+}
+
+/**
+ * Operations of the swarm that an executor may use during an attempt, under the lease of its task.
+ *
+ * Every method throws SwarmError with the code of the rejection, or NO_QUORUM or OUTCOME_UNKNOWN if no node responds.
+ */
+export interface SwarmTools {
+  status(): Promise<SwarmGlance>;
+  /** Returns the task ids. `key` is an idempotency key, so a repeated turn does not submit its tasks twice. */
+  submit(tasks: readonly TaskDraft[], key?: string): Promise<readonly string[]>;
+  note(text: string): Promise<void>;
+  /**
+   * The reservations of every repository that contains the file: those of the outer one apply to a nested clone, too.
+   * `file` is a canonical absolute path. In a swarm without a repository, file names are relative to `workspace`.
+   */
+  reservationsAround(file: string, workspace: string): Promise<readonly HeldAround[]>;
+  /** Reserves all paths or none, until `release` or the end of the lease. Returns the reservation's id. */
+  reserve(paths: readonly string[], mode: ReserveCommand['mode']): Promise<string>;
+  release(reservationId: string): Promise<void>;
+  task(id: string): Promise<TaskDetail | undefined>;
+}
+
+export type JsonSchema = Readonly<Record<string, unknown>>;
+
+/** What an agent does, from which stalls are detected. */
+export type Activity =
+  /** `busy`: a command, tool or subagent is running, until the next `progress`. */
+  | { readonly type: 'progress' | 'busy' }
+  /** The client repeats a failed request to the model. */
+  | { readonly type: 'retry'; readonly notice: string };
+
+/** The reason of `Execution.signal` if the lease is still held, and the conversation will be continued. */
+export const SUSPENDED = 'suspended';
+
+export interface Execution extends PlanContext {
+  readonly taskId: string;
+  readonly title: string;
+  readonly run: string | undefined;
+  readonly prompt: string | undefined;
+  /**
+   * The next message for the session in the checkpoint. Without a session, the executor starts one with the task and
+   * this text. Set when the executor is called again in the same attempt, and after a user's comment. A model reads it
+   * as lines, so text that is neither ours nor the user's must be quoted with `asBlock` or `asData`.
+   */
+  readonly followUp?: string;
+  /** Set if the session in the checkpoint ended with an answer: the fence of that attempt. It has all earlier notes. */
+  readonly answeredFence?: number;
+  /** The call repeats one that an outage has ended, so a client's session may already have its prompt. */
+  readonly isRepeated?: true;
+  /** The messages that users send during this call. Absent below log level 6, and for a consultation. */
+  readonly inbox?: Inbox;
+  readonly agent: AgentDefinition;
+  /** Shell commands that the user has allowed, exactly as written. Deny rules take precedence. */
+  readonly granted?: readonly string[];
+  readonly instanceId: string;
+  readonly fence: number;
+  /** Counted from 1. */
+  readonly attempt: number;
+  /** The task's notes, oldest first, including those of earlier attempts. */
+  readonly notes: TaskRecord['notes'];
+  /** The coordinator at the start of the attempt. */
+  readonly coordinator: string | undefined;
+  /** The model requested by the task, otherwise by the instance. If undefined, the agent file decides. */
+  readonly model: string | undefined;
+  readonly maxTurns: number | undefined;
+  /** Budget of the task, and how much of it earlier attempts and earlier calls in this attempt have used. */
+  readonly budget: UsageLimits & { readonly spent: Usage };
+  /** The cost, including `budget.spent`, at which this task alone would exhaust a hard budget of its run or swarm. */
+  readonly hardCostMicros?: number;
+  /** Budget for all tasks of the swarm. The coordinator enforces it if the executor can report usage. */
+  readonly swarmBudget: UsageLimits & {
+    /** Set if it is the budget of a run. */
+    readonly runId?: string;
+  };
+  readonly checkpoint: Checkpoint;
+  /** Absent if no history is kept. */
+  readonly history?: TaskHistory;
+  readonly swarm: SwarmTools;
+  readonly environment: Readonly<Record<string, string>>;
+  readonly cwd: string;
+  /** Absent if the mode is `off`, or `auto` on a machine without a sandbox or for work that it does not confine. */
+  readonly sandbox?: SandboxPolicy;
+  /** Set when `cwd` is in a git worktree dedicated to this task. Edits in it need no permission. */
+  readonly worktree?: {
+    /** The top of the worktree, if the task has a directory in it. Default: `cwd`. */
+    readonly root?: string;
+    /** The command that must pass afterwards. The agent may run it, too. */
+    readonly verify: string | undefined;
+    /** The latest commit subjects of the repository, as examples for the message that the agent proposes. */
+    readonly recentSubjects?: readonly string[];
+  };
+  /**
+   * Makes this a question to an agent instead of a task. The agent receives only these rules, its own instructions and
+   * the message, and reports no task result.
+   */
+  readonly consultation?: {
+    readonly rules: readonly string[];
+    readonly message: string;
+    /** How to write the answer as text. It ends the message, except for a client with structured output. */
+    readonly textFormat?: string;
+  };
+  /**
+   * Replaces the schema of the task result and the rules about it. Ignored by clients without structured output. For
+   * Codex, every object must forbid other properties, and every nested one must require all of its own.
+   */
+  readonly answerSchema?: JsonSchema;
+  readonly timeoutMs: Millis;
+  /** Aborted when the task is cancelled or the lease is lost, or with `SUSPENDED`. The work must stop immediately. */
+  readonly signal: AbortSignal;
+  /** Receives progress output. The output is buffered, so single tokens may be passed. */
+  onOutput?(text: string): void;
+  onActivity?(activity: Activity): void;
+}
+
+export interface ExecutionResult {
+  readonly outcome: 'completed' | 'failed' | 'timed-out' | 'cancelled';
+  readonly exitCode: number | undefined;
+  /** Error message. Undefined when the task is completed. */
+  readonly reason: string | undefined;
+  readonly output: string;
+  readonly durationMs: Millis;
+  /** Total usage of this call. */
+  readonly usage?: Usage;
+  /** Machine-readable error code, such as `RATE_LIMITED` or `BUDGET`. See `docs/reference/errors.md`. */
+  readonly code?: string;
+  /** With `BROKEN_ANSWER`: the service or the network broke the response off, which is an outage. */
+  readonly isInterrupted?: true;
+  /** What happens to a task that is not completed. Default: another attempt, if any are left. */
+  readonly next?: 'retry' | 'final' | 'park';
+  /** Set when the executor's account is temporarily unusable. The task did not fail, although `outcome` is `failed`. */
+  readonly hold?: AccountHold;
+  /** A hard budget has stopped the call. The task did not fail, and continues when the budget allows it. */
+  readonly isSuspended?: true;
+  /** Absent if the agent reported none. */
+  readonly result?: AgentResult;
+  /** Tools other than the shell whose use the client denied in this call. */
+  readonly deniedTools?: readonly string[];
+  /** Set if the agent reported no result and may be waiting for a user. `silent`: it ended without a final message. */
+  readonly doubt?: NonNullable<FinalMessage['doubt']> | 'silent';
+  /** The commands that were killed because the agent reported its work as finished while they were running. */
+  readonly abandoned?: readonly string[];
+  /** The commit message of a structured result. A `COMMIT:` line in `output` takes precedence. */
+  readonly commitMessage?: string;
+  /** The answer to `answerSchema`, which the caller must validate. Absent if the agent answered only in prose. */
+  readonly structured?: unknown;
+  /** The commands that the agent was not permitted to run in this call. */
+  readonly denied?: readonly string[];
+  /** Those of `denied` that a grant would not allow. */
+  readonly ungrantable?: readonly Ungrantable[];
+}
+
+/** Environment variable that tags a coding agent's processes with their task. */
+export const WORK_VARIABLE = 'RAFT_MANAGER_WORK';
+
+/** The fields of a task that determine which executors can run it. */
+interface Work {
+  readonly id: string;
+  readonly run?: string | undefined;
+  readonly prompt?: string | undefined;
+  readonly sandbox?: string | undefined;
+}
+
+/** Runs tasks. */
+export interface Executor {
+  readonly name: string;
+  /** The account whose usage limits apply, for example `claude-code`. Absent if there is none. */
+  readonly account?: string;
+  /** Set if it passes the messages in `Execution.inbox` to the next model request. */
+  readonly steering?: true;
+  /** Set if it reports all progress on a prompt to `Execution.onActivity`. */
+  readonly streams?: true;
+  /** The usage that its client reports. Absent if it uses no client. */
+  readonly reports?: 'cost' | 'tokens' | 'nothing';
+  /** Called before anything starts. Returns an error message if `environment` lacks a requirement. */
+  preflight?(environment: Readonly<Record<string, string | undefined>>): Promise<string | undefined>;
+  /** Returns an error message if this executor cannot run the task. Called before the task is queued. */
+  refuse(task: Work): string | undefined;
+  execute(execution: Execution): Promise<ExecutionResult>;
+}
+
+/** Whether `sandbox: auto` confines any command of this executor. Only `strict` confines the shell and custom agents. */
+export function confinesUnderAuto(executorName: string): boolean {
+  return executorName !== 'command' && !executorName.startsWith('exec:');
+}

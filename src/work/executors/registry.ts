@@ -1,0 +1,90 @@
+import { SwarmError } from '../../base/errors/errors.ts';
+import type { EXECUTOR_NAMES, ExecutorName } from '../../definitions/agents/executor-name.ts';
+import type { AgentClient } from './agent-cli/client.ts';
+import { commandExecutor } from './command.ts';
+import type { Executor } from './port.ts';
+
+/** Imported on demand, because loading an SDK would slow down every command. */
+const FACTORIES: Readonly<Record<(typeof EXECUTOR_NAMES)[number], () => Promise<Executor>>> = {
+  command: async () => commandExecutor,
+  claude: async () => {
+    const { createClaudeExecutor } = await import('./anthropic-api/executor.ts');
+    return createClaudeExecutor({ environment: process.env });
+  },
+  'claude-code': async () => clientExecutor((await import('./agent-cli/claude-code/client.ts')).claudeCode),
+  codex: async () => clientExecutor((await import('./agent-cli/codex/client.ts')).codex),
+  gemini: async () => clientExecutor((await import('./agent-cli/gemini/client.ts')).gemini),
+  opencode: async () => clientExecutor((await import('./agent-cli/opencode/client.ts')).openCode),
+};
+
+function isCommandLine(name: ExecutorName): name is `exec:${string}` {
+  return name.startsWith('exec:');
+}
+
+async function clientExecutor(client: AgentClient): Promise<Executor> {
+  const { createClientExecutor } = await import('./agent-cli/executor.ts');
+  return createClientExecutor(client, { environment: process.env });
+}
+
+/**
+ * Creates the executor called `name`. Tasks with a `run` field always run in the shell.
+ *
+ * @throws SwarmError BAD_INPUT if the command line of an `exec:` executor is invalid.
+ */
+export async function createExecutor(name: ExecutorName): Promise<Executor> {
+  const executor = isCommandLine(name)
+    ? await clientExecutor((await import('./agent-cli/custom/client.ts')).customClient(name))
+    : await FACTORIES[name]();
+  return executor === commandExecutor ? executor : withShell(executor);
+}
+
+/** The combined capabilities and requirements of a swarm's executors. */
+export type Workforce = Pick<Executor, 'name' | 'preflight' | 'refuse'>;
+
+/** Accepts a task if at least one of these executors does. */
+export async function createWorkforce(names: readonly ExecutorName[]): Promise<Workforce> {
+  const executors = await Promise.all([...new Set(names)].map(createExecutor));
+  const [first = commandExecutor] = executors;
+  if (executors.length < 2) return first;
+  return {
+    name: executors.map(({ name }) => name).join(', '),
+    preflight: async (environment) => {
+      const missing = await Promise.all(executors.map((one) => one.preflight?.(environment)));
+      const reasons = missing.filter((reason) => reason !== undefined);
+      return reasons.length === 0 ? undefined : reasons.join('\n');
+    },
+    refuse: (task) => {
+      const refusals = executors.map((one) => one.refuse(task));
+      return refusals.includes(undefined) ? undefined : refusals[0];
+    },
+  };
+}
+
+/**
+ * Checks that the executor can work in this environment, before anything is started or changed.
+ *
+ * @throws SwarmError BAD_INPUT naming the missing requirement.
+ */
+export async function checkExecutor(
+  executor: Pick<Executor, 'preflight'>,
+  environment: Readonly<Record<string, string | undefined>>,
+): Promise<void> {
+  const reason = await executor.preflight?.(environment);
+  if (reason !== undefined) throw new SwarmError('BAD_INPUT', reason);
+}
+
+/** Routes tasks with a `run` field to the shell and all others to `model`. */
+function withShell(model: Executor): Executor {
+  const executorFor = ({ run }: { readonly run?: string | undefined }): Executor =>
+    run === undefined ? model : commandExecutor;
+  return {
+    name: model.name,
+    ...(model.account === undefined ? {} : { account: model.account }),
+    ...(model.reports && { reports: model.reports }),
+    ...(model.streams && { streams: true }),
+    ...(model.steering && { steering: true }),
+    ...(model.preflight === undefined ? {} : { preflight: model.preflight.bind(model) }),
+    refuse: (task) => executorFor(task).refuse(task),
+    execute: (execution) => executorFor(execution).execute(execution),
+  };
+}

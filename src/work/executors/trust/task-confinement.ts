@@ -1,0 +1,33 @@
+/** The sandbox policy of a task, and the confinement of `setup`, `verify` and the other commands of a strict one. */
+import { join } from 'node:path';
+import { locateProject } from '../../../base/state/state-layout.ts';
+import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
+import type { Confinement } from '../../worktree/steps/confinement.ts';
+import { type HostSpec, taskHosts } from './sandbox-trust.ts';
+
+interface TaskPolicyRequest extends Omit<PolicyRequest, 'hosts' | 'stateDirs'> {
+  readonly spec: HostSpec;
+  /** A directory in the user's checkout. */
+  readonly workspace: string;
+  /** The directory of the swarm, or the state directory. */
+  readonly swarmRoot: string;
+}
+
+/**
+ * The policy for a task's commands in `root`.
+ *
+ * @throws SwarmError DATA_DAMAGED if the trust store cannot be read.
+ */
+export function taskPolicy({ spec, swarmRoot, workspace, ...request }: TaskPolicyRequest): SandboxPolicy {
+  // The project may have a state directory besides the one that `--dir` names.
+  const stateDirs = [swarmRoot, locateProject(undefined, {}, workspace).state, join(request.root, '.raft-manager')];
+  return sandboxPolicy({ ...request, stateDirs, hosts: taskHosts(spec, workspace, request.environment).hosts });
+}
+
+type CommandHost = Pick<TaskPolicyRequest, 'environment' | 'protectedFiles' | 'swarmRoot' | 'workspace'>;
+
+/** Undefined unless the task is strict. `host` describes the process that runs its commands. */
+export function confinementOf(spec: HostSpec, host: CommandHost): Confinement | undefined {
+  if (spec.sandbox !== 'strict') return undefined;
+  return { environment: host.environment, policyIn: (root) => taskPolicy({ ...host, mode: 'strict', root, spec }) };
+}

@@ -1,0 +1,63 @@
+import { lstat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
+import { ifCode } from '../../base/errors/errors.ts';
+import { gitFolderOf, runGit } from '../../base/shell/git.ts';
+
+const MAX_TURN_MS = 10;
+
+/** Interrupts long work, so that the node in this process can answer. */
+export class Pauses {
+  #begun = performance.now();
+
+  async take(): Promise<void> {
+    if (performance.now() - this.#begun < MAX_TURN_MS) return;
+    await turn();
+    this.#begun = performance.now();
+  }
+}
+
+/**
+ * Remembers commit, branch, index and files of the user's checkout. The returned function says what differs now, a sentence
+ * each: an agent can write there by absolute paths. A person who works there changes it, too. Ignored files are not
+ * watched.
+ */
+export async function watchCheckout(repository: string): Promise<() => Promise<readonly string[]>> {
+  // A bare repository has no files.
+  if (gitFolderOf(repository) === undefined) return async () => [];
+  const before = await look(repository);
+  return async () => {
+    const now = await look(repository);
+    const names = [...new Set([...before.keys(), ...now.keys()])].sort();
+    return names.filter((name) => before.get(name) !== now.get(name)).map((name) => sentence(name, before, now));
+  };
+}
+
+const HEAD = ['branch.oid', 'branch.head'];
+
+function sentence(name: string, before: ReadonlyMap<string, string>, now: ReadonlyMap<string, string>): string {
+  if (!HEAD.includes(name)) return `${name} has changed`;
+  const what = name === 'branch.oid' ? 'commit' : 'branch';
+  return `the ${what} changed from ${before.get(name)} to ${now.get(name)}`;
+}
+
+/** Files that differ from the commit, with their state in the index and on disk. */
+async function look(repository: string): Promise<ReadonlyMap<string, string>> {
+  const asked = ['status', '--porcelain=v2', '--branch', '-z', '--no-renames', '--untracked-files=normal'];
+  // The swarm itself writes there.
+  const { stdout } = await runGit(
+    [...asked, '--', ':/', ':(top,exclude).raft-manager', ':(top,exclude,glob)**/.raft-manager/**'],
+    { cwd: repository },
+  );
+  const found = new Map<string, string>();
+  for (const entry of stdout.split('\0')) {
+    const [, name = '', value = ''] = /^# (\S+) (.*)$/s.exec(entry) ?? [];
+    if (HEAD.includes(name)) found.set(name, value);
+    // Changed (eight fields before the path), in conflict (ten), and untracked (one).
+    const [, fields = '', path] = /^(1(?: \S+){7}|u(?: \S+){9}|\?) (.+)$/s.exec(entry) ?? [];
+    if (path === undefined) continue;
+    const there = await lstat(join(repository, path)).catch(ifCode('ENOENT', 'ENOTDIR'));
+    found.set(path, `${fields} ${there?.size} ${there?.mtimeMs}`);
+  }
+  return found;
+}

@@ -1,0 +1,219 @@
+import { join } from 'node:path';
+import { hasKind, SwarmError } from '../../base/errors/errors.ts';
+import { mkdir, rm } from '../../base/shell/files.ts';
+import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '../../base/shell/git.ts';
+import { lastValue } from '../../base/shell/git-settings.ts';
+import { omittedPaths } from './omitted-paths.ts';
+import { gitIn, type Worktree } from './place.ts';
+import { type CommitSettings, commitSettings, signingOption } from './signing.ts';
+import { loadIndex } from './temporary-index.ts';
+
+export interface Commit {
+  readonly id: string;
+  readonly tree: string;
+  readonly parents: readonly string[];
+  /** The `GIT_AUTHOR_*` variables. */
+  readonly author: Readonly<Record<string, string>>;
+  readonly message: string;
+}
+
+/** A commit to write. Without `author`, the user is its author. */
+export type Draft = Omit<Commit, 'id' | 'author'> & Partial<Pick<Commit, 'author'>>;
+
+/** A commit and its tree. */
+export type Tip = Pick<Commit, 'id' | 'tree'>;
+
+export type Merged = { readonly tree: string } | { readonly conflicts: readonly string[] };
+
+const FORMAT = ['%H', '%T', '%P', '%an', '%ae', '%ad', '%B'];
+
+/** For commits that only describe a change to `git cherry-pick`. */
+const SCRATCH_IDENTITY = {
+  GIT_AUTHOR_NAME: 'raft-manager',
+  GIT_AUTHOR_EMAIL: 'raft-manager@localhost',
+  GIT_COMMITTER_NAME: 'raft-manager',
+  GIT_COMMITTER_EMAIL: 'raft-manager@localhost',
+};
+
+/**
+ * Merges trees and writes commits without changing the HEAD, index or files of the checkout, whose lock the caller holds.
+ * No hook runs. The caller must `close` it.
+ *
+ * `git merge-tree` needs git 2.40 for this. Instead, merges use a separate index and an empty working tree: git treats
+ * missing files as unchanged, and writes only the files that a merge changes.
+ */
+export class TreeMerger {
+  readonly #checkout: Worktree;
+  readonly #signal: AbortSignal | undefined;
+  readonly #scratch: string;
+  /** The tree in the index; undefined before the first merge and after a conflict. */
+  #loaded: string | undefined;
+  #settings: CommitSettings | undefined;
+  #strategy: readonly string[] | undefined;
+
+  constructor(checkout: Worktree, signal: AbortSignal | undefined) {
+    this.#checkout = checkout;
+    this.#signal = signal;
+    this.#scratch = join(checkout.record, 'scratch');
+  }
+
+  /** Runs a git command that needs no index. */
+  git(args: readonly string[], run: Partial<GitRun> = {}): Promise<GitAnswer> {
+    return gitIn(this.#checkout, args, { signal: this.#signal, settings: ['i18n.commitEncoding=UTF-8'], ...run });
+  }
+
+  /** The commits that these arguments of `git rev-list` select. */
+  async list(...selection: readonly string[]): Promise<readonly Commit[]> {
+    const format = `--format=%x00${FORMAT.join('%x00')}%x00`;
+    const { stdout } = await this.git(['rev-list', '--encoding=UTF-8', '--date=raw', format, ...selection, '--']);
+    const fields = stdout.split('\0');
+    const commits: Commit[] = [];
+    for (let at = 1; at < fields.length; at += FORMAT.length + 1) {
+      const [id = '', tree = '', parents = '', name = '', email = '', date = '', message = ''] = fields.slice(
+        at,
+        at + FORMAT.length,
+      );
+      const author = { GIT_AUTHOR_NAME: name, GIT_AUTHOR_EMAIL: email, GIT_AUTHOR_DATE: `@${date}` };
+      commits.push({ id, tree, parents: parents === '' ? [] : parents.split(' '), author, message });
+    }
+    return commits;
+  }
+
+  /** Reads commits by their full ids with one process, and returns a function that looks them up. */
+  async read(ids: readonly string[]): Promise<(id: string) => Commit> {
+    const commits = new Map((await this.list('--no-walk', ...ids)).map((commit) => [commit.id, commit]));
+    return (id) => {
+      const commit = commits.get(id);
+      if (commit === undefined) throw new SwarmError('BAD_INPUT', `${id} is not the full id of a commit`);
+      return commit;
+    };
+  }
+
+  /** Writes a commit, which is signed if the user's commits are. */
+  async write({ author, message, parents, tree }: Draft): Promise<Tip> {
+    const { identity, isSigned } = await this.#commitSettings();
+    const args = ['commit-tree', signingOption({ isSigned }), ...parents.flatMap((id) => ['-p', id]), tree];
+    const { stdout } = await this.git(args, { input: message, environment: { ...identity, ...author } });
+    return { id: stdout.trim(), tree };
+  }
+
+  /** True if `commit` is unsigned although `write` would sign it. */
+  async lacksSignature(commit: string): Promise<boolean> {
+    if (!(await this.#commitSettings()).isSigned) return false;
+    const { stdout } = await this.git(['cat-file', 'commit', commit]);
+    return !/^gpgsig/m.test(stdout.slice(0, stdout.indexOf('\n\n')));
+  }
+
+  /** Applies the difference between `base` and `theirs` to `ours` with a three-way merge. */
+  async apply(ours: Tip, base: string, theirs: Commit): Promise<Merged> {
+    if (base === ours.id) return { tree: theirs.tree };
+    let change = theirs.id;
+    if (theirs.parents.join() !== base) {
+      const squash = ['commit-tree', '--no-gpg-sign', '-m', 'Squash', '-p', base, theirs.tree];
+      change = (await this.git(squash, { environment: SCRATCH_IDENTITY })).stdout.trim();
+    }
+    // With `--no-commit`, git merges into the index and ignores HEAD.
+    const pick = ['cherry-pick', '--no-commit', ...(await this.#strategyOptions()), change];
+    const sides = { ours, base, theirs };
+    try {
+      return await this.#mergeWith(pick, sides);
+    } catch (error) {
+      // The strategy of git before 2.34 cannot write a file whose line endings contradict its attributes.
+      if (!hasKind(error, 'git') || !String(error.details.output).includes('add_cacheinfo')) throw error;
+      return this.#mergeWith([...pick, '--strategy-option=renormalize'], sides);
+    }
+  }
+
+  /**
+   * Merges as `git merge` does. Undefined if `ours` contains `theirs`.
+   *
+   * @throws SwarmError BAD_INPUT if they have no common ancestor.
+   */
+  async merge(ours: Tip, theirs: Commit): Promise<Merged | undefined> {
+    if (theirs.parents.includes(ours.id)) return { tree: theirs.tree };
+    const { stdout } = await this.git(['merge-base', '--all', ours.id, theirs.id], { exitCodes: [1] });
+    const [base, ...others] = stdout.split('\n').filter((id) => id !== '');
+    if (base === undefined) {
+      throw new SwarmError('BAD_INPUT', `cannot merge ${theirs.id} into ${ours.id}: they have no common ancestor`);
+    }
+    if (base === theirs.id) return undefined;
+    if (others.length === 0) return this.apply(ours, base, theirs);
+    return this.#mergeWith(['merge-recursive', base, ...others, '--', ours.id, theirs.id], { ours, base, theirs });
+  }
+
+  /** Resolves the conflicts of the last merge with the versions of `files` in `tree`, and returns the merged tree. */
+  async resolve(files: readonly string[], tree: string): Promise<string> {
+    const reset = ['--literal-pathspecs', 'reset', '--quiet', '--pathspec-from-file=-', '--pathspec-file-nul', tree];
+    await this.#inScratch(reset, { input: files.join('\0') });
+    return (await this.#inScratch(['write-tree'])).stdout.trim();
+  }
+
+  async close(): Promise<void> {
+    this.#loaded = undefined;
+    await rm(this.#scratch, { recursive: true, force: true });
+  }
+
+  async #mergeWith(
+    command: readonly string[],
+    { base, ours, theirs }: { readonly ours: Tip; readonly base: string; readonly theirs: Commit },
+  ): Promise<Merged> {
+    const isFresh = this.#loaded !== ours.tree;
+    if (isFresh) await this.#load(ours.tree);
+    this.#loaded = undefined;
+    const { exitCode } = await this.#inScratch(command, { exitCodes: isFresh ? [1] : [1, 128] });
+    // A file from an earlier merge can look modified, for example if it was committed with the wrong line endings.
+    if (exitCode === 128) return this.#mergeWith(command, { base, ours, theirs });
+    if (exitCode === 0) {
+      this.#loaded = (await this.#inScratch(['write-tree'])).stdout.trim();
+      return { tree: this.#loaded };
+    }
+    const unmerged = entriesOf(await this.#inScratch(['ls-files', '--unmerged', '-z']));
+    const conflicts = [...new Set(unmerged.map((entry) => entry.slice(entry.indexOf('\t') + 1)))];
+    if (conflicts.length > 0) return { conflicts };
+    // Some conflicts between renamed directories leave no unmerged entry.
+    return { conflicts: entriesOf(await this.git(['diff-tree', '-r', '-z', '--name-only', base, theirs.id])) };
+  }
+
+  async #load(tree: string): Promise<void> {
+    await this.close();
+    await mkdir(join(this.#scratch, 'files'), { recursive: true, mode: 0o700 });
+    await loadIndex((args, run) => this.#inScratch(args, run), this.#checkout.place, tree);
+    // They select merge drivers, and recent releases of git do not read them from the index. Exit code 1: there are none.
+    await this.#inScratch(['checkout', '--quiet', '--', ':(glob)**/.gitattributes'], { exitCodes: [1] });
+  }
+
+  async #inScratch(args: readonly string[], run: Partial<GitRun> = {}): Promise<GitAnswer> {
+    const { path, place } = this.#checkout;
+    // The patterns of the checkout keep a merge from writing, and so downloading, omitted files.
+    const isSparse = (await omittedPaths(place.repository)).size > 0;
+    const cwd = join(this.#scratch, 'files');
+    return this.git(args, {
+      ...run,
+      cwd,
+      settings: [`core.sparseCheckout=${isSparse}`, 'core.splitIndex=false', ...(run.settings ?? [])],
+      environment: {
+        GIT_DIR: gitFolderOf(path) ?? path,
+        GIT_WORK_TREE: cwd,
+        GIT_INDEX_FILE: join(this.#scratch, 'index'),
+      },
+    });
+  }
+
+  async #commitSettings(): Promise<CommitSettings> {
+    this.#settings ??= await commitSettings(this.#checkout);
+    return this.#settings;
+  }
+
+  /** `git cherry-pick` obeys `pull.twohead`, and a strategy such as `ours` would discard the change. */
+  async #strategyOptions(): Promise<readonly string[]> {
+    if (this.#strategy === undefined) {
+      const strategy = lastValue(await gitSettings(this.#checkout.path), 'pull.twohead') ?? '';
+      this.#strategy = ['', 'ort'].includes(strategy.trim()) ? [] : ['--strategy=recursive'];
+    }
+    return this.#strategy;
+  }
+}
+
+function entriesOf({ stdout }: GitAnswer): readonly string[] {
+  return stdout.split('\0').filter((entry) => entry !== '');
+}

@@ -1,0 +1,99 @@
+/**
+ * Runs the earlier tests once for all tasks of a batch that only add lines to test files. Only a plain pass counts here.
+ * Anything else ends with a task returning to its gate, which tells flaky tests and a failing base from a finding.
+ */
+
+import { type Batch, hasAddedTests } from '../../consensus/tasks/queue/merge-policy.ts';
+import {
+  commitTree,
+  findEditsBetween,
+  readTexts,
+  type TestEdits,
+  writeEarlierTree,
+} from '../checks/earlier-tests/earlier-tree.ts';
+import { foundNoTests } from '../checks/earlier-tests/judge.ts';
+import { isTestFile } from '../checks/earlier-tests/test-files.ts';
+import { mayHaveTests, testsIn } from '../checks/weakened/test-cases.ts';
+import { treeOf, type Worktree } from '../git/place.ts';
+import { changesBetween, objectOf } from '../git/versions.ts';
+import type { CheckOutcome, TestHistory, VerifyRun } from './port.ts';
+import { mayDependOnTasks } from './test-check.ts';
+
+interface AddedTestsOrder {
+  /** Without the requests that could not be stacked. */
+  readonly batch: Batch;
+  /** The candidate without the work of the batch. */
+  readonly baseline: string;
+  /** The candidate. */
+  readonly commit: string;
+  readonly history: Pick<TestHistory, 'read'>;
+  /** Runs `setup` and `verify` in a clean checkout of a commit. */
+  verify(commit: string): Promise<CheckOutcome>;
+}
+
+/** Whether the candidate's source passes the tests of the baseline. @throws the errors of git and of `verify`. */
+export async function passesEarlierTests(checkout: Worktree, order: AddedTestsOrder): Promise<boolean> {
+  const { baseline, batch, commit } = order;
+  const { setup = '', verify = '' } = batch.task.worktree;
+  const extended = new Set(batch.requests.flatMap(({ work }) => work.addedTests ?? []));
+  const edits = await findEditsBetween(checkout, { baseline, commit });
+  // Merged work may have moved a file, or added the same lines, so that the baseline lacks its earlier version.
+  if (edits === undefined || ![...extended].every((path) => edits.files.includes(path))) return false;
+  const unjudged = await withoutJudgedEdits(checkout, edits, { batch, extended });
+  const tree = await writeEarlierTree(checkout, unjudged, `${setup}\n${verify}`);
+  if (tree === (await treeOf(checkout.place, baseline)) && (await hasBaselinePassed(order))) return true;
+  const outcome = await order.verify(await commitTree(checkout, tree, commit));
+  return outcome.kind === 'passed' && !isEmptyRun(outcome);
+}
+
+/** By how many tests the declarations in test files grow from the baseline to the candidate. */
+export async function countDeclaredTests(
+  checkout: Worktree,
+  commits: Pick<AddedTestsOrder, 'baseline' | 'commit'>,
+): Promise<number> {
+  const { changes = [] } = (await findEditsBetween(checkout, commits)) ?? {};
+  const versions = changes
+    .flatMap(({ after, before, from, to }) => [
+      { id: objectOf(after), path: to, sign: 1 },
+      { id: objectOf(before), path: from, sign: -1 },
+    ])
+    .filter(({ path }) => isTestFile(path) && mayHaveTests(path));
+  const texts = await readTexts(
+    checkout,
+    versions.flatMap(({ id }) => id ?? []),
+  );
+  const counts = versions.map(
+    ({ id, path, sign }) => sign * testsIn(path, texts.get(id)).filter(({ kind }) => kind === 'test').length,
+  );
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+/** Tests stay as another task has left them if its gate has judged that: their earlier versions may be obsolete. */
+async function withoutJudgedEdits(
+  checkout: Worktree,
+  edits: TestEdits,
+  { batch, extended }: { readonly batch: Batch; readonly extended: ReadonlySet<string> },
+): Promise<TestEdits> {
+  const judged = new Set<string>();
+  for (const { work } of batch.requests.filter((one) => !hasAddedTests(one) && one.work.tests !== undefined)) {
+    const changed = await changesBetween(checkout, work.start, work.commit);
+    for (const { after, from, to } of edits.changes) {
+      if (changed.has(to) && changed.get(to)?.to === after && !extended.has(from)) judged.add(to);
+    }
+  }
+  return {
+    ...edits,
+    changes: edits.changes.filter(({ from, to }) => !(judged.has(to) && [from, to].some(isTestFile))),
+    sources: new Map([...edits.sources].filter(([path]) => !judged.has(path))),
+  };
+}
+
+async function hasBaselinePassed({ baseline, batch: { task }, history }: AddedTestsOrder): Promise<boolean> {
+  if (mayDependOnTasks(task)) return false;
+  const latest = (await history.read({ commit: baseline, task })).at(-1);
+  return latest?.hasPassed === true && latest.subject === '' && !isEmptyRun(latest);
+}
+
+function isEmptyRun({ tests }: Pick<VerifyRun, 'tests'>): boolean {
+  return foundNoTests({ failure: undefined, tests });
+}

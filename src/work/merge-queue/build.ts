@@ -1,0 +1,148 @@
+/** One batch on its way through stacking and verification. */
+import { hasCode, hasKind, SwarmError } from '../../base/errors/errors.ts';
+import type { Batch } from '../../consensus/tasks/queue/merge-policy.ts';
+import type { RequestView } from '../../consensus/tasks/queue/queue-view.ts';
+import { lineOf } from './output.ts';
+import type { Candidate, CheckOutcome, MergeWorkspace, WaitListener } from './port.ts';
+import { type ComparedOutcome, TestCheck } from './test-check.ts';
+
+/** `error`: no work is to blame. `empty`: nothing could be stacked. */
+type BuildEnd = ComparedOutcome | { readonly kind: 'error'; readonly error: unknown } | { readonly kind: 'empty' };
+
+interface BuildOrder {
+  readonly workspace: MergeWorkspace;
+  readonly parent: string;
+  readonly batch: Batch;
+  readonly signal: AbortSignal;
+  readonly onWait?: WaitListener;
+}
+
+export class Build {
+  readonly batch: Batch;
+  readonly parent: string;
+  #candidate: Candidate | undefined;
+  #end: BuildEnd | undefined;
+  #done: Promise<void> = Promise.resolve();
+  readonly #workspace: MergeWorkspace;
+  readonly #onWait: WaitListener | undefined;
+  readonly #abort = new AbortController();
+  readonly #signal: AbortSignal;
+
+  constructor({ batch, onWait, parent, signal, workspace }: BuildOrder) {
+    this.batch = batch;
+    this.parent = parent;
+    this.#workspace = workspace;
+    this.#onWait = onWait;
+    this.#signal = AbortSignal.any([signal, this.#abort.signal]);
+  }
+
+  /** Undefined if stacking has failed. */
+  get candidate(): Candidate | undefined {
+    return this.#candidate;
+  }
+
+  /** The parent of the next build. */
+  get commit(): string {
+    return this.#candidate?.commit ?? this.parent;
+  }
+
+  /** The requests that the outcome is about. */
+  get stacked(): readonly RequestView[] {
+    const stacked = this.#candidate && new Set(this.#candidate.stacked.map(({ taskId }) => taskId));
+    return this.batch.requests.filter(({ taskId }) => stacked?.has(taskId) ?? true);
+  }
+
+  /** Undefined while it is verified. */
+  get end(): BuildEnd | undefined {
+    return this.#end;
+  }
+
+  /** Resolves when `end` is known. Never rejects. */
+  get done(): Promise<void> {
+    return this.#done;
+  }
+
+  /** Never rejects: an error is the end of the build. */
+  async stack(): Promise<void> {
+    const { batch, parent } = this;
+    try {
+      this.#candidate = await this.#workspace.stack({ batch, parent, signal: this.#signal });
+      if (this.#candidate.stacked.length === 0 && this.#candidate.conflicts.length > 0) this.#finish({ kind: 'empty' });
+    } catch (error) {
+      this.#finish(this.#endOf(error));
+    }
+  }
+
+  /** Starts the verification, unless the build has already ended. `ahead`: the builds that it is stacked on. */
+  verify(onOutput: (text: string) => void, ahead: readonly Build[]): void {
+    if (this.#candidate === undefined || this.#end !== undefined) return;
+    this.#done = this.#candidate
+      .verify({ signal: this.#signal, onOutput, onWait: this.#onWait })
+      .then((outcome) => this.#compare(outcome, { ahead, onOutput }))
+      .then(
+        (outcome) => this.#finish(outcome),
+        (error: unknown) => this.#finish(this.#endOf(error)),
+      );
+  }
+
+  /** The test results of its parent are known when the builds ahead have passed. Otherwise this build is aborted. */
+  async #compare(
+    outcome: CheckOutcome,
+    { ahead, onOutput }: { readonly ahead: readonly Build[]; onOutput(text: string): void },
+  ): Promise<ComparedOutcome> {
+    const signal = this.#signal;
+    this.#candidate?.release();
+    if (outcome.kind === 'passed' && ahead.length > 0) await untilPassed(ahead, signal);
+    const batch = { ...this.batch, requests: this.stacked };
+    const check = new TestCheck({
+      batch,
+      onOutput,
+      onWait: this.#onWait,
+      parent: this.parent,
+      signal,
+      workspace: this.#workspace,
+    });
+    return check.conclude(this.commit, outcome);
+  }
+
+  /** Ends its commands, and frees its checkout. */
+  async abort(): Promise<void> {
+    this.#abort.abort();
+    await this.#done;
+    this.#candidate?.release();
+  }
+
+  #finish(end: BuildEnd): void {
+    this.#end = end;
+    this.#candidate?.release();
+  }
+
+  /** Work that git cannot merge or check out must not block the queue, so it fails like work that does not pass. */
+  #endOf(error: unknown): BuildEnd {
+    const { onto, requests } = this.batch;
+    const isHeadAlone = requests.length === 0 && onto === undefined;
+    // Another machine may have a sandbox.
+    if (hasCode(error, 'SANDBOX_UNAVAILABLE')) return { kind: 'error', error };
+    if (hasKind(error, 'killed', 'service')) return { kind: 'error', error };
+    const isBlameless = isHeadAlone || this.#signal.aborted || this.#workspace.isTransient(error);
+    // Another clone may have the commits that this one lacks.
+    if (isBlameless || !(error instanceof SwarmError) || 'missing' in error.details) return { kind: 'error', error };
+    // The commit that a request asks the result to move onto is part of its work.
+    if (requests.length === 0) return { kind: 'empty' };
+    return { kind: 'failed', failure: { code: 'MERGE_FAILED', reason: lineOf(error), output: '' } };
+  }
+}
+
+/** Stays pending if one of the builds fails. @throws SwarmError STOPPED after `signal`. */
+function untilPassed(builds: readonly Build[], signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const stop = (): void => reject(new SwarmError('STOPPED', 'the build was aborted'));
+    if (signal.aborted) return stop();
+    signal.addEventListener('abort', stop, { once: true });
+    void Promise.all(builds.map(({ done }) => done)).then(() => {
+      if (builds.some(({ end }) => end?.kind === 'failed' || end?.kind === 'error')) return;
+      signal.removeEventListener('abort', stop);
+      resolve();
+    });
+  });
+}

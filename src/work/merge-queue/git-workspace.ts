@@ -1,0 +1,220 @@
+/** The repository of a merge queue on this machine. */
+
+import { ifSwarmError, isTransient } from '../../base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
+import { timelineIn } from '../../base/state/timeline.ts';
+import { present } from '../../base/values/present.ts';
+import { clip } from '../../base/values/text.ts';
+import { type Batch, hasAddedTests, UNCHECKED } from '../../consensus/tasks/queue/merge-policy.ts';
+import type { CheckedTask, QueueView } from '../../consensus/tasks/queue/queue-view.ts';
+import { bareId } from '../../consensus/tasks/task/task-id.ts';
+import { type Environment, lackingVariable } from '../../definitions/hooks/environment.ts';
+import { ANNOUNCEMENTS } from '../../views/failed-verification.ts';
+import { confinementOf } from '../executors/trust/task-confinement.ts';
+import { type RunPlace, treeOf, type Worktree } from '../git/place.ts';
+import { markBuildOutput, missingFrom } from '../worktree/commit/ignored-files.ts';
+import { worktreeOf } from '../worktree/diff/task-work.ts';
+import { makeClean } from '../worktree/open/clean-checkout.ts';
+import { openCheckout } from '../worktree/open/merge-checkout.ts';
+import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../worktree/result/result-branch.ts';
+import { stackWork, updateResult } from '../worktree/result/stack.ts';
+import { requireConfinement } from '../worktree/steps/confinement.ts';
+import { taskEnvironment } from '../worktree/steps/task-environment.ts';
+import { countDeclaredTests, passesEarlierTests } from './added-tests.ts';
+import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
+import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
+import { StoredTestHistory } from './test-history.ts';
+import { withVariableAdvice } from './withheld-variables.ts';
+
+export interface GitWorkspaceOptions {
+  /** Called when the repository is first needed, and again after an error. */
+  place(): Promise<RunPlace>;
+  /** The environment of this process. Commands get the same part of it as the task's own. */
+  readonly environment: Environment;
+  /** The state directory, or that of the swarm. Confined commands cannot read it. */
+  readonly swarmRoot: string;
+  /** The variables that describe the holder and the swarm, such as `AGENT_ID`. */
+  variables(task: CheckedTask): Readonly<Record<string, string>>;
+  /** Maximum concurrent runs of `verify` on this machine. Default: 1. */
+  readonly verifyJobs?: number | undefined;
+  /** For decisions without tasks. Default: the remote of the tasks in the queue. */
+  readonly remote?: string | undefined;
+}
+
+type Stacked = Omit<Candidate, 'release' | 'verify'>;
+type Options<Name extends 'pin' | 'follow'> = Parameters<MergeWorkspace[Name]>[1];
+
+/** Ignored paths that a rejection names. */
+const MAX_IGNORED = 200;
+
+export class GitWorkspace implements MergeWorkspace {
+  readonly isTransient = isTransient;
+  readonly tests: StoredTestHistory;
+  readonly #options: GitWorkspaceOptions;
+  #place: RunPlace | undefined;
+  /** Set once something is pinned. */
+  #pinned: { readonly remote: string | undefined } | undefined;
+
+  constructor(options: GitWorkspaceOptions) {
+    this.#options = options;
+    this.tests = new StoredTestHistory(() => this.#open(), options.environment);
+  }
+
+  whyUnable({ envFrom = [] }: CheckedTask): string | undefined {
+    return lackingVariable(this.#options.environment, envFrom);
+  }
+
+  async stack({ batch, parent, signal }: Parameters<MergeWorkspace['stack']>[0]): Promise<Candidate> {
+    const place = { ...(await this.#open()), head: parent };
+    const { onto = parent, requests, task } = batch;
+    if (task.sandbox === 'strict') await requireConfinement(this.#options.environment, place.repository);
+    const commits = [parent, onto, ...requests.map(({ work }) => work.commit)];
+    await fetchCommits(place, commits, { remote: task.worktree.remote, signal });
+    const checkout = await openCheckout(place, { signal });
+    try {
+      const stacked = await stack(checkout, batch, { parent, signal });
+      const verify: Candidate['verify'] = (options) =>
+        this.#verifyBatch(checkout, { ...stacked, batch, parent }, options);
+      return { ...stacked, verify, release: () => checkout.release() };
+    } catch (error) {
+      checkout.release();
+      throw error;
+    }
+  }
+
+  async #verifyBatch(
+    checkout: Worktree,
+    { batch, parent, ...candidate }: Stacked & { readonly batch: Batch; readonly parent: string },
+    options: Parameters<Candidate['verify']>[0],
+  ): Promise<CheckOutcome> {
+    const { isFresh = false, task } = batch;
+    const taskIds = candidate.stacked.map(({ taskId }) => taskId);
+    const requests = batch.requests.filter(({ taskId }) => taskIds.includes(taskId));
+    if (!requests.some(hasAddedTests)) return this.#verify(checkout, { ...candidate, isFresh, task }, options);
+    const base = await stack(checkout, { ...batch, requests: [] }, { parent, signal: options.signal });
+    const verify = (commit: string): Promise<CheckOutcome> => {
+      options.onOutput(ANNOUNCEMENTS.earlier);
+      return this.#verify(checkout, { ...base, commit, task }, { ...options, taskIds });
+    };
+    const commits = { baseline: base.commit, commit: candidate.commit };
+    const order = { ...commits, batch: { ...batch, requests }, history: this.tests, verify };
+    if (base.conflicts.length > 0 || !(await passesEarlierTests(checkout, order)))
+      return { kind: 'failed', failure: UNCHECKED };
+    const outcome = await this.#verify(checkout, { ...candidate, isFresh, task }, options);
+    if (outcome.kind !== 'passed') return outcome;
+    return { ...outcome, declaredTests: await countDeclaredTests(checkout, commits), passesEarlierTests: true };
+  }
+
+  async #verify(
+    checkout: Worktree,
+    { commit, isFresh, stacked, task }: Stacked & Pick<Batch, 'isFresh' | 'task'>,
+    { taskIds = stacked.map(({ taskId }) => taskId), ...options }: Parameters<Candidate['verify']>[0],
+  ): Promise<CheckOutcome> {
+    const { environment: own, swarmRoot, variables, verifyJobs: jobs } = this.#options;
+    const { directory, setup, testReport: report, verify } = task.worktree;
+    if (verify === undefined) return { kind: 'passed', output: '' };
+    await makeClean(checkout, commit, options);
+    const environment = {
+      ...taskEnvironment(task, own, checkout),
+      ...variables(task),
+      TASK_ID: bareId(task.taskId),
+      TASK_IDS: taskIds.map(bareId).join(' '),
+      TASK_ATTEMPT: String(task.attempts),
+      FENCE: String(task.lease?.fence ?? 0),
+    };
+    const confinement = confinementOf(task, { environment: own, swarmRoot, workspace: checkout.place.repository });
+    const timeline = timelineIn(swarmRoot, variables(task));
+    const step = { ...options, confinement, environment, timeline, ...present({ directory, report }) };
+    const outcome = await checkCleanUnlessOutage(checkout, {
+      ...step,
+      setupKey: setupKeyOf(task),
+      commit,
+      inputs: task.worktree.setupInputs,
+      isFresh,
+      jobs,
+      setup,
+      verify,
+    });
+    if (stacked.length === 0 && outcome.kind === 'failed') {
+      return { ...outcome, failure: withVariableAdvice(outcome.failure, { user: own, check: environment }) };
+    }
+    return compareWithWorktrees(checkout, stacked, outcome);
+  }
+
+  async treeOf(commit: string): Promise<string> {
+    return treeOf(await this.#open(), commit);
+  }
+
+  async pin(commit: string, { fence, signal, task }: Options<'pin'>): Promise<void> {
+    const { remote } = task.worktree;
+    this.#pinned = { remote: remote ?? this.#pinned?.remote };
+    await pinCandidate(await this.#open(), { commit, fence, remote, signal });
+  }
+
+  async follow(
+    { decision, head, replaced, requests }: QueueView,
+    options: Options<'follow'>,
+  ): Promise<string | undefined> {
+    const place = await this.#open();
+    const remote =
+      this.#options.remote ?? decision?.remote ?? requests.find(({ worktree }) => worktree.remote)?.worktree.remote;
+    this.#pinned ??= { remote };
+    await fetchCommits(place, [head], { remote, signal: options.signal });
+    return followDecision(place, decision, { ...options, head, previous: replaced, remote });
+  }
+
+  async unpin(fence: number): Promise<void> {
+    if (this.#pinned !== undefined) await dropStaging(await this.#open(), { fence, ...this.#pinned });
+  }
+
+  async #open(): Promise<RunPlace> {
+    this.#place ??= await this.#options.place();
+    return this.#place;
+  }
+}
+
+async function stack(
+  checkout: Worktree,
+  { onto, requests, task }: Batch,
+  { parent, signal }: { readonly parent: string; readonly signal: AbortSignal },
+): Promise<Stacked> {
+  const { history, remote } = task.worktree;
+  const nothing = { commit: parent, stacked: [], conflicts: [], rewritten: [] };
+  if (requests.length === 0) {
+    const update = onto && (await updateResult(checkout, { head: parent, onto, history, remote, signal }));
+    if (!update) return nothing;
+    if (update.kind === 'updated') return { ...nothing, commit: update.commit, rewritten: update.rewritten };
+    return { ...nothing, conflicts: [{ taskId: task.taskId, files: update.files }] };
+  }
+  const ids = new Map(requests.map(({ taskId }) => [bareId(taskId), taskId]));
+  const named = <T extends { readonly taskId: string }>(one: T): T => ({ ...one, taskId: ids.get(one.taskId) ?? '' });
+  const work = requests.map((request) => ({ ...request.work, taskId: bareId(request.taskId) }));
+  const { conflicts, stacked, ...rest } = await stackWork(checkout, work, { parent, history, remote, signal });
+  return { ...rest, stacked: stacked.map(named), conflicts: conflicts.map(named) };
+}
+
+/**
+ * A task that fails alone may depend on ignored files of its worktree, so the failure names them. After a pass, what the
+ * clean checkout has too is build output.
+ */
+async function compareWithWorktrees(
+  clean: Worktree,
+  stacked: Stacked['stacked'],
+  outcome: CheckOutcome,
+): Promise<CheckOutcome> {
+  if (outcome.kind === 'failed' && stacked.length > 1) return outcome;
+  for (const { taskId } of stacked) {
+    const worktree = await worktreeOf(clean.place, bareId(taskId));
+    if (worktree === undefined) continue;
+    if (outcome.kind === 'failed') {
+      const ignored = (await missingFrom(clean, worktree)).slice(0, MAX_IGNORED);
+      return {
+        ...outcome,
+        failure: { ...outcome.failure, ignored: ignored.map((path) => clip(path, MAX_LINE_CHARS)) },
+      };
+    }
+    // Without this, build output is merely archived.
+    await markBuildOutput(worktree, clean).catch(ifSwarmError);
+  }
+  return outcome;
+}

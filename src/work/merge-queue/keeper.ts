@@ -1,0 +1,125 @@
+/** Lets a worker hold the merge queues that need a holder. */
+
+import { hasCode } from '../../base/errors/errors.ts';
+import type { Clock } from '../../base/time/clock.ts';
+import { pause, systemClock } from '../../base/time/clock.ts';
+import type { Millis } from '../../base/values/ids.ts';
+import { present } from '../../base/values/present.ts';
+import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
+import { isWaiting } from '../../consensus/tasks/queue/merge-policy.ts';
+import { isInQueue } from '../../consensus/tasks/queue/queue-record.ts';
+import type { CheckedTask, QueueView, RequestView } from '../../consensus/tasks/queue/queue-view.ts';
+import { worksFor } from '../../consensus/tasks/run/sharing.ts';
+import { driveQueue } from './driver.ts';
+import { withQueue } from './hold.ts';
+import type { MergeWorkspace } from './port.ts';
+import type { LocalQueues } from './queue-log.ts';
+
+export interface MergeSettings {
+  /** The repository of a queue on this machine. Cheap: it is called before the queue is taken. */
+  openWorkspace(queue: string): MergeWorkspace;
+  /** Batches that are verified concurrently. Default: 1. */
+  readonly jobs?: number | undefined;
+}
+
+interface KeeperOptions extends MergeSettings {
+  readonly instanceId: string;
+  /** 0: the instance is assigned no tasks. */
+  readonly capacity: number;
+  /** The key of the run whose tasks the worker takes. Default: it takes the tasks without a run. */
+  readonly runKey?: string | undefined;
+  readonly machine: TaskMachine;
+  readonly queues: LocalQueues;
+  /** Whether the worker may take a queue now. */
+  isWorking(): boolean;
+  onTrouble(error: unknown): void;
+  /** Default: that of the process. */
+  readonly clock?: Clock | undefined;
+}
+
+/** Before a queue is taken again after an error, so that another worker gets it first. */
+const PAUSE_MS: Millis = 500;
+
+export class QueueKeeper {
+  readonly #options: KeeperOptions;
+  readonly #held = new Map<string, { readonly ended: Promise<void>; readonly leaving: AbortController }>();
+  readonly #stopping = new AbortController();
+
+  constructor(options: KeeperOptions) {
+    this.#options = options;
+  }
+
+  /** Takes the queues that have work of this worker's run and no holder. Must be called when a queue may have changed. */
+  look(): void {
+    const { instanceId, isWorking, machine } = this.#options;
+    for (const [name, { leaving }] of this.#held) if (this.#isDismissed(name)) leaving.abort();
+    if (machine.queues.size === 0 || !isWorking() || this.#stopping.signal.aborted) return;
+    const own = [...machine.heldBy(instanceId)].flatMap((id) => machine.tasks.get(id)?.spec.worktree?.run ?? []);
+    const decided = [...machine.queues.values()].flatMap(({ decision, name }) => (decision === undefined ? [] : name));
+    for (const name of new Set([...own, ...machine.queuesWithRequests(), ...decided])) {
+      const { holder = instanceId } = machine.queues.get(name)?.lease ?? {};
+      if (holder !== instanceId || this.#held.has(name) || this.#isDismissed(name)) continue;
+      const workspace = this.#options.openWorkspace(name);
+      if (!this.#isNeeded(name, { workspace, hasAttempt: own.includes(name) })) continue;
+      const leaving = new AbortController();
+      const ended = this.#hold(name, workspace, AbortSignal.any([this.#stopping.signal, leaving.signal])).finally(
+        () => {
+          this.#held.delete(name);
+          this.look();
+        },
+      );
+      this.#held.set(name, { ended, leaving });
+    }
+  }
+
+  /** A worker that only helps a run is not stopped by its host. */
+  #isDismissed(name: string): boolean {
+    const { machine, runKey } = this.#options;
+    const { phase, plan } = machine.runs.get(name) ?? {};
+    return runKey === undefined && plan?.sharing !== undefined && (phase === 'stopped' || phase === 'cancelled');
+  }
+
+  #isNeeded(name: string, { hasAttempt, workspace }: { hasAttempt: boolean; workspace: MergeWorkspace }): boolean {
+    const { capacity, instanceId, machine, queues, runKey } = this.#options;
+    const { view } = queues.read(name);
+    if (view === undefined) return false;
+    const role = { ...machine.instances.get(instanceId), ...present({ runKey }) };
+    const isOurs = ({ runId }: CheckedTask): boolean =>
+      runId === undefined ? runKey === undefined : worksFor(role, machine.runs.get(runId));
+    // The decision of a cancelled run outlives its requests.
+    if (view.decision !== undefined && runKey !== undefined && machine.runs.get(name)?.key === runKey) return true;
+    // An instance that takes no tasks leaves the queue to claimants, unless one has gone and left its work there.
+    const isWanted = (request: RequestView): boolean => capacity > 0 || request.lease === undefined;
+    const hasWork = view.requests.some((request) => isInQueue(request) && isOurs(request) && isWanted(request));
+    if (!hasWork && !(hasAttempt && capacity > 0)) return false;
+    const waiting = view.requests.find(isWaiting);
+    // A worker that cannot verify the work takes the queue only to report why.
+    return waiting === undefined || view.waitsFor === undefined || workspace.whyUnable(waiting) === undefined;
+  }
+
+  async #hold(name: string, workspace: MergeWorkspace, signal: AbortSignal): Promise<void> {
+    const { clock = systemClock, instanceId: holder, jobs, onTrouble, queues } = this.#options;
+    try {
+      // Commands must not be proposed while an entry is being applied.
+      await pause(clock, 0, signal);
+      if (signal.aborted) return;
+      await withQueue(queues.logOf(name), { clock, holder, signal }, (hold) =>
+        driveQueue(hold, { clock, isDone: isIdle, jobs, workspace }),
+      );
+      if (queues.read(name).view?.waitsFor === undefined) return;
+    } catch (error) {
+      if (!hasCode(error, 'RESERVED', 'WRONG_STATE')) onTrouble(error);
+    }
+    await pause(clock, PAUSE_MS, signal);
+  }
+
+  /** Ends running verifications, and releases the queues. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await Promise.all([...this.#held.values()].map(({ ended }) => ended));
+  }
+}
+
+function isIdle({ active, requests }: QueueView): boolean {
+  return active === undefined && !requests.some(isInQueue);
+}

@@ -1,0 +1,136 @@
+/** What the holder of a merge queue needs of the log and of git. The simulator provides both. */
+
+import type { Millis } from '../../base/values/ids.ts';
+import type { ResultValues, TaskCommand } from '../../consensus/tasks/commands/command.ts';
+import type { Rewrite } from '../../consensus/tasks/commands/queue-command.ts';
+import type { Batch, Failure } from '../../consensus/tasks/queue/merge-policy.ts';
+import type { CheckedTask, QueueView } from '../../consensus/tasks/queue/queue-view.ts';
+import type { TestResults } from '../checks/test-results/results.ts';
+
+export interface QueueReading {
+  /** Undefined if the queue does not exist. */
+  readonly view: QueueView | undefined;
+  /** Resolves when the queue may differ from `view`, or `signal` is aborted. */
+  changed(signal: AbortSignal): Promise<void>;
+}
+
+/** Executes a command exactly once. `timeoutMs` is for all tries together. @throws SwarmError */
+export interface CommandLog {
+  execute<C extends TaskCommand>(
+    command: C,
+    options?: { readonly timeoutMs?: Millis },
+  ): Promise<ResultValues[C['kind']]>;
+}
+
+/** One queue in the log. */
+export interface QueueLog extends CommandLog {
+  readonly name: string;
+  /** May lag behind the log, but includes the effect of every command that `execute` has returned. */
+  read(): Promise<QueueReading>;
+}
+
+/** `output`: the end of the output of `verify`. `tests`: absent if it is not a known test runner. */
+export type CheckOutcome = { readonly tests?: TestResults; readonly isSetupReused?: boolean } & (
+  | {
+      readonly kind: 'passed';
+      /** Present if the candidate has work with `addedTests`. */
+      readonly passesEarlierTests?: true;
+      /** For such a candidate: the number of tests that its sources declare beyond those of its parent. */
+      readonly declaredTests?: number;
+      /** Of `verify` alone, in whole milliseconds. Absent if there is none. */
+      readonly durationMs?: Millis;
+      readonly output: string;
+    }
+  | { readonly kind: 'failed'; readonly failure: Failure }
+);
+
+/** Receives why a check waits for a port, and undefined when it continues. Without one, the reason is output. */
+export type WaitListener = (reason: string | undefined) => unknown;
+
+/** One run of `verify` on a commit that is, or may become, the parent of a batch. */
+export interface VerifyRun {
+  readonly hasPassed: boolean;
+  /** The tasks that it ran for, if the command may depend on them; otherwise empty. */
+  readonly subject: string;
+  readonly tests?: TestResults;
+}
+
+/** The files of `commit` with the commands and variables of `task`. */
+export interface Checked {
+  readonly commit: string;
+  readonly task: CheckedTask;
+}
+
+/** What a machine knows about the tests of commits. It may forget any run. */
+export interface TestHistory {
+  /** Oldest first. */
+  read(checked: Checked): Promise<readonly VerifyRun[]>;
+  add(checked: Checked, run: VerifyRun): Promise<void>;
+  /** False if nothing suggests that `verify` reports tests on this commit. Does not run it. */
+  mayRunTests(checked: Checked, signal: AbortSignal): Promise<boolean>;
+  /** Whether the files of the commit let turbo or Nx hide the output of tests. */
+  mayHideOutput(checked: Checked): Promise<boolean>;
+  /**
+   * The names of the user's variables that `verify` does not get, and that the tests or `output` mention. Undefined if it
+   * gets all that can matter.
+   */
+  withheld(
+    checked: Checked,
+    options: { readonly output: string; readonly signal: AbortSignal },
+  ): Promise<readonly string[] | undefined>;
+}
+
+/** Work that is stacked on a parent. Task ids are those of the log. */
+export interface Candidate {
+  /** The parent if nothing was stacked. */
+  readonly commit: string;
+  /** In the order of the batch. `commit`: the task's commit that the candidate contains. */
+  readonly stacked: readonly { readonly taskId: string; readonly commit: string }[];
+  /** Work that was left out. Without requests, the one entry means that the parent conflicts with `Batch.onto`. */
+  readonly conflicts: readonly { readonly taskId: string; readonly files: readonly string[] }[];
+  /** Commits of the result that the candidate replaces. */
+  readonly rewritten: readonly Rewrite[];
+  /**
+   * Runs `setup` and `verify` in a clean checkout. Passes immediately without a `verify`. At most once. With `addedTests`
+   * in its work, the earlier tests run first, and the failure is `UNCHECKED` unless they pass.
+   */
+  verify(options: {
+    readonly signal: AbortSignal;
+    onOutput(text: string): void;
+    onSetupOutput?(text: string): void;
+    readonly onWait?: WaitListener | undefined;
+    /** The value of `TASK_IDS`. Default: the stacked tasks. */
+    readonly taskIds?: readonly string[];
+  }): Promise<CheckOutcome>;
+  /** Frees its checkout. Repeatable. */
+  release(): void;
+}
+
+/** The repository of a queue on one machine. Operational errors are `SwarmError`s, after which a call can be repeated. */
+export interface MergeWorkspace {
+  readonly tests: TestHistory;
+  /** Why this machine cannot verify the task; undefined if it can. */
+  whyUnable(task: CheckedTask): string | undefined;
+  /** True if waiting may resolve the error, so that no work is to blame for it. */
+  isTransient(error: unknown): boolean;
+  /** Moves no ref. The caller must `release` the candidate. */
+  stack(order: { readonly parent: string; readonly batch: Batch; readonly signal: AbortSignal }): Promise<Candidate>;
+  treeOf(commit: string): Promise<string>;
+  /** Makes a candidate durable, and available to any later holder. */
+  pin(
+    commit: string,
+    options: { readonly fence: number; readonly task: CheckedTask; readonly signal: AbortSignal },
+  ): Promise<void>;
+  /**
+   * Moves the result branch to the head, and the branches of the tasks of its decision. Harmless if `view` is outdated.
+   * `confirm` throws unless the caller still holds the queue.
+   *
+   * @returns a notice for the user if the result branch could not simply follow.
+   */
+  follow(
+    view: QueueView,
+    options: { readonly signal: AbortSignal; confirm(): Promise<void> },
+  ): Promise<string | undefined>;
+  /** Removes the pins up to this fence. Only when no decision is pending. */
+  unpin(fence: number): Promise<void>;
+}

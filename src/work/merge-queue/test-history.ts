@@ -1,0 +1,166 @@
+/** Keeps the test results of recent trees in the git directory, where the next holder on this machine finds them. */
+
+import { createHash, randomUUID } from 'node:crypto';
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { hasCode, ifMissing, ifSwarmError, isSystemError } from '../../base/errors/errors.ts';
+import { parseJson } from '../../base/protocol/stored-format.ts';
+import { mkdir, rename, rm, writeFile } from '../../base/shell/files.ts';
+import { confinementKey } from '../../consensus/tasks/queue/merge-policy.ts';
+import type { CheckedTask } from '../../consensus/tasks/queue/queue-view.ts';
+import type { Environment } from '../../definitions/hooks/environment.ts';
+import { isTestFile } from '../checks/earlier-tests/test-files.ts';
+import { compareTrees } from '../checks/weakened/trees.ts';
+import { excludingOmitted, omittedPaths } from '../git/omitted-paths.ts';
+import { gitAt, type RunPlace, treeOf } from '../git/place.ts';
+import { recordFolder } from '../worktree/record.ts';
+import { taskEnvironment } from '../worktree/steps/task-environment.ts';
+import type { Checked, TestHistory, VerifyRun } from './port.ts';
+import { withheldVariables } from './withheld-variables.ts';
+
+/** Files of one queue. Each has the runs of one tree with the same commands and variables. */
+const MAX_FILES = 32;
+const MAX_RUNS = 3;
+
+const count = z.int().nonnegative();
+const names = z.array(z.string());
+const fileSchema = z.object({
+  runs: z.array(
+    z.object({
+      hasPassed: z.boolean(),
+      subject: z.string(),
+      tests: z
+        .object({
+          counts: z.object({
+            passed: count,
+            failed: count,
+            skipped: count,
+            packages: z.int().positive().exactOptional(),
+          }),
+          runners: names,
+          names: z.object({ passed: names, failed: names, skipped: names }).exactOptional(),
+          isNamed: z.boolean(),
+        })
+        .exactOptional(),
+    }),
+  ),
+});
+
+/** A runner, or a tool with the argument `test`. The shell's `test` has no word before it. */
+const TEST_COMMAND =
+  /\b(?:vitest|jest|mocha|pytest|unittest|rspec|phpunit|nextest|tox)\b|\bnode\b.* --test\b|\b(?:npm|pnpm|yarn|bun|deno|go|cargo|make|just|mvnw?|gradlew?|dotnet|mix|rake) (?:[^\s;&|]+ ){0,4}test/;
+
+/** Files that configure tests without being named like them. */
+const TEST_SETTINGS = /(?:^|\/)(?:(?:vitest|vite|jest|playwright)\.config\.\w+|\.mocharc\.\w+|pytest\.ini|tox\.ini)$/;
+
+/** A cache: a file that cannot be read or written costs a run of `verify`, and is no error. */
+export class StoredTestHistory implements TestHistory {
+  readonly #place: () => Promise<RunPlace>;
+  readonly #environment: Environment;
+
+  /** `environment`: that of this process. */
+  constructor(place: () => Promise<RunPlace>, environment: Environment) {
+    this.#place = place;
+    this.#environment = environment;
+  }
+
+  async read(checked: Checked): Promise<readonly VerifyRun[]> {
+    return (await readRuns(await this.#fileOf(checked)).catch(ifUnusable)) ?? [];
+  }
+
+  async add(checked: Checked, run: VerifyRun): Promise<void> {
+    const [folder, file] = [await this.#folder(), await this.#fileOf(checked)];
+    const write = async (): Promise<void> => {
+      const runs = [...(await readRuns(file)), run].slice(-MAX_RUNS);
+      const draft = join(folder, `draft-${randomUUID()}`);
+      await mkdir(folder, { recursive: true, mode: 0o700 });
+      await writeFile(draft, JSON.stringify({ format: 1, runs }), { mode: 0o600 });
+      await rename(draft, file);
+      await removeOldest(folder);
+    };
+    await write().catch(ifUnusable);
+  }
+
+  async mayRunTests({ commit, task }: Checked, signal: AbortSignal): Promise<boolean> {
+    const { testReport, verify = '' } = task.worktree;
+    if (testReport !== undefined) return true;
+    const folder = await this.#folder();
+    const files = ((await readdir(folder).catch(ifUnusable)) ?? []).filter((name) => name.startsWith(commandKey(task)));
+    let isPlain = false;
+    for (const name of files) {
+      const runs = (await readRuns(join(folder, name)).catch(ifUnusable)) ?? [];
+      if (runs.some(({ tests }) => tests !== undefined)) return true;
+      isPlain ||= runs.some(({ hasPassed }) => hasPassed);
+    }
+    if (isPlain || !TEST_COMMAND.test(verify)) return false;
+    const { stdout } = await gitAt(await this.#place(), ['ls-tree', '-r', '-z', '--name-only', commit], { signal });
+    return stdout.split('\0').some(isTestFile);
+  }
+
+  async mayHideOutput({ commit, task }: Checked): Promise<boolean> {
+    const place = await this.#place();
+    const { before } = await compareTrees(place, { from: commit, to: commit }, await omittedPaths(place.repository));
+    // The parsers would slow down the start of every instance.
+    const { expectsHiddenOutput } = await import('../checks/weakened/compare.ts');
+    return expectsHiddenOutput(before, task.worktree);
+  }
+
+  async withheld(
+    { commit, task }: Checked,
+    { output, signal }: Parameters<TestHistory['withheld']>[1],
+  ): Promise<readonly string[] | undefined> {
+    const user = this.#environment;
+    const filtered = withheldVariables({ user, check: taskEnvironment(task, user, undefined) });
+    if (filtered.length === 0) return undefined;
+    const args = ['grep', '--no-color', '-I', '-z', '-o', '-w', '-F', ...filtered.flatMap((name) => ['-e', name])];
+    const settings = ['grep.lineNumber=false', 'grep.column=false'];
+    const options = { exitCodes: [1], settings, signal };
+    const place = await this.#place();
+    const pathspecs = await excludingOmitted(place.repository);
+    const found = await gitAt(place, [...args, commit, '--', ...pathspecs], options).catch(ifSwarmError);
+    const named = new Set(output.split(/\W+/));
+    for (const line of found?.stdout.split('\n') ?? []) {
+      const [path = '', name = ''] = line.slice(commit.length + 1).split('\0');
+      if (isTestFile(path) || TEST_SETTINGS.test(path)) named.add(name);
+    }
+    return filtered.filter((name) => named.has(name));
+  }
+
+  /** In the record of the queue's first checkout, so it is removed with that. */
+  async #folder(): Promise<string> {
+    return join(recordFolder(await this.#place(), 'merge+'), 'tests');
+  }
+
+  async #fileOf({ commit, task }: Checked): Promise<string> {
+    const tree = await treeOf(await this.#place(), commit);
+    const variables = hashOf([Object.entries(task.env).sort(), [...(task.envFrom ?? [])].sort(), confinementKey(task)]);
+    return join(await this.#folder(), `${commandKey(task)}-${variables}-${tree}.json`);
+  }
+}
+
+function commandKey({ worktree: { directory, setup, testReport, verify } }: CheckedTask): string {
+  return hashOf([setup, verify, directory, testReport]);
+}
+
+function hashOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
+}
+
+/** Empty if the file is missing or corrupt. @throws SwarmError DATA_FOREIGN if a later release wrote it. */
+async function readRuns(file: string): Promise<readonly VerifyRun[]> {
+  const text = await readFile(file, 'utf8').catch(ifMissing);
+  return text === undefined ? [] : (fileSchema.safeParse(parseJson(text, file)).data?.runs ?? []);
+}
+
+async function removeOldest(folder: string): Promise<void> {
+  const paths = (await readdir(folder)).map((name) => join(folder, name));
+  if (paths.length <= MAX_FILES) return;
+  const files = await Promise.all(paths.map(async (path) => ({ path, at: (await stat(path)).mtimeMs })));
+  for (const { path } of files.sort((a, b) => b.at - a.at).slice(MAX_FILES)) await rm(path, { force: true });
+}
+
+function ifUnusable(error: unknown): undefined {
+  if (!isSystemError(error) && !hasCode(error, 'DATA_FOREIGN')) throw error;
+  return undefined;
+}

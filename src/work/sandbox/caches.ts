@@ -1,0 +1,116 @@
+import { existsSync, lstatSync } from 'node:fs';
+import { join } from 'node:path';
+import { ifSwarmError, isSystemError, orElse } from '../../base/errors/errors.ts';
+import { isWithin, mkdirSync } from '../../base/shell/files.ts';
+import type { Environment } from '../../definitions/hooks/environment.ts';
+import { canonical, installedPath, pathEntries, readSettings, UserDirectories, unique } from './paths.ts';
+
+interface Caches {
+  /** The directories are created if one of these is installed. */
+  readonly programs: readonly string[];
+  readonly paths: readonly string[];
+}
+
+/** Only downloads and build results. The directories around them contain settings and installed programs. */
+function cachesOf(user: UserDirectories): readonly Caches[] {
+  const npm = [
+    ...user.named('npm_config_cache', 'NPM_CONFIG_CACHE'),
+    ...npmSetting(user, 'cache'),
+    ...user.inHome('.npm'),
+  ];
+  const gradle = ['caches', 'wrapper/dists', 'daemon', 'native', 'notifications', 'workers', '.tmp'];
+  return [
+    {
+      programs: ['npm'],
+      paths: npm.flatMap((cache) => ['_cacache', '_logs', '_npx'].map((name) => join(cache, name))),
+    },
+    { programs: ['npm'], paths: user.cache('node-gyp') },
+    { programs: ['pnpm'], paths: [...pnpmStores(user), ...user.cache('pnpm'), ...pnpmLocks()] },
+    { programs: ['pnpm', 'yarn'], paths: [...user.named('COREPACK_HOME'), ...user.cache('node/corepack')] },
+    {
+      programs: ['yarn'],
+      paths: [
+        ...user.named('YARN_CACHE_FOLDER'),
+        ...user.cache('yarn'),
+        ...user.inHome('.yarn/berry/cache', '.yarn/berry/metadata', '.yarn/berry/index'),
+      ],
+    },
+    { programs: ['bun'], paths: user.inHome('.bun/install/cache') },
+    { programs: ['deno'], paths: user.cache('deno') },
+    { programs: ['uv'], paths: [...user.named('UV_CACHE_DIR'), ...user.cache('uv')] },
+    { programs: ['pip', 'pip3'], paths: [...user.named('PIP_CACHE_DIR'), ...user.cache('pip')] },
+    { programs: ['poetry'], paths: user.cache('pypoetry') },
+    { programs: ['cargo'], paths: user.under('CARGO_HOME', '.cargo', 'registry', 'git') },
+    // Lock files and the database of Cargo's garbage collector.
+    { programs: [], paths: user.under('CARGO_HOME', '.cargo', '.package-cache', '.package-cache-mutate') },
+    {
+      programs: ['go'],
+      paths: [
+        ...user.named('GOMODCACHE', 'GOCACHE'),
+        ...user.under('GOPATH', 'go', 'pkg/mod', 'pkg/sumdb').filter((path) => !path.includes(':')),
+        ...user.cache('go-build'),
+      ],
+    },
+    { programs: ['mvn', 'java'], paths: user.inHome('.m2/repository', '.m2/wrapper') },
+    { programs: ['gradle', 'java'], paths: user.under('GRADLE_USER_HOME', '.gradle', ...gradle) },
+    { programs: ['composer'], paths: user.cache('composer') },
+    { programs: ['dotnet'], paths: user.inHome('.nuget/packages') },
+  ];
+}
+
+function pnpmStores(user: UserDirectories): readonly string[] {
+  const inHome = user.named('PNPM_HOME').map((folder) => join(folder, 'store'));
+  const inData = user.named('XDG_DATA_HOME').map((folder) => join(folder, 'pnpm/store'));
+  return [...npmSetting(user, 'store-dir'), ...inHome, ...inData, ...user.data('pnpm/store').reverse()];
+}
+
+/** pnpm 12 ignores `TMPDIR` for its locks. Another user could have put a link at that path. */
+function pnpmLocks(): readonly string[] {
+  const uid = process.getuid?.();
+  const path = `/tmp/pnpm-store-operation-locks-${uid}`;
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  return found === undefined || (found.isDirectory() && found.uid === uid) ? [path] : [];
+}
+
+/**
+ * Variables that make pnpm use the user's store. It cannot link files from there in the sandbox, and would create another
+ * store in the worktree.
+ */
+export function pnpmVariables(environment: Environment, writable: readonly string[]): Record<string, string> {
+  const store = pnpmStores(new UserDirectories(environment)).find((path) => writable.includes(canonical(path)));
+  return store === undefined ? {} : { npm_config_store_dir: store, pnpm_config_store_dir: store };
+}
+
+/** An absolute path that the user's settings of npm or pnpm give for `key`. */
+function npmSetting(user: UserDirectories, key: string): readonly string[] {
+  return [...user.preferences('pnpm/rc'), ...user.inHome('.npmrc')].flatMap((file) => {
+    const value = new RegExp(`^${key} *= *"?(~?/[^"\r\n]*)`, 'm').exec(readSettings(file)?.toString() ?? '')?.[1];
+    return value === undefined ? [] : [value.trim().replace(/^~/, () => user.home)];
+  });
+}
+
+/**
+ * The existing package caches of a user, after creating those of installed package managers.
+ *
+ * @param excluded - canonical paths. A "cache" that contains one of them, or the home directory, is left out.
+ */
+export function packageCaches(environment: Environment, excluded: readonly string[]): readonly string[] {
+  const user = new UserDirectories(environment);
+  const kept = [...excluded, canonical(user.home)];
+  const programFolders = pathEntries(environment).map(canonical);
+  const isCache = (path: string): boolean => !kept.some((one) => isWithin(path, one)) && !programFolders.includes(path);
+  const caches = cachesOf(user).flatMap(({ paths, programs }) => {
+    const candidates = paths.map(canonical).filter(isCache);
+    if (programs.some((program) => installedPath(program, environment))) for (const path of candidates) create(path);
+    return candidates.filter(existsSync);
+  });
+  return unique(caches);
+}
+
+/** A cache that cannot be created is left out. Its package manager reports that when it needs it. */
+function create(path: string): void {
+  orElse(
+    () => mkdirSync(path, { recursive: true, mode: 0o700 }),
+    (error) => (isSystemError(error) ? undefined : ifSwarmError(error)),
+  );
+}

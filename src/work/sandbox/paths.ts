@@ -1,0 +1,95 @@
+import { type Dirent, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { basename, dirname, isAbsolute, join } from 'node:path';
+import { ifCode, orElse } from '../../base/errors/errors.ts';
+import { findProgram } from '../../base/shell/parent-shell.ts';
+import { absolutePath } from '../../base/shell/program.ts';
+import type { Environment } from '../../definitions/hooks/environment.ts';
+
+const MAX_SETTINGS_BYTES = 1024 * 1024;
+
+const ifInaccessible = ifCode('ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP', 'ENAMETOOLONG', 'ERR_INVALID_ARG_VALUE');
+
+/** Resolves the symbolic links in the part of `path` that exists. */
+export function canonical(path: string): string {
+  const real = orElse(() => realpathSync.native(path), ifInaccessible);
+  return real ?? (dirname(path) === path ? path : join(canonical(dirname(path)), basename(path)));
+}
+
+export function unique(values: readonly string[]): string[] {
+  return [...new Set(values)];
+}
+
+/** The absolute directories of `PATH`. */
+export function pathEntries(environment: Environment): readonly string[] {
+  return absolutePath(environment.PATH).split(':');
+}
+
+/** The executable named `program` in the absolute directories of `PATH`; undefined if it is not installed. */
+export function installedPath(program: string, environment: Environment): string | undefined {
+  const found = findProgram({ program, cwd: '/', environment: { PATH: absolutePath(environment.PATH) } });
+  return 'path' in found ? found.path : undefined;
+}
+
+/** The entries of a directory; none if it cannot be read. */
+export function entriesIn(directory: string): readonly Dirent[] {
+  return orElse(() => readdirSync(directory, { withFileTypes: true }), ifInaccessible) ?? [];
+}
+
+/** The bytes of a settings file. Undefined unless it is a readable regular file of a plausible size. */
+export function readSettings(path: string): Buffer | undefined {
+  return orElse(() => {
+    const found = statSync(path);
+    return found.isFile() && found.size <= MAX_SETTINGS_BYTES ? readFileSync(path) : undefined;
+  }, ifInaccessible);
+}
+
+/** Where a user's programs keep their files. A task may lack a variable that moves one, so the default is always listed. */
+export class UserDirectories {
+  readonly #environment: Environment;
+  readonly #platform: NodeJS.Platform;
+  readonly home: string;
+
+  constructor(environment: Environment, platform: NodeJS.Platform = process.platform) {
+    const { HOME = '' } = environment;
+    this.#environment = environment;
+    this.#platform = platform;
+    this.home = isAbsolute(HOME) ? HOME : userInfo().homedir;
+  }
+
+  /** The absolute paths among the values of these variables. */
+  named(...variables: readonly string[]): string[] {
+    return variables.map((name) => this.#environment[name] ?? '').filter(isAbsolute);
+  }
+
+  /** `names` in the directory that `variable` names, and in its default, which is relative to the home directory. */
+  under(variable: string, standard: string, ...names: readonly string[]): string[] {
+    const folders = [...this.named(variable), join(this.home, standard)];
+    return folders.flatMap((folder) => names.map((name) => join(folder, name)));
+  }
+
+  inHome(...names: readonly string[]): string[] {
+    return names.map((name) => join(this.home, name));
+  }
+
+  config(...names: readonly string[]): string[] {
+    return this.under('XDG_CONFIG_HOME', '.config', ...names).concat(this.#library('Application Support', names));
+  }
+
+  /** Like `config`, for a program that uses `~/Library/Preferences` on macOS. */
+  preferences(...names: readonly string[]): string[] {
+    return this.under('XDG_CONFIG_HOME', '.config', ...names).concat(this.#library('Preferences', names));
+  }
+
+  cache(...names: readonly string[]): string[] {
+    return this.under('XDG_CACHE_HOME', '.cache', ...names).concat(this.#library('Caches', names));
+  }
+
+  data(...names: readonly string[]): string[] {
+    return this.under('XDG_DATA_HOME', '.local/share', ...names).concat(this.#library('', names));
+  }
+
+  #library(folder: string, names: readonly string[]): string[] {
+    return this.#platform === 'darwin' ? names.map((name) => join(this.home, 'Library', folder, name)) : [];
+  }
+}

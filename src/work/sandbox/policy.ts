@@ -1,0 +1,151 @@
+import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { PACKAGE_ROOT } from '../../base/package-root.ts';
+import { isWithin } from '../../base/shell/files.ts';
+import { gitFolderOf, sharedFolder } from '../../base/shell/git.ts';
+import { stateAround, trustFolder } from '../../base/state/user-folder.ts';
+import type { Environment } from '../../definitions/hooks/environment.ts';
+import { packageCaches } from './caches.ts';
+import { credentialPaths } from './credentials.ts';
+import { canonical, entriesIn, pathEntries, unique } from './paths.ts';
+import { PUBLIC_REGISTRIES, userRegistries } from './registries.ts';
+
+/** What a confined process may do. Paths are absolute and canonical. Everything that is not listed is read-only. */
+export interface SandboxPolicy {
+  readonly mode: 'auto' | 'strict';
+  /** Whether the agent may run any command inside the sandbox, besides those that its file allows. */
+  readonly unasked: boolean;
+  /** The task's directory comes first. */
+  readonly writable: readonly string[];
+  /** Takes precedence over `writable`. */
+  readonly readOnly: readonly string[];
+  /** Hidden with their contents, except for the paths of `writable` and `readable` in them. They need not exist. */
+  readonly unreadable: readonly string[];
+  /** Exceptions to `unreadable`. */
+  readonly readable?: readonly string[];
+  /** `NAME`, `*.DOMAIN` or an IP address, each with an optional `:PORT`. */
+  readonly hosts: readonly string[];
+  /** `TMPDIR` of all commands, and one of `writable`. Default: a new directory for each command. */
+  readonly temporary?: string;
+}
+
+export interface PolicyRequest {
+  readonly mode: SandboxPolicy['mode'];
+  /** Default: false. */
+  readonly unasked?: boolean;
+  /** The top of the worktree, or the task's directory in a shared workspace. */
+  readonly root: string;
+  /** Allowed besides the package registries. */
+  readonly hosts?: readonly string[];
+  /** State directories, or the directories of swarms in them. */
+  readonly stateDirs?: readonly string[];
+  /** The user's environment, which locates caches, credentials and registries. Not that of a task. */
+  readonly environment: Environment;
+  /** Files that define the agent's permissions. */
+  readonly protectedFiles?: readonly string[];
+}
+
+/** In the user's own checkout these take effect without a merge: they configure agents, or programs run them unasked. */
+const CHECKOUT_SETTINGS = [
+  ...['.claude', '.codex', '.gemini', '.opencode', '.mcp.json', '.vscode', '.idea', '.husky'],
+  ...['.envrc', '.gitconfig', '.profile', '.bashrc', '.bash_profile', '.zshrc', '.zprofile'],
+];
+
+/**
+ * The policy for work in `root`. Creates the missing cache directories of installed package managers, because a confined
+ * process could not.
+ */
+export function sandboxPolicy(request: PolicyRequest): SandboxPolicy {
+  const { environment, hosts = [], mode, protectedFiles = [], stateDirs = [], unasked = false } = request;
+  const root = canonical(request.root);
+  const gitDir = gitFolderOf(root);
+  const common = gitDir === undefined ? undefined : canonical(sharedFolder(gitDir) ?? gitDir);
+  const isLinkedWorktree = gitDir !== undefined && canonical(gitDir) !== common;
+  const registries = userRegistries(environment);
+  const secrets = [
+    trustFolder(environment),
+    ...stateDirs.flatMap(stateSecrets),
+    ...credentialPaths(environment, registries),
+  ];
+  const unreadable = unique(secrets.map(canonical)).filter((path) => path !== root);
+  const caches = packageCaches(environment, [root, ...(common === undefined ? [] : [common]), ...unreadable]);
+  const programs = [PACKAGE_ROOT, ...pathEntries(environment)].map((path) => installationOf(canonical(path)));
+  const readOnly = [
+    join(root, '.git'),
+    ...(isLinkedWorktree ? [] : CHECKOUT_SETTINGS.map((name) => join(root, name))),
+    ...protectedFiles,
+    ...programs.filter((path) => caches.some((cache) => isWithin(cache, path))),
+    // The launcher runs outside the sandbox.
+    join(PACKAGE_ROOT, 'dist', 'bin'),
+  ];
+  const writable = unique([root, ...caches]);
+  const isWritable = (path: string): boolean => writable.some((folder) => isWithin(folder, path));
+  // The `git` in a task's PATH.
+  const gitWrappers = canonical(join(trustFolder(environment), 'worktrees', 'git-wrappers'));
+  return {
+    mode,
+    unasked,
+    writable,
+    readOnly: unique([
+      ...readOnly.filter(existsSync).map(canonical).filter(isWritable),
+      ...(common === undefined ? [] : [common]),
+    ]).filter((path) => !isWithin(path, root)),
+    unreadable,
+    readable: [gitWrappers],
+    hosts: unique([...PUBLIC_REGISTRIES, ...registries, ...hosts]),
+  };
+}
+
+/** `npx` runs programs from the npm cache, and they load the packages beside them. */
+function installationOf(path: string): string {
+  return path.replace(/\/node_modules\/.*$/, '/node_modules');
+}
+
+/**
+ * The parts of a state directory that contain tokens, keys or transcripts. The rest of a directory that the user named
+ * may be a project (`--dir .`).
+ *
+ * @param swarm - a state directory, or the directory of a swarm in it.
+ */
+export function stateSecrets(swarm: string): readonly string[] {
+  const state = stateAround(swarm);
+  if (basename(state) === '.raft-manager') return [state];
+  const parts = ['swarm', 'runs', 'joined', 'sessions', 'security', 'transcripts'];
+  return [swarm, ...parts.map((name) => join(state, name))];
+}
+
+/** Whether a confined process could read the canonical `path`. */
+export function mayRead({ readable = [], unreadable, writable }: SandboxPolicy, path: string): boolean {
+  const exceptions = [...readable, ...writable].filter((folder) => isWithin(folder, path));
+  return unreadable.every((hidden) => !isWithin(hidden, path) || exceptions.some((one) => isWithin(hidden, one)));
+}
+
+/**
+ * The unreadable paths for a client whose deny rules have no exceptions: a directory with one is replaced by its other
+ * entries, as they are now. The directory that leads to a writable path stays visible, with the other worktrees in it.
+ */
+export function hiddenPaths({ readable = [], unreadable, writable }: SandboxPolicy): readonly string[] {
+  const hasAny = (path: string, exceptions: readonly string[]) => exceptions.some((one) => isWithin(path, one));
+  const hide = (path: string): readonly string[] => {
+    if (readable.includes(path)) return [];
+    if (!hasAny(path, [...readable, ...writable])) return [path];
+    const entries = entriesIn(path).map(({ name }) => join(path, name));
+    return entries.filter((entry) => !hasAny(entry, writable)).flatMap(hide);
+  };
+  return unreadable.flatMap(hide);
+}
+
+/** Whether a confined process could write the canonical `path`. */
+export function mayWrite(policy: SandboxPolicy, path: string): boolean {
+  const contains = (folder: string): boolean => isWithin(folder, path);
+  return policy.writable.some(contains) && !policy.readOnly.some(contains) && mayRead(policy, path);
+}
+
+/** What an agent is told about its sandbox, as lines of its prompt. */
+export function sandboxRules({ unasked }: SandboxPolicy): readonly string[] {
+  const commands = unasked ? 'You may run any shell command; it runs in a sandbox.' : 'Commands may run in a sandbox.';
+  return [
+    `${commands} It can write only to your working tree, $TMPDIR and package caches, and connect only to package registries and hosts that the user listed. Git is read-only in it: do not stage or commit. If the sandbox blocks something that the task needs, report it instead of working around it.`,
+    'Empty dotfiles that `git status` lists may belong to the sandbox; ignore them. Run the verification command exactly as given, without a pipe.',
+  ];
+}

@@ -1,0 +1,134 @@
+/** Decides whether the worktree and the branch of a task hold work that exists nowhere else. */
+import { existsSync } from 'node:fs';
+import { ifSwarmError } from '../../../base/errors/errors.ts';
+import { asLines, asPath } from '../../../base/values/text.ts';
+import { gitAt, gitFolder, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
+import { nestedWork } from '../commit/nested-repositories.ts';
+import { uncommittedWork } from '../commit/provenance.ts';
+import { newFiles } from '../commit/stage.ts';
+import { taskTrailer } from '../commit/trailer.ts';
+import { grantWorktreeAccess } from '../open/access.ts';
+import { readRecord } from '../record.ts';
+import { addsNothing, hasLanded } from '../result/landed.ts';
+import { findStart, isLandingOf, type LogEntry, readLog } from '../task-start.ts';
+import { stateOf } from '../worktree.ts';
+
+/** A run, and all commits that count as its result: the head, and the result branch where that differs. */
+export interface RunResults extends RunPlace {
+  readonly results: readonly string[];
+}
+
+export interface TaskTip {
+  readonly taskId: string;
+  readonly commit: string;
+  /** Directory of the worktree's record. */
+  readonly record: string;
+}
+
+/**
+ * - `unchanged`: the task has no commits.
+ * - `in-result`: the result has its work.
+ * - `landed`: only a branch of the user has it.
+ * - `unmerged`: neither has it.
+ */
+export type CommitState = 'unchanged' | 'in-result' | 'landed' | 'unmerged';
+
+/**
+ * `risk`: the uncommitted work that keeps it. `head`: its HEAD, which the agent may have moved off the branch; undefined if
+ * the directory is gone. `ignored`: the agent's files that no commit would contain.
+ */
+export type FolderWork =
+  | { readonly risk: string }
+  | { readonly head: string | undefined; readonly ignored: readonly string[] };
+
+export const UNCOMMITTED = { risk: 'it has uncommitted changes; run "git status" there to list them' };
+/** `git status` fails in such a directory. */
+const FORGOTTEN = { risk: 'git has forgotten it, so it may have files that are in no commit' } as const;
+/** A line of `git status --porcelain=v2`, except for a submodule whose HEAD is merely not the recorded one. */
+const CHANGE = /^(?!1 \.M S)[^#\n]/m;
+
+/** `usedBy`: the process of another holder, whose commands may be running there. */
+export interface InspectedFolder extends Pick<Worktree, 'path' | 'record'> {
+  readonly usedBy?: number | null;
+}
+
+export async function inspectFolder(
+  repository: string,
+  { path, record, usedBy = null }: InspectedFolder,
+): Promise<FolderWork> {
+  if (!existsSync(path)) return { head: undefined, ignored: [] };
+  if (stateOf(path, gitFolder(repository), true) !== 'linked') return FORGOTTEN;
+  const folder = { path, record, place: { repository } };
+  if (usedBy === null) await grantWorktreeAccess(folder);
+  const [nested] = await nestedWork(folder);
+  if (nested !== undefined) return { risk: `the nested repository ${asPath(nested.path)} has ${nested.summary}` };
+  const args = ['status', '--porcelain=v2', '--branch', '--untracked-files=no', '--ignore-submodules=dirty'];
+  const [{ stdout }, ignored] = await Promise.all([gitIn(folder, args), uncommittedWork(folder)]);
+  if (CHANGE.test(stdout) || (ignored.length > 0 && (await newFiles(folder, undefined)).length > 0)) return UNCOMMITTED;
+  return { head: /^# branch\.oid ([0-9a-f]+)$/m.exec(stdout)?.[1], ignored };
+}
+
+/** The state of each tip, in the same order. Those that a result contains cost a few git processes altogether. */
+export async function judgeTips(place: RunResults, tips: readonly TaskTip[]): Promise<readonly CommitState[]> {
+  const outside = await commitsOutside(place, tips);
+  const inside = tips.filter(({ commit }) => !outside.has(commit));
+  const own = await ownCommits(place, inside);
+  const states: CommitState[] = [];
+  for (const tip of tips) {
+    if (outside.has(tip.commit)) states.push(await judgeOutside(place, tip));
+    else states.push(own.has(tip) ? 'in-result' : 'unchanged');
+  }
+  return states;
+}
+
+/** Whether one of the tips has work that is neither in the result nor in a branch of the user. */
+export async function hasUnmerged(place: RunResults, tips: readonly TaskTip[]): Promise<boolean> {
+  const outside = await commitsOutside(place, tips);
+  for (const tip of tips) if (outside.has(tip.commit) && (await judgeOutside(place, tip)) === 'unmerged') return true;
+  return false;
+}
+
+/** Includes each tip that no result contains. */
+async function commitsOutside(place: RunResults, tips: readonly TaskTip[]): Promise<ReadonlySet<string>> {
+  const commits = tips.map(({ commit }) => commit);
+  if (commits.length === 0 || place.results.length === 0) return new Set(commits);
+  const input = asLines([...commits, ...place.results.map((result) => `^${result}`)]);
+  return new Set((await gitAt(place, ['rev-list', '--stdin'], { input })).stdout.split('\n'));
+}
+
+/** Of tips that a result contains, those that are the work of their task and not merely its start. */
+async function ownCommits(place: RunResults, tips: readonly TaskTip[]): Promise<ReadonlySet<TaskTip>> {
+  if (tips.length === 0) return new Set();
+  const log = await readLog(place, ['--no-walk', '--stdin'], asLines(tips.map(({ commit }) => commit)));
+  const entries = new Map(log.map((entry) => [entry.id, entry]));
+  const own = new Set(
+    tips.filter(({ commit, taskId }) => entries.get(commit)?.tasks.includes(`${place.run}/${taskId}`)),
+  );
+  const others = tips.filter((tip) => !own.has(tip));
+  if (others.length === 0) return own;
+  // The merge of a tip is newer than the common ancestor of all of them.
+  const commits = new Set(others.map(({ commit }) => commit));
+  const oldest = (await gitAt(place, ['merge-base', '--octopus', ...commits], { exitCodes: [1] })).stdout.trim();
+  const merges = await readLog(place, ['--merges', ...place.results, ...(oldest === '' ? [] : [`^${oldest}`])]);
+  const byMerged = new Map<string | undefined, LogEntry[]>();
+  for (const merge of merges) byMerged.set(merge.parents[1], [...(byMerged.get(merge.parents[1]) ?? []), merge]);
+  for (const tip of others) {
+    if (byMerged.get(tip.commit)?.some((merge) => isLandingOf(merge, place.run, tip.taskId))) own.add(tip);
+  }
+  return own;
+}
+
+async function judgeOutside(place: RunResults, { commit, record, taskId }: TaskTip): Promise<CommitState> {
+  const [head] = place.results;
+  if (head !== undefined) {
+    // The task may have started from the user's newer commits, or from a result that was restacked since.
+    const { base, starts } = (await readRecord(record)) ?? {};
+    const start = await findStart({ ...place, head }, { taskId, commit, starts, base }).catch(ifSwarmError);
+    if (start === commit) return 'unchanged';
+    // The branch has not followed when its commits were squashed or restacked.
+    const search = ['rev-list', '--max-count=1', `--grep=^${taskTrailer(place.run, taskId)}$`];
+    const copy = (await gitAt(place, [...search, ...place.results, `^${commit}`, '--'])).stdout.trim();
+    if (copy !== '' && (await addsNothing(place, { commit: copy, tip: commit }))) return 'in-result';
+  }
+  return (await hasLanded(place, commit)) ? 'landed' : 'unmerged';
+}

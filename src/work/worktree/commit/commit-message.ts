@@ -1,0 +1,141 @@
+import { stripVTControlCharacters } from 'node:util';
+import { clip, oneLine, shortened } from '../../../base/values/text.ts';
+import { isMarkerLine, MAX_COMMIT_CHARS, readFinalMessage } from '../../../definitions/agents/final-message.ts';
+import { type IssueScope, withoutClosing } from './closing-keywords.ts';
+
+/** What a task contributes to its commit message. `id` is the bare id; a command has no `prompt`. */
+export interface CommitSubject extends IssueScope {
+  readonly id: string;
+  readonly title: string;
+  readonly prompt?: string | undefined;
+}
+
+/** In UTF-16 code units: a subject taken from a prompt, and any other subject. */
+const MAX_SUMMARY_CHARS = 72;
+const MAX_SUBJECT_CHARS = 200;
+
+/** Control characters, direction marks and invisible characters. The joiners inside emoji and words are allowed. */
+const HIDDEN = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\u200B\u2060-\u206F\uFEFF\u{E0000}-\u{E007F}]/gu;
+const TASK_TRAILER = /^(\s*Raft-(?:Task|Start))\s*:/i;
+const TRAILER = /^[A-Za-z][A-Za-z0-9-]*: \S/;
+/** Git ignores trailers below a patch divider or a scissors line. */
+const DIVIDER = /^(?:---(?:\s|$)|\S -{24} >8 -{24}$)/;
+const FENCE = /^\s*```/;
+
+/** `text` without escape sequences and hidden characters, with `\n` as the only line break. */
+function withoutControls(text: string): string {
+  return stripVTControlCharacters(text)
+    .replace(/\r\n?|[\u2028\u2029]/g, '\n')
+    .replace(HIDDEN, '');
+}
+
+/** `text` as one clean line, cut at a word to at most `limit` UTF-16 code units. */
+export function asSubject(text: string, limit = MAX_SUBJECT_CHARS): string {
+  const line = oneLine(withoutControls(text));
+  if (line.length <= limit) return line;
+  const space = line.lastIndexOf(' ', limit);
+  return space < limit / 2 ? clip(line, limit) : line.slice(0, space);
+}
+
+/**
+ * The message after the last `COMMIT:` marker of an answer, otherwise `structured`, the message of a structured result.
+ * Undefined if there is neither.
+ */
+export function proposedMessage(answer: string, structured = ''): string | undefined {
+  const marked = readFinalMessage(withoutControls(answer)).commit;
+  const lines = messageLines(marked?.replace(/^```\w*\n/, '') || structured.trim());
+  const end = marked ? lines.findIndex((line) => FENCE.test(line)) : -1;
+  const [first = '', ...body] = shortened(lines.slice(0, end < 0 ? undefined : end).join('\n'), MAX_COMMIT_CHARS).split(
+    '\n',
+  );
+  const whole = oneLine(unquoted(first));
+  const subject = asSubject(whole);
+  // A subject that is too long continues in the body.
+  return paragraphs(subject, whole.slice(subject.length).trim(), body.join('\n')) || undefined;
+}
+
+/** The last line of an answer that is neither empty nor a marker, as a subject; undefined if there is none. */
+export function lastLine(answer: string): string | undefined {
+  const line = messageLines(answer).findLast((one) => one !== '' && !FENCE.test(one) && !isMarkerLine(one));
+  return asSubject(unquoted(line ?? '')) || undefined;
+}
+
+/** The title if the task has one, else the start of its prompt, else its id. It closes no issue and mentions no one. */
+export function fallbackMessage({ id, prompt = '', title }: CommitSubject): string {
+  const given = title === id || title === prompt ? '' : asSubject(title);
+  return withoutClosing(given || promptSummary(prompt) || id).replace(/(?<![a-z\d])@(?=[a-z\d])/gi, '@ ');
+}
+
+/** The first sentence of a prompt, shortened to a subject; empty if it has no words. */
+export function promptSummary(prompt: string): string {
+  const first = messageLines(prompt).find((line) => /[\p{L}\p{N}]/u.test(line)) ?? '';
+  const [sentence = ''] = first.replace(/^\s*(?:#+|[-*>])\s+/, '').split(/(?<!\b(?:e\.g|i\.e|vs|\d))\.(?:\s|$)|。/);
+  return asSubject(sentence, MAX_SUMMARY_CHARS);
+}
+
+/** One message for several commits, given oldest first: the first message, a list of the others, and all trailers. */
+export function combinedMessage(messages: readonly string[]): string | undefined {
+  const parts = messages.map(splitTrailers).filter(({ text }) => text !== '');
+  const trailers = [...new Set(parts.flatMap((part) => part.trailers))];
+  // Gerrit rejects a commit with more than one.
+  const changeId = trailers.find((line) => line.startsWith('Change-Id:'));
+  const kept = trailers.filter((line) => line === changeId || !line.startsWith('Change-Id:'));
+  return paragraphs(...parts.map(({ text }, at) => (at === 0 ? text : `* ${text}`)), kept.join('\n')) || undefined;
+}
+
+/** `message` with the trailers of the message that it replaces, such as a `Change-Id` that a hook has added. */
+export function withTrailersOf(message: string, replaced: string): string {
+  const { text, trailers } = splitTrailers(message);
+  return paragraphs(text, [...new Set([...trailers, ...splitTrailers(replaced).trailers])].join('\n'));
+}
+
+/** The cleaned `message` with `trailer` as its only task trailer. */
+export function finalMessage(message: string, trailer: string): string {
+  const { text, trailers } = splitTrailers(message);
+  return `${paragraphs(text, [...trailers, trailer].join('\n'))}\n`;
+}
+
+/** True if `message` has no hidden characters and no task trailer other than `trailer`. */
+export function isClean(message: string, trailer: string): boolean {
+  const isForged = (line: string): boolean => line !== trailer && TASK_TRAILER.test(line);
+  return withoutControls(message) === message && !message.split('\n').some(isForged);
+}
+
+/** True if `message` is clean and has `trailer` in its last paragraph, where git looks for it. */
+export function isFinal(message: string, trailer: string): boolean {
+  const [, ...body] = message.trim().split('\n\n');
+  return isClean(message, trailer) && (body.at(-1) ?? '').split('\n').includes(trailer);
+}
+
+/** `message` without hidden characters, task trailers and lines that would hide trailers. */
+export function cleanMessage(message: string): string {
+  const [subject = '', ...body] = messageLines(withoutControls(message).trim());
+  const kept = body.filter((line) => !TASK_TRAILER.test(line) && !DIVIDER.test(line));
+  return [subject.replace(TASK_TRAILER, '$1'), ...kept]
+    .join('\n')
+    .replace(/\n{3,}/g, '\n\n')
+    .trim();
+}
+
+function splitTrailers(message: string): { readonly text: string; readonly trailers: readonly string[] } {
+  const text = cleanMessage(message);
+  const at = text.lastIndexOf('\n\n');
+  const trailers = text.slice(at + 2).split('\n');
+  const isBlock = at >= 0 && trailers.every((line) => TRAILER.test(line));
+  return isBlock ? { text: text.slice(0, at), trailers } : { text, trailers: [] };
+}
+
+function messageLines(text: string): readonly string[] {
+  return withoutControls(text)
+    .split('\n')
+    .map((line) => line.trimEnd());
+}
+
+function paragraphs(...texts: readonly string[]): string {
+  const trimmed = texts.map((text) => text.replace(/^\n+/, '').trimEnd());
+  return trimmed.filter((text) => text !== '').join('\n\n');
+}
+
+function unquoted(line: string): string {
+  return /^(?:`([^`]+)`|"([^"]+)"|\*\*([^*]+)\*\*)$/.exec(line.trim())?.slice(1).join('') ?? line;
+}

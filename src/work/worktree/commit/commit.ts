@@ -1,0 +1,343 @@
+import { existsSync } from 'node:fs';
+import { hasCode } from '../../../base/errors/errors.ts';
+import { rm } from '../../../base/shell/files.ts';
+import type { Millis } from '../../../base/values/ids.ts';
+import { asData, withoutMiddle } from '../../../base/values/text.ts';
+import { gitWithHooks, hasPreCommitHook } from '../../git/git-hooks.ts';
+import { Objects } from '../../git/objects.ts';
+import { gitIn, resultBranch, type Worktree } from '../../git/place.ts';
+import { type CommitSettings, commitSettings, signingOption } from '../../git/signing.ts';
+import { writeConflicts } from '../conflicts/conflict-record.ts';
+import { leftMarkers } from '../conflicts/resolution.ts';
+import { cargoVariables } from '../isolation/cargo.ts';
+import { grantWorktreeAccess } from '../open/access.ts';
+import { changeRecord, readRecord, type WorktreeRecord } from '../record.ts';
+import type { Confinement } from '../steps/confinement.ts';
+import { ownStart } from '../task-start.ts';
+import type { TaskWorktree } from '../worktree.ts';
+import { closingOnlyOwn } from './closing-keywords.ts';
+import {
+  asSubject,
+  type CommitSubject,
+  cleanMessage,
+  combinedMessage,
+  fallbackMessage,
+  finalMessage,
+  isClean,
+  isFinal,
+  lastLine,
+  proposedMessage,
+  withTrailersOf,
+} from './commit-message.ts';
+import { refuseNestedWork } from './nested-repositories.ts';
+import { type Commit, ownCommits, readCommits, rewriteCommits, UTF8_MESSAGES } from './own-commits.ts';
+import { type ReconcileOptions, reconcile } from './reconcile.ts';
+import { CHECKPOINT, gitFile, readReflog, setCheckpoint } from './reflog.ts';
+import type { Refusal } from './refusal.ts';
+import { changesSince, stageWork } from './stage.ts';
+import { taskTrailer } from './trailer.ts';
+
+export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
+  readonly task: CommitSubject;
+  /** The agent's final message. */
+  readonly output: string;
+  /** The commit message of the agent's structured result. */
+  readonly commitMessage?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Variables for the user's git hooks: `raft-manager guard` needs `RAFT_MANAGER_DIR` and `AGENT_ID`. */
+  readonly environment?: Readonly<Record<string, string>>;
+  /**
+   * The sandbox of a strict task. With it, the user's git hooks do not run: they execute the task's files, and those that
+   * stage or stash need the git directory, which the sandbox protects.
+   */
+  readonly confinement?: Confinement | undefined;
+  /** For the git hooks. Default: five minutes. */
+  readonly timeoutMs?: Millis;
+  /** Runs once the worktree is on the task's branch and has no conflicts. A text that it returns refuses the commit. */
+  readonly beforeStaging?: () => Promise<string | undefined>;
+}
+
+/**
+ * `commit`: the tip of the task's branch; undefined if the task has changed nothing. `refused`: why there is no commit,
+ * written for the agent, which can fix it: the output of a git hook, unresolved conflicts, work left behind.
+ */
+export type CommitOutcome = { readonly commit: string | undefined } | Refusal;
+
+type MessageState = NonNullable<WorktreeRecord['message']>;
+
+const HOOKS_TIMEOUT_MS = 5 * 60_000;
+const RECENT_SUBJECTS = 5;
+const MAX_RECENT_SUBJECT_CHARS = 100;
+/** With the request for a new subject, a rejection must fit into the feedback that the agent receives. */
+const MAX_HOOK_OUTPUT_CHARS = 2000;
+const MAX_QUOTED_MESSAGE_CHARS = 500;
+
+/**
+ * Commits the agent's work on the task's branch (see `reconcile`), and concludes a merge. The tip then has the task's final
+ * message: clean, with the task's trailer, and accepted by the user's hooks. Never prompts. Returns the same commit
+ * until the files or the proposed message change.
+ *
+ * The message is the first of: the `COMMIT:` line of `output`; `commitMessage`; the last line of `output` after a
+ * commit-msg hook has rejected a message; the message of an earlier round; those of the agent's commits; the title; the
+ * start of the prompt; the id.
+ *
+ * @throws SwarmError as `runGit` does.
+ */
+export async function commitTask(worktree: TaskWorktree, options: CommitOptions): Promise<CommitOutcome> {
+  await noteProposal(worktree, options);
+  await grantWorktreeAccess(worktree);
+  const staged = await stageAll(worktree, options);
+  if ('refused' in staged) return staged;
+  const outcome = await commitStaged(worktree, staged, options);
+  if ('refused' in outcome) return outcome;
+  if ((await readReflog(worktree)).moves.length > 0) await setCheckpoint(worktree);
+  await writeConflicts(worktree, undefined);
+  return outcome;
+}
+
+async function commitStaged(
+  worktree: TaskWorktree,
+  staged: { readonly needsCommit: boolean },
+  options: CommitOptions,
+): Promise<CommitOutcome> {
+  const { signal, task } = options;
+  const state = (await readRecord(worktree.record))?.message ?? {};
+  const trailer = taskTrailer(worktree.place.run, task.id);
+  const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
+  if (!staged.needsCommit && !(await hasWork(worktree, tip))) return { commit: undefined };
+  if (!staged.needsCommit && tip === state.commit && state.pending === undefined) return { commit: tip };
+
+  const start = await ownStart(worktree, tip);
+  const known = earlierWork(worktree, start);
+  const [settings, { all, own }] = await Promise.all([commitSettings(worktree), commitsSince(worktree, start, tip)]);
+  const earlier = all.findLast((one) => isFinal(one.message, trailer));
+  const isPublished = earlier?.id === tip && own.length === 0;
+  if (isPublished && !staged.needsCommit && state.pending === undefined) return { commit: tip };
+  const message = finalMessage(chooseMessage({ state, earlier, own, task }), trailer);
+  const isUndone = await undoUnchecked(worktree, { own, trailer, message });
+  const isAmended = !staged.needsCommit && own.length > 0 && !isUndone;
+  const rejection = await runCommit(worktree, { ...options, settings, message, isAmended });
+  if (rejection !== undefined) {
+    const stored = (await readRecord(worktree.record))?.message;
+    await changeRecord(worktree.record, { message: { ...stored, isRejected: rejection.isAboutMessage } });
+    if (rejection.isAboutMessage) return messageRejection(rejection.output, message);
+    return { refused: rejection.output, advice: 'Git or one of its hooks rejected them. Fix the cause.' };
+  }
+  const replaced = isAmended ? own.at(-1) : undefined;
+  const commit = await finishCommits(worktree, { known, replaced, settings, task, trailer, signal });
+  await changeRecord(worktree.record, { message: { commit, accepted: state.pending ?? state.accepted } });
+  return { commit: (await hasWork(worktree, commit)) ? commit : undefined };
+}
+
+/**
+ * Stages the agent's latest commits again if the user has a pre-commit hook: the agent may have bypassed it, and it sees
+ * only staged changes. `message` is stored in their place. Returns whether there were any.
+ */
+async function undoUnchecked(
+  worktree: Worktree,
+  { message, own, trailer }: { readonly own: readonly Commit[]; readonly trailer: string; readonly message: string },
+): Promise<boolean> {
+  const checked = own.findLastIndex((one) => one.parents.length > 1 || isFinal(one.message, trailer));
+  const parent = own[checked + 1]?.parents[0];
+  if (parent === undefined || existsSync(gitFile(worktree, 'MERGE_HEAD'))) return false;
+  if (!(await hasPreCommitHook(worktree.place.repository))) return false;
+  const state = (await readRecord(worktree.record))?.message;
+  await changeRecord(worktree.record, { message: { ...state, accepted: state?.accepted ?? cleanMessage(message) } });
+  await gitIn(worktree, ['reset', '--quiet', '--soft', parent], { environment: CHECKPOINT });
+  return true;
+}
+
+/**
+ * The latest subjects in the history of the worktree, as examples of the repository's style. Merges and the commits of tasks
+ * are left out: an agent must neither imitate other agents nor mistake their tasks for its own.
+ */
+export async function recentSubjects(worktree: Worktree): Promise<readonly string[]> {
+  const options = ['--no-merges', '--no-show-signature', '--encoding=UTF-8', `--max-count=${RECENT_SUBJECTS}`];
+  const { stdout } = await gitIn(worktree, [
+    'log',
+    ...options,
+    '--invert-grep',
+    '--grep=^Raft-Task: ',
+    '--basic-regexp',
+    '-z',
+    '--format=%s',
+    'HEAD',
+    '--',
+  ]);
+  const subjects = stdout.split('\0').map((subject) => asSubject(subject, MAX_RECENT_SUBJECT_CHARS));
+  return subjects.filter((subject) => subject !== '');
+}
+
+/** Stores a new proposal before anything can fail, because the agent's next answer need not repeat it. */
+async function noteProposal(worktree: Worktree, { commitMessage, output }: CommitOptions): Promise<void> {
+  const state = (await readRecord(worktree.record))?.message ?? {};
+  const proposal = proposedMessage(output, commitMessage) ?? (state.isRejected ? lastLine(output) : undefined);
+  if (proposal === undefined) return;
+  const message = { ...state, isRejected: false, pending: proposal === state.accepted ? undefined : proposal };
+  await changeRecord(worktree.record, { message });
+}
+
+async function stageAll(
+  worktree: TaskWorktree,
+  options: CommitOptions,
+): Promise<{ readonly needsCommit: boolean } | Refusal> {
+  const refusal =
+    (await refuseNestedWork(worktree)) ?? (await reconcile(worktree, { confinement: undefined, ...options }));
+  if (refusal !== undefined) return typeof refusal === 'string' ? { refused: refusal } : refusal;
+  const error = (await options.beforeStaging?.()) ?? (await stageWork(worktree, options.signal));
+  if (error !== undefined) return { refused: error, advice: 'Git could not stage them. Fix the cause.' };
+  const [other] = ['MERGE_HEAD', 'CHERRY_PICK_HEAD', 'REVERT_HEAD'].filter((name) =>
+    existsSync(gitFile(worktree, name)),
+  );
+  const refused = other === undefined ? undefined : await leftMarkers(worktree, other);
+  if (refused !== undefined) return { refused };
+  // Git cannot amend during a merge or a cherry-pick.
+  if (other !== undefined && other !== 'REVERT_HEAD') return { needsCommit: true };
+  return { needsCommit: (await changesSince(worktree, 'HEAD')).length > 0 };
+}
+
+/** The revisions that exclude the commits from before the task and those of the result. */
+function earlierWork({ place }: Worktree, start: string): readonly string[] {
+  const head = place.head ?? `refs/heads/${resultBranch(place.run)}`;
+  return [`^${start}`, `^${head}`];
+}
+
+/** `own`: see `ownCommits`. */
+async function commitsSince(
+  worktree: TaskWorktree,
+  start: string,
+  tip: string,
+): Promise<Record<'all' | 'own', readonly Commit[]>> {
+  if (tip === start) return { all: [], own: [] };
+  const [all, own] = await Promise.all([
+    readCommits(worktree, [tip, `^${start}`]),
+    ownCommits(worktree, [tip, ...earlierWork(worktree, start)]),
+  ]);
+  return { all, own };
+}
+
+/** True if the task has changed files, or has resolved the conflicts with a base that the head lacks. */
+async function hasWork(worktree: TaskWorktree, commit: string): Promise<boolean> {
+  const start = await ownStart(worktree, commit);
+  if (start === commit) return false;
+  if ((await new Objects(worktree.place, undefined).changes(start, commit)).length > 0) return true;
+  // A base that merges without conflicts is part of the start.
+  const known = earlierWork(worktree, start);
+  const merged = (await readCommits(worktree, ['--merges', commit, ...known])).flatMap(({ parents }) =>
+    parents.slice(1),
+  );
+  return merged.length > 0 && (await gitIn(worktree, ['rev-list', '-1', ...merged, ...known, '--'])).stdout !== '';
+}
+
+interface MessageSources {
+  readonly state: MessageState;
+  /** The task's commit of an earlier round. */
+  readonly earlier: Commit | undefined;
+  readonly own: readonly Commit[];
+  readonly task: CommitSubject;
+}
+
+function chooseMessage({ earlier, own, state, task }: MessageSources): string {
+  if (state.pending !== undefined) return withTrailersOf(closingOnlyOwn(state.pending, task), earlier?.message ?? '');
+  const written = own.filter(({ parents }) => parents.length === 1).map(({ message }) => message);
+  const chosen = combinedMessage(written) ?? state.accepted;
+  return earlier?.message ?? (chosen === undefined ? fallbackMessage(task) : closingOnlyOwn(chosen, task));
+}
+
+function messageRejection(output: string, message: string): Refusal {
+  const rejected = asData(cleanMessage(message), { maxChars: MAX_QUOTED_MESSAGE_CHARS });
+  return {
+    refused: `A git hook rejected the commit message: ${withoutMiddle(output, MAX_HOOK_OUTPUT_CHARS)}`,
+    advice: `A git hook rejected the message ${rejected}. Your changes are intact. Report a new commit message that the hook accepts.`,
+  };
+}
+
+interface CommitRun extends CommitOptions {
+  readonly settings: CommitSettings;
+  readonly message: string;
+  readonly isAmended: boolean;
+}
+
+/** Runs `git commit` with the user's hooks, and returns their rejection. */
+async function runCommit(
+  worktree: Worktree,
+  { confinement, environment = {}, isAmended, message, settings, signal, timeoutMs = HOOKS_TIMEOUT_MS }: CommitRun,
+): Promise<{ readonly output: string; readonly isAboutMessage: boolean } | undefined> {
+  // Git writes this file after the pre-commit hook has passed, and before the hooks that read the message.
+  const draft = gitFile(worktree, 'COMMIT_EDITMSG');
+  await rm(draft, { force: true });
+  const options = ['--quiet', '--allow-empty', '--cleanup=whitespace', '--file=-', ...(isAmended ? ['--amend'] : [])];
+  try {
+    const git = confinement ? gitIn : gitWithHooks;
+    const variables = confinement
+      ? identityIn(environment)
+      : { ...environment, ...(await cargoVariables(worktree, { cwd: worktree.path, environment })) };
+    const { exitCode, output } = await git(worktree, ['commit', signingOption(settings), ...options], {
+      input: message,
+      settings: UTF8_MESSAGES,
+      environment: { ...settings.identity, ...variables, ...CHECKPOINT },
+      signal,
+      timeoutMs,
+      exitCodes: [1],
+    });
+    if (exitCode === 0) return undefined;
+    const reason = withHeadline(output.trim()) || 'A git hook rejected the commit without printing a reason.';
+    return { output: reason, isAboutMessage: existsSync(draft) };
+  } catch (error) {
+    if (!hasCode(error, 'TIMEOUT')) throw error;
+    const output = `The repository's git hooks timed out after ${timeoutMs / 1000} s. Output:\n${error.details.output}`;
+    return { output, isAboutMessage: false };
+  }
+}
+
+/** Without hooks git needs no other variable of a task, and its `PATH` could lead git to programs in the worktree. */
+function identityIn(environment: CommitOptions['environment'] = {}): Readonly<Record<string, string>> {
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => /^GIT_(?:AUTHOR|COMMITTER)_/.test(name)));
+}
+
+/** The first line is what the user sees. Hook managers print their progress before the error. */
+function withHeadline(output: string): string {
+  const error = /^.*(?:\u2716|\[FAILED\]|\berror\b).*$/im.exec(output);
+  return error === null || error.index === 0 ? output : `${error[0].trim()}\n${output}`;
+}
+
+interface Finish {
+  /** Excludes the commits from before the task. */
+  readonly known: readonly string[];
+  /** The tip that was amended. */
+  readonly replaced: Commit | undefined;
+  readonly settings: CommitSettings;
+  readonly task: CommitSubject;
+  readonly trailer: string;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Signs and cleans the agent's commits, and restores a trailer that a hook has removed. Returns the tip. */
+async function finishCommits(worktree: TaskWorktree, finish: Finish): Promise<string> {
+  const { known, replaced, settings, signal, task, trailer } = finish;
+  const commits = await ownCommits(worktree, ['HEAD', ...known]);
+  const tip = commits.at(-1);
+  const id = tip?.id ?? (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
+  // Another machine has no record of the commit, whose id a user may have approved.
+  if (replaced !== undefined && tip !== undefined && isSame(replaced, tip)) {
+    await gitIn(worktree, ['update-ref', `refs/heads/${worktree.branch}`, replaced.id, id], { signal });
+    return finishCommits(worktree, { ...finish, replaced: undefined });
+  }
+  const messageOf = ({ id: other, message }: Commit): string => {
+    if (other === id) return isFinal(message, trailer) ? message : finalMessage(message, trailer);
+    if (isFinal(message, trailer)) return message;
+    return closingOnlyOwn(isClean(message, trailer) ? message : `${cleanMessage(message)}\n`, task);
+  };
+  return (await rewriteCommits(worktree, commits, { messageOf, settings, signal })) ?? id;
+}
+
+function isSame(before: Commit, after: Commit): boolean {
+  const [one, other] = [before, after].map(({ message }) => message.split('\n').sort().join('\n'));
+  return before.tree === after.tree && one === other;
+}
+
+/** Paths that the work up to `commit` has changed, relative to the repository. A moved file has both names. */
+export async function changedPaths(worktree: Worktree, commit: string): Promise<readonly string[]> {
+  const start = await ownStart(worktree, commit);
+  return (await new Objects(worktree.place, undefined).changes(start, commit)).map(({ path }) => path);
+}

@@ -1,0 +1,130 @@
+/** The change that a reviewer judges: its identity, and its text within a size limit. */
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { join } from 'node:path';
+import { ifCode } from '../../../base/errors/errors.ts';
+import { makeTemporaryFolder, rm } from '../../../base/shell/files.ts';
+import { withEscapes } from '../../../base/values/quote.ts';
+import { gitAt, type RunPlace } from '../../git/place.ts';
+import { isLockFile } from '../conflicts/lock-tools.ts';
+
+type Repository = Pick<RunPlace, 'repository'>;
+
+/** The difference between two commits. */
+export interface Range {
+  readonly start: string;
+  readonly commit: string;
+}
+
+const FILE_HEADER = 'diff --git ';
+
+/**
+ * The SHA-256 of a change, without line numbers and context, so that a clean restack keeps it. Unlike `git patch-id`, it
+ * depends on whitespace and on the content of binary files.
+ */
+export async function diffId(place: Repository, range: Range): Promise<string> {
+  const folder = await makeTemporaryFolder();
+  try {
+    const file = join(folder, 'diff');
+    await writeDiff(place, range, { file, flags: ['--unified=0', '--full-index'] });
+    const hash = createHash('sha256');
+    let blobs = '';
+    for await (const line of linesWithEndings(file, 'latin1')) {
+      if (line.startsWith('index ')) blobs = line;
+      else if (line.startsWith('Binary files ')) hash.update(blobs);
+      else if (line.startsWith('@@ ')) hash.update('@@\n');
+      else if (!line.startsWith('similarity index ')) hash.update(line, 'latin1');
+    }
+    return hash.digest('hex');
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Whether two changes with the same `diffId` differ only by what others changed in between. The id alone does not tell
+ * them apart if the same lines were put in another place of a file. False if git no longer has the earlier commits.
+ */
+export async function isRestackOf(place: Repository, earlier: Range, later: Range): Promise<boolean> {
+  if (earlier.start === later.start && earlier.commit === later.commit) return true;
+  const between = (key: keyof Range) =>
+    diffId(place, { start: earlier[key], commit: later[key] }).catch(ifCode('BAD_INPUT'));
+  const [ofStarts, ofCommits] = await Promise.all([between('start'), between('commit')]);
+  return ofStarts !== undefined && ofStarts === ofCommits;
+}
+
+export interface DiffExcerpt {
+  /** The diffs of whole files, after `withEscapes`, with lock files last. */
+  readonly files: readonly string[];
+  /** The first lines, such as `diff --git a/x b/x`, of the diffs that did not fit; at most `MAX_NAMED_FILES`. */
+  readonly omitted: readonly string[];
+  readonly omittedCount: number;
+}
+
+const MAX_NAMED_FILES = 100;
+
+/**
+ * Writes the whole diff to `file`, and returns as much of it as fits into `maxChars`. One file may take half of that, so
+ * that a generated file does not displace the code.
+ */
+export async function readDiff(
+  place: Repository,
+  range: Range,
+  { file, maxChars }: { readonly file: string; readonly maxChars: number },
+): Promise<DiffExcerpt> {
+  await writeDiff(place, range, { file, flags: [] });
+  const excerpt = { files: [] as string[], omitted: [] as string[], omittedCount: 0 };
+  let room = maxChars;
+  let section = '';
+  const fits = (): boolean => section.length <= Math.min(room, maxChars / 2);
+  const endSection = (): void => {
+    if (section === '') return;
+    if (fits()) {
+      excerpt.files.push(section);
+      room -= section.length;
+    } else if (++excerpt.omittedCount <= MAX_NAMED_FILES) excerpt.omitted.push(section.slice(0, section.indexOf('\n')));
+  };
+  for await (const line of linesWithLockFilesLast(file)) {
+    if (line.startsWith(FILE_HEADER)) {
+      endSection();
+      section = withEscapes(line);
+    } else if (fits()) section += withEscapes(line.slice(0, maxChars));
+  }
+  endSection();
+  return excerpt;
+}
+
+async function* linesWithLockFilesLast(file: string): AsyncGenerator<string> {
+  for (const wantsLockFiles of [false, true]) {
+    let isWanted = false;
+    for await (const line of linesWithEndings(file, 'utf8')) {
+      if (line.startsWith(FILE_HEADER)) isWanted = isLockFile(line.replace(/"?\n$/, '')) === wantsLockFiles;
+      if (isWanted) yield line;
+    }
+  }
+}
+
+/** Runs in the user's checkout, so that a `.gitattributes` of the task cannot hide a file as binary. */
+async function writeDiff(
+  place: Repository,
+  { commit, start }: Range,
+  { file, flags }: { readonly file: string; readonly flags: readonly string[] },
+): Promise<void> {
+  const args = ['diff-tree', '-r', '-p', '--find-renames', '--ignore-submodules=none', ...flags, `--output=${file}`];
+  await gitAt(place, [...args, start, commit, '--'], { settings: ['core.quotePath=false'] });
+}
+
+/** Lines with their endings. Only a line feed ends a line, as in git. */
+async function* linesWithEndings(file: string, encoding: 'latin1' | 'utf8'): AsyncGenerator<string> {
+  let rest = '';
+  for await (const chunk of createReadStream(file, { encoding })) {
+    const parts = (chunk as string).split('\n');
+    const last = parts.pop() ?? '';
+    for (const part of parts) {
+      yield `${rest}${part}\n`;
+      rest = '';
+    }
+    rest += last;
+  }
+  if (rest !== '') yield rest;
+}

@@ -1,0 +1,184 @@
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { ifSwarmError } from '../../../base/errors/errors.ts';
+import { cp, makeTemporaryFolder, rm, syncFolder, withFile } from '../../../base/shell/files.ts';
+import { gitFolderOf } from '../../../base/shell/git.ts';
+import { otherMachine } from '../../../base/shell/machine-name.ts';
+import type { Millis } from '../../../base/values/ids.ts';
+import { bareId } from '../../../consensus/tasks/task/task-id.ts';
+import {
+  type AbortOptions,
+  commitOf,
+  gitAt,
+  gitIn,
+  isAncestor,
+  type RunPlace,
+  refName,
+  resultTip,
+  type Worktree,
+} from '../../git/place.ts';
+import { newFiles } from '../commit/stage.ts';
+import { readCurrentRecord } from '../open/moved.ts';
+import { readRecord, recordFolder } from '../record.ts';
+import { fetchCommits, fetchResult } from '../result/result-branch.ts';
+import { findStart } from '../task-start.ts';
+
+/** A task whose work is looked at. `worktree` is null if it works in the folder that all share. */
+export interface LookedAtTask {
+  readonly id: string;
+  /** Of its latest ended attempt. */
+  readonly commit: string | null;
+  /** That of its latest attempt. */
+  readonly machine?: string;
+  readonly worktree: { readonly run: string; readonly base?: string; readonly remote?: string } | null;
+}
+
+/** Where the work of a task in a worktree can be seen. */
+export interface ShownWork {
+  readonly repository: string;
+  /** Its worktree; null when there is none on this machine. */
+  readonly folder: string | null;
+  /** The commit at which its work began; null when this repository does not have its commit. */
+  readonly start: string | null;
+  readonly commit: string | null;
+}
+
+/** Undefined for a task that works in the folder that all share. */
+export async function findWork(task: LookedAtTask, repository: string | undefined): Promise<ShownWork | undefined> {
+  const { commit } = task;
+  const place = await placeOf(task, repository);
+  if (place === undefined) return undefined;
+  const folder = (await currentWorktree(place, task))?.path ?? null;
+  const isHere = commit !== null && (await commitOf(place, commit)) !== undefined;
+  return { repository: place.repository, folder, commit, start: isHere ? await startOf(place, task, commit) : null };
+}
+
+/** Looking at a task must not hang on a remote that does not answer. */
+const FETCH_TIMEOUT_MS: Millis = 30_000;
+
+/** Fetches the commit of a task that shares its branch, and the result that it is compared with, if this clone lacks them. */
+async function placeOf({ commit, worktree }: LookedAtTask, repository?: string): Promise<RunPlace | undefined> {
+  if (worktree === null || repository === undefined) return undefined;
+  const { remote, run } = worktree;
+  const place = { repository, root: '', run };
+  if (remote === undefined || commit === null || (await isAncestor(place, commit, (await resultTip(place)) ?? 'HEAD')))
+    return place;
+  const options = { remote, signal: AbortSignal.timeout(FETCH_TIMEOUT_MS) };
+  try {
+    await fetchCommits(place, [commit], options);
+    return { ...place, head: await fetchResult(place, options) };
+  } catch (error) {
+    return options.signal.aborted ? place : (ifSwarmError(error) ?? place);
+  }
+}
+
+/** A worktree here is that of an earlier attempt if the task has moved to another machine. */
+function currentWorktree(place: RunPlace, { id, machine, worktree }: LookedAtTask): ReturnType<typeof worktreeOf> {
+  const hasMoved = worktree?.remote !== undefined && otherMachine(machine) !== undefined;
+  return hasMoved ? Promise.resolve(undefined) : worktreeOf(place, id);
+}
+
+async function startOf(place: RunPlace, { id, worktree }: LookedAtTask, commit: string): Promise<string> {
+  const taskId = bareId(id);
+  const { base = worktree?.base, starts } = (await readRecord(recordFolder(place, refName(taskId)))) ?? {};
+  return findStart(place, { taskId, commit, starts, base });
+}
+
+/** The worktree of a task, without locking it; undefined if this machine has none. `id` is the bare id. */
+export async function worktreeOf(place: RunPlace, id: string): Promise<Pick<Worktree, 'path' | 'record'> | undefined> {
+  const record = recordFolder(place, refName(bareId(id)));
+  const stored = await readCurrentRecord(place.repository, record);
+  return stored?.isOwn && existsSync(stored.path) ? { path: stored.path, record } : undefined;
+}
+
+/** No program runs that the repository's own settings name. */
+export const DIFF = ['diff', '--no-ext-diff', '--no-textconv'];
+
+const PATCH = [...DIFF, '--no-color', '--find-renames', '--src-prefix=a/', '--dst-prefix=b/'];
+
+/** Larger files are no source code that people wrote, and are told to be binary. */
+const SETTINGS = ['core.bigFileThreshold=1m', 'core.quotePath=false'];
+
+export interface Patch {
+  /** The commit that the work is compared with. */
+  readonly base: string;
+  /** As `git diff` prints it. */
+  readonly text: string;
+}
+
+/**
+ * What the task has changed so far: in its worktree while there is one, also what is not committed; afterwards in its commit.
+ * Undefined if neither is on this machine or in the task's remote.
+ */
+export function readPatch(
+  task: LookedAtTask,
+  repository: string | undefined,
+  signal?: AbortSignal,
+): Promise<Patch | undefined> {
+  return diffOf(task, repository, { args: PATCH, signal });
+}
+
+/** Writes the changes of `readPatch` durably to `file`, with binary files, for `git apply`. False if there are none here. */
+export async function savePatch(task: LookedAtTask, repository: string, file: string): Promise<boolean> {
+  if ((await diffOf(task, repository, { args: [...PATCH, '--binary', `--output=${file}`] })) === undefined)
+    return false;
+  await withFile(file, 'r', (written) => written.sync());
+  await syncFolder(dirname(file));
+  return true;
+}
+
+interface DiffOptions extends AbortOptions {
+  readonly args: readonly string[];
+}
+
+async function diffOf(
+  task: LookedAtTask,
+  repository: string | undefined,
+  options: DiffOptions,
+): Promise<Patch | undefined> {
+  const { args, signal } = options;
+  const place = await placeOf(task, repository);
+  if (place === undefined) return undefined;
+  const worktree = await currentWorktree(place, task);
+  if (worktree !== undefined) {
+    const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
+    return patchIn(worktree, await startOf(place, task, tip), options);
+  }
+  const { commit } = task;
+  if (commit === null || (await commitOf(place, commit)) === undefined) return undefined;
+  const base = await startOf(place, task, commit);
+  const { stdout } = await gitAt(place, [...args, base, commit], { settings: SETTINGS, signal });
+  return { base, text: stdout };
+}
+
+/** New files count too. They are noted in a copy of the index, as the agent may use its own at the same moment. */
+async function patchIn(
+  worktree: Pick<Worktree, 'path' | 'record'>,
+  base: string,
+  { args, signal }: DiffOptions,
+): Promise<Patch> {
+  const folder = await makeTemporaryFolder();
+  try {
+    const index = join(folder, 'index');
+    await cp(join(gitFolderOf(worktree.path) ?? '', 'index'), index);
+    const run = { environment: { GIT_INDEX_FILE: index }, settings: SETTINGS, signal };
+    const empty = (await gitIn(worktree, ['hash-object', '-w', '--stdin'], { input: '', signal })).stdout.trim();
+    const input = (await newFiles(worktree, signal)).map((path) => `100644 ${empty}\t${path}\0`).join('');
+    await gitIn(worktree, ['update-index', '-z', '--index-info'], { ...run, input });
+    // Looking for changes inside a submodule would run the filters that an agent has configured there.
+    return { base, text: (await gitIn(worktree, [...args, '--ignore-submodules=dirty', base], run)).stdout };
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** The lines of a file in a commit. Undefined if this machine does not have the commit, or the commit does not have the file. */
+export async function readLinesAt(
+  { repository, signal }: { readonly repository: string | undefined; readonly signal: AbortSignal },
+  { commit, path }: { readonly commit: string; readonly path: string },
+): Promise<readonly string[] | undefined> {
+  if (repository === undefined || path.includes('\0')) return undefined;
+  const args = ['cat-file', 'blob', '--', `${commit}:${path}`];
+  const { exitCode, stdout } = await gitAt({ repository }, args, { exitCodes: [128], signal });
+  return exitCode === 0 ? stdout.split('\n') : undefined;
+}

@@ -1,0 +1,96 @@
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { ifCode, isCode } from '../../../base/errors/errors.ts';
+import { cp, writeFile } from '../../../base/shell/files.ts';
+import { type GitRun, gitFolderOf, runGit } from '../../../base/shell/git.ts';
+import type { Worktree } from '../../git/place.ts';
+import { canonical, readSettings } from '../../sandbox/paths.ts';
+import { COPY_OPTIONS } from '../isolation/shared-files.ts';
+
+/** Lists the ignored files to copy into new worktrees, in `.gitignore` syntax. */
+const INCLUDE_FILE = '.worktreeinclude';
+
+/** The user's private instructions for Claude Code. */
+export const LOCAL_INSTRUCTIONS = 'CLAUDE.local.md';
+
+/** Beyond this, patterns are not checked one by one: they cannot all have matched nothing. */
+const MAX_CHECKED_FILES = 500;
+
+/**
+ * Copies the files that `.worktreeinclude` names from a checkout to a worktree, if git ignores them: tracked files are
+ * there already, and others would be committed. Symbolic links are preserved, and existing files are not overwritten.
+ *
+ * @returns the patterns for which the checkout has no such file.
+ */
+export async function copyIncluded(
+  checkout: string,
+  worktree: string,
+  signal: AbortSignal | undefined,
+): Promise<readonly string[]> {
+  const file = join(checkout, INCLUDE_FILE);
+  if (!existsSync(file)) return [];
+  const list = async (args: readonly string[], run: Partial<GitRun> = {}): Promise<readonly string[]> => {
+    const { stdout } = await runGit(args, { cwd: checkout, signal, exitCodes: [1], ...run });
+    return stdout.split('\0').filter((path) => path !== '');
+  };
+  const others = ['ls-files', '-z', '--others', '--ignored'];
+  const named = await list([...others, `--exclude-from=${file}`]);
+  const ignored = named.length === 0 ? [] : await list(['check-ignore', '-z', '--stdin'], { input: named.join('\0') });
+  for (const path of ignored) {
+    await cp(join(checkout, path), join(worktree, path), { ...COPY_OPTIONS, force: false }).catch((error: unknown) => {
+      // Deleted in the meantime, or a socket.
+      if (!isCode(error, 'ENOENT', 'ERR_FS_CP_SOCKET', 'ERR_FS_CP_FIFO_PIPE')) throw error;
+    });
+  }
+  if (ignored.length > MAX_CHECKED_FILES) return [];
+  const missing: string[] = [];
+  for (const pattern of patternsOf(await readFile(file, 'utf8'))) {
+    const exclude = `--exclude=${pattern}`;
+    const copied =
+      ignored.length > 0 && (await list(['--literal-pathspecs', ...others, exclude, '--', ...ignored])).length > 0;
+    if (!copied && (await list(['ls-files', '-z', '--cached', '--ignored', exclude])).length === 0) {
+      missing.push(pattern);
+    }
+  }
+  return missing;
+}
+
+/** Copies the untracked `LOCAL_INSTRUCTIONS` of each directory that the worktree has too. A link becomes a file. */
+export async function copyLocalInstructions({ path, place }: Worktree, signal: AbortSignal | undefined): Promise<void> {
+  for (const file of await findNamedFiles(place.repository, [LOCAL_INSTRUCTIONS], {
+    selection: ['--others'],
+    signal,
+  })) {
+    const text = readSettings(join(place.repository, file));
+    const copy = join(canonical(path), file);
+    // A committed link could lead out of the worktree.
+    if (text === undefined || canonical(dirname(copy)) !== dirname(copy)) continue;
+    await writeFile(copy, text, { flag: 'wx', mode: 0o600 }).catch(ifCode('EEXIST', 'ENOENT', 'ENOTDIR'));
+  }
+}
+
+/**
+ * The files of a checkout that match one of `patterns` at any depth, even if they are ignored. Ignored directories are not
+ * searched. `selection`: options of git-ls-files(1).
+ */
+export async function findNamedFiles(
+  checkout: string,
+  patterns: readonly string[],
+  { selection, signal }: Pick<GitRun, 'signal'> & { readonly selection: readonly string[] },
+): Promise<readonly string[]> {
+  if (gitFolderOf(checkout) === undefined) return [];
+  const excludes = ['--exclude-standard', ...patterns.map((pattern) => `--exclude=!${pattern}`)];
+  const pathspecs = patterns.map((pattern) => `:(glob)**/${pattern}`);
+  const { stdout } = await runGit(['ls-files', '-z', ...selection, ...excludes, '--', ...pathspecs], {
+    cwd: checkout,
+    signal,
+  });
+  // A nested repository is listed as a directory.
+  return stdout.split('\0').filter((path) => /[^/]$/.test(path));
+}
+
+function patternsOf(text: string): readonly string[] {
+  const lines = text.replace(/^\uFEFF/, '').split(/\r?\n/);
+  return lines.map((line) => line.trimEnd()).filter((line) => line !== '' && !/^[#!]/.test(line));
+}

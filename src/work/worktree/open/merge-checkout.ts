@@ -1,0 +1,30 @@
+import { ifCode } from '../../../base/errors/errors.ts';
+import type { AbortOptions, RunPlace, Worktree } from '../../git/place.ts';
+import { openFolder } from '../worktree.ts';
+
+/** True for the record name of a checkout for verifying or reviewing. No id of a task ends with `+`. */
+export function isMergeCheckout(name: string): boolean {
+  return /^(?:merge|review)\d*\+$/.test(name);
+}
+
+interface CheckoutOptions extends AbortOptions {
+  /** Reviewers are agents, so `verify` never runs in their checkouts. Default: `merge`. */
+  readonly purpose?: 'merge' | 'review';
+}
+
+/**
+ * Opens the first checkout for the purpose that no running or paused process holds, and creates it if needed. Its HEAD
+ * is detached, and its files are arbitrary until `makeClean`. The caller must `release` it.
+ *
+ * @throws SwarmError as `openWorktree` does, except for DATA_LOCKED.
+ */
+export async function openCheckout(
+  place: RunPlace,
+  { purpose = 'merge', signal }: CheckoutOptions = {},
+): Promise<Worktree> {
+  for (let number = 1; ; number += 1) {
+    const target = { name: `${purpose}${number === 1 ? '' : number}+`, branch: undefined, signal, timeoutMs: 0 };
+    const checkout = await openFolder(place, target).catch(ifCode('DATA_LOCKED'));
+    if (checkout !== undefined) return checkout;
+  }
+}

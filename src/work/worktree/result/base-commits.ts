@@ -1,0 +1,100 @@
+/** Separates the work of a run from the user's commits that it builds on. */
+
+import { plain } from '../../../base/shell/plain-text.ts';
+import { firstItems, shortened } from '../../../base/values/text.ts';
+import type { RunPlace } from '../../git/place.ts';
+import { type LogEntry, readLog } from '../task-start.ts';
+
+type Repository = Pick<RunPlace, 'repository'>;
+
+/** What the log knows about the commits of a result. */
+export interface Authorship {
+  /** The run, and those whose result it continues. */
+  readonly runs: readonly string[];
+  /** Those of the merged tasks. Earlier releases wrote no trailer. */
+  readonly taskCommits: ReadonlySet<string>;
+  /** The user's commits from which tasks started. */
+  readonly bases: ReadonlySet<string>;
+}
+
+/** The commits of a result that a target lacks. */
+export interface Division {
+  /** The first-parent commits of the tasks, and those that the user has added on the result branch. Oldest first. */
+  readonly work: readonly LogEntry[];
+  /** The commits that the work builds on, newest first. */
+  readonly base: readonly LogEntry[];
+  /** Commits of `base` that together contain all of it. */
+  readonly baseTips: readonly string[];
+  /** `base` builds on the work of a task, so leaving it out would lose that work. */
+  readonly isEntangled: boolean;
+}
+
+/** The message of the merge commit with which a result takes in a commit of the user. */
+export function updateMessage(commit: string, subject: string): string {
+  return `Merge commit '${commit.slice(0, 12)}': ${subject}\n`;
+}
+
+function isUpdate({ parents: [, merged], subject }: LogEntry): boolean {
+  return merged !== undefined && subject.startsWith(updateMessage(merged, '').trim());
+}
+
+/** Whether the second parent of a commit has the commits of a task, as with `history: merge`. */
+export function isTaskMerge({ parents, subject }: LogEntry): boolean {
+  return parents.length > 1 && subject.startsWith('Merge task ');
+}
+
+/** Divides the commits of `head` that `target` lacks. */
+export async function divideResult(
+  place: Repository,
+  { head, target }: { readonly head: string; readonly target: string },
+  { bases, runs, taskCommits }: Authorship,
+): Promise<Division> {
+  const log = await readLog(place, ['--topo-order', head, `^${target}`]);
+  const entries = new Map(log.map((entry) => [entry.id, entry]));
+  const isOfTask = ({ id, parents: [, merged = id], tasks }: LogEntry): boolean =>
+    taskCommits.has(merged) || tasks.some((task) => runs.some((run) => task.startsWith(`${run}/`)));
+
+  const firstParents: LogEntry[] = [];
+  for (let entry = entries.get(head); entry && !bases.has(entry.id); entry = entries.get(entry.parents[0] ?? '')) {
+    firstParents.push(entry);
+  }
+  // A restack moves the result onto commits that the log does not record, so its first task marks where it begins.
+  // The updates directly below that task are ours too: the queue takes in the base of a task before it merges the task.
+  const firstTask = firstParents.findLastIndex(isOfTask);
+  const start = firstParents.findIndex((entry, at) => at > firstTask && !isUpdate(entry));
+  const chain = (start === -1 ? firstParents : firstParents.slice(0, start)).toReversed();
+  const updates = chain.filter((entry) => isUpdate(entry) || (isOfTask(entry) && !isTaskMerge(entry)));
+  const candidates = [chain[0]?.parents[0] ?? '', ...updates.flatMap(({ parents }) => parents.slice(1)), ...bases];
+  const baseTips = [...new Set(candidates)].filter((id) => entries.has(id));
+
+  const inBase = new Set(baseTips);
+  // Children precede their parents, so one pass finds all ancestors.
+  for (const { id, parents } of log) if (inBase.has(id)) for (const parent of parents) inBase.add(parent);
+  const base = log.filter(({ id }) => inBase.has(id));
+  return { work: chain.filter((entry) => !isUpdate(entry)), base, baseTips, isEntangled: base.some(isOfTask) };
+}
+
+/**
+ * Whether `target` has a commit for each of these tasks (`RUN/TASK`), as after the user's rebase, amend or cherry-pick. The
+ * history of `bases` does not count, because an earlier run may have had the same id.
+ */
+export async function hasTaskCommits(
+  place: Repository,
+  { bases, target }: { readonly bases: readonly string[]; readonly target: string },
+  tasks: readonly string[],
+): Promise<boolean> {
+  if (tasks.length === 0) return false;
+  const log = await readLog(place, ['--ignore-missing', '--grep=^Raft-Task: ', target, '--not', ...bases]);
+  const found = new Set(log.flatMap((entry) => entry.tasks));
+  return tasks.every((task) => found.has(task));
+}
+
+const MAX_NAMED_COMMITS = 10;
+const MAX_SUBJECT_CHARS = 72;
+
+/** One line: `2 commits that main lacks (1a2b3c4d5e6f Subject; …)`. */
+export function lackedText(commits: readonly LogEntry[], target: string): string {
+  const names = commits.map(({ id, subject }) => `${id.slice(0, 12)} ${shortened(plain(subject), MAX_SUBJECT_CHARS)}`);
+  const count = commits.length === 1 ? '1 commit' : `${commits.length} commits`;
+  return `${count} that ${target} lacks (${firstItems(names, MAX_NAMED_COMMITS).join('; ')})`;
+}

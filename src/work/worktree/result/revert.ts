@@ -1,0 +1,153 @@
+/** Finds the commit that added a task to a result, and reverts it in a worktree. */
+
+import { ifSwarmError, SwarmError } from '../../../base/errors/errors.ts';
+import { gitError } from '../../../base/shell/git-errors.ts';
+import type { WorktreeSpec } from '../../../consensus/tasks/task/worktree.ts';
+import {
+  type AbortOptions,
+  commitOf,
+  gitAt,
+  gitIn,
+  isAncestor,
+  privatePrefix,
+  type RunPlace,
+} from '../../git/place.ts';
+import { asSubject } from '../commit/commit-message.ts';
+import { taskTrailer } from '../commit/trailer.ts';
+import type { TaskWorktree } from '../worktree.ts';
+import { fetchCommits } from './result-branch.ts';
+
+interface LoggedCommit {
+  readonly id: string;
+  readonly parents: readonly string[];
+  readonly message: string;
+}
+
+/** A task as the log has it. `taskId` is the bare id. */
+interface MergedTask {
+  readonly taskId: string;
+  readonly commit: string;
+  readonly worktree: WorktreeSpec;
+}
+
+/** Leaves room for the quotes and the prefix in a subject. */
+const MAX_QUOTED_CHARS = 180;
+
+/**
+ * The commit whose difference to its first parent is the task's change: the task's merge if it has one, else its only
+ * commit. `subject` is that of the revert.
+ *
+ * @throws SwarmError WRONG_STATE if the repository no longer has it, or if it also brought commits of the user.
+ */
+export async function findTaskCommit(
+  place: RunPlace,
+  task: MergedTask,
+): Promise<{ readonly commit: string; readonly subject: string }> {
+  const { commit, taskId, worktree } = task;
+  await fetchCommits(place, [commit], { remote: worktree.remote }).catch(ifSwarmError);
+  const [own] = (await commitOf(place, commit)) === undefined ? [] : await readLog(place, ['--max-count=1', commit]);
+  const found = await findAddition(place, task, own);
+  if (found === undefined) {
+    const message = `cannot revert ${taskId}: ${place.repository} no longer has the commit that merged it; add a task that undoes its changes`;
+    throw new SwarmError('WRONG_STATE', message);
+  }
+  const [first = found.id, second] = found.parents;
+  const { base } = worktree;
+  if (second !== undefined && (await isAncestor(place, base, found.id)) && !(await isAncestor(place, base, first))) {
+    const message = `cannot revert ${taskId}: its commit ${found.id.slice(0, 12)} also merged your commit ${base.slice(0, 12)}; add a task that undoes its changes`;
+    throw new SwarmError('WRONG_STATE', message);
+  }
+  return { commit: found.id, subject: revertSubject(own ?? found) };
+}
+
+async function findAddition(
+  place: RunPlace,
+  { commit, taskId, worktree }: MergedTask,
+  own: LoggedCommit | undefined,
+): Promise<LoggedCommit | undefined> {
+  const trailer = taskTrailer(place.run, taskId);
+  const refs = ['--branches', '--remotes', `--glob=${privatePrefix(place.run)}*`, '--fixed-strings'];
+  if (own !== undefined) {
+    const merges = await readLog(place, [...refs, '--merges', `--grep=Merge task ${taskId}:`, `^${commit}`]);
+    const merge = merges.find(({ parents }) => parents.at(-1) === commit);
+    if (merge !== undefined) return merge;
+  }
+  // With `history: merge`, the task's last commit may be only a part of its work.
+  if (worktree.history === 'merge') return undefined;
+  const isOnly = ({ message }: LoggedCommit): boolean => trailersIn(message).join('\n') === trailer;
+  // The user may have rebased the result. A squash has the trailers of other tasks too.
+  return (own === undefined ? await readLog(place, [...refs, `--grep=${trailer}`]) : [own]).find(isOnly);
+}
+
+interface RevertOutcome {
+  /** The commit message of the revert. */
+  readonly message: string;
+  /** Files with conflicts, which are left in the worktree and the index. */
+  readonly conflicts: readonly string[];
+  /** The files after the revert; undefined if there are conflicts. */
+  readonly tree: string | undefined;
+}
+
+/**
+ * Applies the inverse of `commit` to the files and the index of a clean worktree, without committing. If the history was
+ * rewritten, it reverts the copy of `commit` that the worktree has.
+ *
+ * @throws SwarmError BAD_INPUT if the commit is missing or git cannot apply it.
+ */
+export async function revertCommit(
+  worktree: TaskWorktree,
+  commit: string,
+  { remote, signal }: AbortOptions & { readonly remote?: string | undefined },
+): Promise<RevertOutcome> {
+  await fetchCommits(worktree.place, [commit], { remote, signal });
+  const reverted = await currentCopy(worktree, commit);
+  const mainline = reverted.parents.length > 1 ? ['--mainline', '1'] : [];
+  const { exitCode, output } = await gitIn(worktree, ['revert', '--no-commit', ...mainline, reverted.id], {
+    settings: ['merge.conflictStyle=diff3', 'rerere.enabled=false'],
+    exitCodes: [1, 128],
+    signal,
+  });
+  const conflicts = await unmergedFiles(worktree, signal);
+  // With conflicts REVERT_HEAD stays, so that `commitTask` rejects remaining markers.
+  if (conflicts.length === 0) await gitIn(worktree, ['revert', '--quit'], { signal });
+  if (exitCode !== 0 && conflicts.length === 0) {
+    throw gitError(`git revert failed in ${worktree.path}`, { exitCode, output });
+  }
+  const [own = reverted] = mainline.length === 0 ? [] : await readLog(worktree.place, ['-1', `${reverted.id}^2`]);
+  const tree = conflicts.length > 0 ? undefined : (await gitIn(worktree, ['write-tree'], { signal })).stdout.trim();
+  return { message: `${revertSubject(own)}\n\nThis reverts commit ${reverted.id}.`, conflicts, tree };
+}
+
+async function unmergedFiles(worktree: TaskWorktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
+  const { stdout } = await gitIn(worktree, ['diff', '--name-only', '--diff-filter=U', '-z'], { signal });
+  return stdout.split('\0').filter((name) => name !== '');
+}
+
+/** A restack or a rebase keeps the message, including the task's trailer. */
+async function currentCopy({ branch, place }: TaskWorktree, commit: string): Promise<LoggedCommit> {
+  const [original] = await readLog(place, ['--max-count=1', commit]);
+  if (original === undefined) throw new SwarmError('BAD_INPUT', `commit ${commit} is not in ${place.repository}`);
+  const [trailer] = trailersIn(original.message);
+  const tip = `refs/heads/${branch}`;
+  if (trailer === undefined || (await isAncestor(place, commit, tip))) return original;
+  const copies = await readLog(place, ['--fixed-strings', `--grep=${trailer}`, `${commit}..${tip}`]);
+  return copies.find(({ message }) => message === original.message) ?? original;
+}
+
+function revertSubject({ message }: LoggedCommit): string {
+  return `Revert "${asSubject(message.split('\n', 1).join(), MAX_QUOTED_CHARS)}"`;
+}
+
+function trailersIn(message: string): readonly string[] {
+  return (message.match(/^\s*Raft-Task: \S+$/gm) ?? []).map((line) => line.trim());
+}
+
+async function readLog(place: RunPlace, selection: readonly string[]): Promise<readonly LoggedCommit[]> {
+  const format = ['log', '--no-show-signature', '--encoding=UTF-8', '-z', '--format=%H %P%n%B'];
+  const { stdout } = await gitAt(place, [...format, ...selection, '--']);
+  return stdout.split('\0').flatMap((entry) => {
+    const [header = '', ...lines] = entry.split('\n');
+    const [id = '', ...parents] = header.trim().split(' ');
+    return id === '' ? [] : [{ id, parents, message: lines.join('\n').trim() }];
+  });
+}

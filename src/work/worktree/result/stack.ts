@@ -1,0 +1,223 @@
+import type { Rewrite } from '../../../consensus/tasks/commands/queue-command.ts';
+import { type AbortOptions, isMergedInto, type RunPlace, type Worktree } from '../../git/place.ts';
+import { type Commit, type Tip, TreeMerger } from '../../git/tree-merger.ts';
+import { taskTrailer } from '../commit/trailer.ts';
+import { updateMessage } from './base-commits.ts';
+import { replay, rewritableCommits } from './restack.ts';
+
+/** The submitted work of one task. All commits are full ids. */
+export interface Work {
+  /** Without the run. */
+  readonly taskId: string;
+  readonly commit: string;
+  /** The task's own change is the difference between `start` and `commit`. If they are equal, it adds no commit. */
+  readonly start: string;
+  /** A commit of the user that `commit` contains, and that the result must contain afterwards. */
+  readonly onto?: string | undefined;
+}
+
+export interface Stack {
+  /** The candidate; the parent if nothing was stacked. */
+  readonly commit: string;
+  /** `commit`: the task's commit that the candidate contains. */
+  readonly stacked: readonly { readonly taskId: string; readonly commit: string }[];
+  /** Work that was left out. */
+  readonly conflicts: readonly { readonly taskId: string; readonly files: readonly string[] }[];
+  /** Commits of the result that were restacked. */
+  readonly rewritten: readonly Rewrite[];
+}
+
+export interface HistoryOptions extends AbortOptions {
+  /** Default: `linear`. */
+  readonly history?: 'linear' | 'merge' | undefined;
+  /** With a remote, the result counts as pushed and is never rewritten. */
+  readonly remote?: string | undefined;
+}
+
+export type ResultUpdate =
+  | { readonly kind: 'updated'; readonly commit: string; readonly rewritten: readonly Rewrite[] }
+  | { readonly kind: 'conflict'; readonly files: readonly string[] };
+
+interface Context extends HistoryOptions {
+  readonly merger: TreeMerger;
+  readonly place: RunPlace;
+}
+
+/** `Work` with its commits read. */
+interface Submission {
+  readonly taskId: string;
+  readonly commit: Commit;
+  readonly start: string;
+}
+
+type Step =
+  /** `commit`: the task's commit that `tip` contains. */
+  | { readonly tip: Tip; readonly commit: string; readonly rewritten?: readonly Rewrite[] }
+  | { readonly conflicts: readonly string[] };
+
+/**
+ * Builds a candidate from `parent` and the work, in order. Only creates objects: no ref moves, and the checkout keeps its
+ * HEAD and files, so `makeClean` must precede any command there.
+ *
+ * @throws SwarmError BAD_INPUT if a commit is missing, or as `runGit` does.
+ */
+export async function stackWork(
+  checkout: Worktree,
+  work: readonly Work[],
+  options: HistoryOptions & { readonly parent: string },
+): Promise<Stack> {
+  const { place } = checkout;
+  const merger = new TreeMerger(checkout, options.signal);
+  const context = { ...options, merger, place };
+  try {
+    const commitOf = await merger.read([
+      options.parent,
+      ...work.flatMap(({ commit, onto }) => [commit, onto ?? commit]),
+    ]);
+    let tip: Tip = commitOf(options.parent);
+    let stacked: Stack['stacked'][number][] = [];
+    let rewritten: readonly Rewrite[] = [];
+    const conflicts: Stack['conflicts'][number][] = [];
+    for (const { commit, onto, start, taskId } of work) {
+      const submission = { taskId, start, commit: commitOf(commit) };
+      const step: Step =
+        onto === undefined || (await isMergedInto(place, onto, tip.id))
+          ? await stackOne(context, tip, submission)
+          : await stackOnto(context, tip, submission, commitOf(onto));
+      if ('conflicts' in step) {
+        conflicts.push({ taskId, files: step.conflicts });
+        continue;
+      }
+      if (step.rewritten !== undefined) ({ rewritten, stacked } = remap({ rewritten, stacked }, step.rewritten));
+      stacked.push({ taskId, commit: step.commit });
+      tip = step.tip;
+    }
+    return { commit: tip.id, stacked, conflicts, rewritten };
+  } finally {
+    await merger.close();
+  }
+}
+
+/** Applies a restack to what the same call has stacked or restacked before. */
+function remap({ rewritten, stacked }: Pick<Stack, 'rewritten' | 'stacked'>, restack: readonly Rewrite[]) {
+  const ids = new Map(restack.map(({ from, to }) => [from, to]));
+  const created = new Set([...rewritten.map(({ to }) => to), ...stacked.map(({ commit }) => commit)]);
+  return {
+    stacked: stacked.map(({ commit, taskId }) => ({ taskId, commit: ids.get(commit) ?? commit })),
+    rewritten: [
+      ...rewritten.map(({ from, to }) => ({ from, to: ids.get(to) ?? to })),
+      ...restack.filter(({ from }) => !created.has(from)),
+    ],
+  };
+}
+
+async function stackOne(context: Context, tip: Tip, submission: Submission): Promise<Step> {
+  const { history, merger } = context;
+  const { commit, start } = submission;
+  if (commit.id === start) return { tip, commit: commit.id };
+  const isApplied = history !== 'merge' && commit.parents.join() !== tip.id;
+  const merged = await (isApplied ? merger.apply(tip, start, commit) : merger.merge(tip, commit));
+  if (merged === undefined) return { tip, commit: commit.id };
+  return 'tree' in merged ? commitWork(context, submission, { tree: merged.tree, parents: [tip.id] }) : merged;
+}
+
+/** Moves the result onto `onto` and adds the work, which has resolved any conflicts between the two. */
+async function stackOnto(context: Context, tip: Tip, submission: Submission, onto: Commit): Promise<Step> {
+  const { history, merger } = context;
+  const merged = (await merger.merge(tip, submission.commit)) ?? { tree: tip.tree };
+  if ('conflicts' in merged) return merged;
+  const { tree } = merged;
+  const addWork = async (parent: Tip): ReturnType<typeof commitWork> =>
+    submission.commit.id === submission.start && parent.tree === tree
+      ? { tip: parent, commit: submission.start }
+      : commitWork(context, submission, { tree, parents: [parent.id] });
+  const commits = await commitsToReplay(context, tip, onto);
+  const replayed = commits && (await replay(merger, commits, { onto, resolved: tree }));
+  if (replayed !== undefined && !replayed.isMisattributed) {
+    const { rewritten, tip: moved } = replayed;
+    return { ...(await addWork(moved)), rewritten };
+  }
+  const update = await merger.merge(tip, onto);
+  if (update !== undefined && 'tree' in update) {
+    return addWork(await commitUpdate(context, { tip, onto, tree: update.tree }));
+  }
+  // The merge commit of a task contains `onto` through the submitted commit.
+  return commitWork(context, submission, { tree, parents: history === 'merge' ? [tip.id] : [tip.id, onto.id] });
+}
+
+/** Writes the commit that adds a task to the result. */
+async function commitWork(
+  { history, merger, place }: Context,
+  { commit, taskId }: Submission,
+  { parents, tree }: Pick<Commit, 'parents' | 'tree'>,
+): Promise<{ readonly tip: Tip; readonly commit: string }> {
+  const trailer = taskTrailer(place.run, taskId);
+  if (history === 'merge') {
+    const message = `Merge task ${taskId}: ${subjectOf(commit)}\n\n${trailer}\n`;
+    return { tip: await merger.write({ tree, parents: [...parents, commit.id], message }), commit: commit.id };
+  }
+  const message = withTrailer(commit.message, trailer);
+  const isSame = message === commit.message && tree === commit.tree && parents.join() === commit.parents.join();
+  const isReused = isSame && !(await merger.lacksSignature(commit.id));
+  const tip = isReused ? commit : await merger.write({ author: commit.author, tree, parents, message });
+  return { tip, commit: tip.id };
+}
+
+function withTrailer(message: string, trailer: string): string {
+  if (message.split('\n').includes(trailer)) return message;
+  const text = message.trimEnd();
+  const [, ...paragraphs] = text.split('\n\n');
+  const hasTrailers = paragraphs
+    .at(-1)
+    ?.split('\n')
+    .every((line) => /^[\w-]+: /.test(line));
+  return `${text}${hasTrailers ? '\n' : '\n\n'}${trailer}\n`;
+}
+
+function subjectOf({ message }: Commit): string {
+  return message.trimStart().split('\n', 1).join();
+}
+
+/**
+ * Makes the result contain `onto`: by a fast-forward, by restacking it if nobody else has its commits, or else with a merge
+ * commit. Like `stackWork`, it only creates objects.
+ *
+ * @throws SwarmError BAD_INPUT if a commit is missing or the two have no common ancestor, or as `runGit` does.
+ */
+export async function updateResult(
+  checkout: Worktree,
+  options: HistoryOptions & { readonly head: string; readonly onto: string },
+): Promise<ResultUpdate> {
+  const merger = new TreeMerger(checkout, options.signal);
+  const context = { ...options, merger, place: checkout.place };
+  try {
+    const commitOf = await merger.read([options.head, options.onto]);
+    const [tip, onto] = [commitOf(options.head), commitOf(options.onto)];
+    const merged = await merger.merge(tip, onto);
+    if (merged === undefined) return { kind: 'updated', commit: tip.id, rewritten: [] };
+    if ('conflicts' in merged) return { kind: 'conflict', files: merged.conflicts };
+    const { tree } = merged;
+    const commits = await commitsToReplay(context, tip, onto);
+    if (commits === undefined) {
+      return { kind: 'updated', commit: (await commitUpdate(context, { tip, onto, tree })).id, rewritten: [] };
+    }
+    const replayed = await replay(merger, commits, { onto, resolved: tree, last: tree });
+    return { kind: 'updated', commit: replayed.tip.id, rewritten: replayed.rewritten };
+  } finally {
+    await merger.close();
+  }
+}
+
+/** Empty for a fast-forward; undefined if the result needs a merge commit. */
+async function commitsToReplay(context: Context, tip: Tip, onto: Tip): Promise<readonly Commit[] | undefined> {
+  const { history, merger, place, remote } = context;
+  if (history === 'merge' || remote !== undefined) return (await isMergedInto(place, tip.id, onto.id)) ? [] : undefined;
+  return rewritableCommits(merger, { run: place.run, head: tip.id, onto: onto.id });
+}
+
+function commitUpdate(
+  { merger }: Context,
+  { onto, tip, tree }: { readonly tip: Tip; readonly onto: Commit; readonly tree: string },
+): Promise<Tip> {
+  return merger.write({ tree, parents: [tip.id, onto.id], message: updateMessage(onto.id, subjectOf(onto)) });
+}

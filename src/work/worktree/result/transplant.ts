@@ -1,0 +1,59 @@
+/** Copies the work of a result onto another commit, without the commits that it builds on. */
+
+import { MAX_REWRITES } from '../../../base/limits/tasks.ts';
+import type { Rewrite } from '../../../consensus/tasks/commands/queue-command.ts';
+import type { RunPlace } from '../../git/place.ts';
+import { type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
+import { openCheckout } from '../open/merge-checkout.ts';
+import { type Division, isTaskMerge } from './base-commits.ts';
+import type { ResultUpdate } from './stack.ts';
+
+/** `inseparable`: the work and its base are merged into each other, or the work has too many commits. */
+export type Transplanted = ResultUpdate | { readonly kind: 'inseparable' };
+
+const INSEPARABLE = { kind: 'inseparable' } as const;
+
+/**
+ * As `git rebase --onto`, but only creates objects. `division` is that of the result against `onto`. With `history: merge`,
+ * each task keeps its merge commit, and its own commits become one.
+ *
+ * @throws SwarmError as `runGit` does.
+ */
+export async function transplant(place: RunPlace, division: Division, onto: string): Promise<Transplanted> {
+  if (division.isEntangled || division.work.length > MAX_REWRITES) return INSEPARABLE;
+  const checkout = await openCheckout(place);
+  const merger = new TreeMerger(checkout, undefined);
+  try {
+    return await copyWork(merger, division, onto);
+  } finally {
+    await merger.close().finally(() => checkout.release());
+  }
+}
+
+async function copyWork(merger: TreeMerger, { baseTips, work }: Division, onto: string): Promise<Transplanted> {
+  const commitOf = await merger.read([onto, ...work.flatMap(({ id, parents }) => [id, ...parents.slice(1)])]);
+  // All work up to a commit is its difference to the latest commit of the user that it contains. Its difference to its
+  // parent would not do: that of a merge has the user's changes.
+  const applyWorkUpTo = async (id: string): Promise<Merged | undefined> => {
+    const { stdout } = await merger.git(['merge-base', '--all', id, onto, ...baseTips], { exitCodes: [1] });
+    const [base, ...others] = stdout.split('\n').filter((line) => line !== '');
+    return base === undefined || others.length > 0 ? undefined : merger.apply(commitOf(onto), base, commitOf(id));
+  };
+  const last = work.at(-1);
+  const final = last && (await applyWorkUpTo(last.id));
+  if (final === undefined) return INSEPARABLE;
+  if ('conflicts' in final) return { kind: 'conflict', files: final.conflicts };
+
+  let tip: Tip = commitOf(onto);
+  const rewritten: Rewrite[] = [];
+  for (const entry of work) {
+    const merged = entry === last ? final : await applyWorkUpTo(entry.id);
+    if (merged === undefined) return INSEPARABLE;
+    const tree = 'tree' in merged ? merged.tree : await merger.resolve(merged.conflicts, final.tree);
+    const from = (isTaskMerge(entry) ? entry.parents[1] : undefined) ?? entry.id;
+    const copy = await merger.write({ ...commitOf(from), tree, parents: [tip.id] });
+    rewritten.push({ from, to: copy.id });
+    tip = from === entry.id ? copy : await merger.write({ ...commitOf(entry.id), tree, parents: [tip.id, copy.id] });
+  }
+  return { kind: 'updated', commit: tip.id, rewritten };
+}

@@ -1,0 +1,46 @@
+/** Identifies the runs of `setup` that have the same output. */
+
+import { sha256Of } from '../../../base/shell/digest.ts';
+import { stampOf } from '../../../base/shell/file-stamps.ts';
+import type { Worktree } from '../../git/place.ts';
+import { withoutGitWrapper } from '../../git/wrapper-path.ts';
+import { canonical, installedPath } from '../../sandbox/paths.ts';
+import { programsIn, startsUnmarkedServer } from '../isolation/commands.ts';
+import type { Confinement } from '../steps/confinement.ts';
+import type { setupInputsDigest } from './inputs.ts';
+
+export type SetupStep = Parameters<typeof setupInputsDigest>[1] & { readonly confinement: Confinement | undefined };
+
+/** Variables that differ between the tasks, instances or checkouts of a run. */
+const VARYING =
+  /\b(?:TASK_(?:IDS?|ATTEMPT)|FENCE|TRACEPARENT|AGENT_(?:ID|NAME)|SESSION_ID|RAFT_(?:SLOT|CHECKOUT_ID|TERM|LEADER|ROLE|QUORUM))\b/;
+/** Only some checkouts get these, and they do not affect an installation. */
+const IRRELEVANT = /^(?:SWARM_ID|RAFT_MANAGER_(?:DIR|RUN)|MISE_TRUSTED_CONFIG_PATHS)$/;
+
+/** `inputs`: their digest. Undefined if the command must run in every checkout. */
+export function outputKey(worktree: Worktree, step: SetupStep, inputs: string): string | undefined {
+  const { command, confinement, directory = '' } = step;
+  const varying = VARYING.exec(command)?.[0];
+  if (varying !== undefined || startsUnmarkedServer(command)) {
+    step.onNotReusable?.(varying === undefined ? 'it starts a server' : `it uses ${varying}`);
+    return undefined;
+  }
+  const environment = withoutGitWrapper(step.environment);
+  const variables = Object.entries(environment).filter(([name]) => !VARYING.test(name) && !IRRELEVANT.test(name));
+  // An upgrade may change what they install.
+  const programs = ['node', 'python3', ...programsIn(command).filter((name) => !name.includes('/'))]
+    .flatMap((name) => installedPath(name, environment) ?? [])
+    .map((path) => stampOf(canonical(path)));
+  const hosts = confinement?.policyIn(worktree.path).hosts;
+  return sha256Of(JSON.stringify([inputs, command, directory, variables.sort(), programs, hosts]));
+}
+
+/** For a command without a key: whether `setupInputs` would give it one. */
+export function lacksInputs({ command, inputs }: SetupStep): boolean {
+  return inputs === undefined && !VARYING.test(command) && !startsUnmarkedServer(command);
+}
+
+/** The key of output that contains the path of this checkout, or of the files of its slot. */
+export function pathBoundKey({ path, slot }: Worktree, key: string): string {
+  return sha256Of(JSON.stringify([key, path, slot]));
+}

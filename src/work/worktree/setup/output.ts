@@ -1,0 +1,122 @@
+/** Finds what a run of `setup` has written, and whether a copy of that can replace another run. */
+import {
+  constants,
+  createReadStream,
+  existsSync,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  statSync,
+} from 'node:fs';
+import { basename, join } from 'node:path';
+import { settleStamps } from '../../../base/shell/file-stamps.ts';
+import { isWithin } from '../../../base/shell/files.ts';
+import { gitFolderOf } from '../../../base/shell/git.ts';
+import { Pauses } from '../../git/changes.ts';
+import { gitIn, type Worktree } from '../../git/place.ts';
+import { wrapperDirectory } from '../../git/wrapper-path.ts';
+import { canonical } from '../../sandbox/paths.ts';
+import { hasDaemons } from '../steps/daemons.ts';
+import { compareStamps, type Stamps, stampTrees } from './file-trees.ts';
+
+export interface Output {
+  /** The outermost paths that the command has created, from the top of the checkout. */
+  readonly roots: readonly string[];
+  readonly stamps: Stamps;
+  readonly bytes: number;
+  /** It contains the path of its checkout. */
+  readonly isPathBound: boolean;
+}
+
+/** The output, or why it is not the whole effect of the command. */
+export type Observation = Output | { readonly reason: string };
+
+/** By default these keep an environment for each checkout in the home directory. */
+const ENVIRONMENT_MANAGER = /\b(?:poetry|pipenv|hatch)\s/;
+const MAX_SYNC_READ_BYTES = 1024 * 1024;
+
+/**
+ * Call it before `setup`, and the returned function once that has passed and its changes to tracked files are undone.
+ * Undefined if the file system does not show changes.
+ */
+export async function watchSetup(
+  worktree: Worktree,
+  command: string,
+): Promise<(() => Promise<Observation>) | undefined> {
+  const stampCheckout = () => stampTrees(worktree.path, readdirSync(worktree.path));
+  const [before, outsideBefore] = [await stampCheckout(), await stampOutside(worktree)];
+  if (!(await settleStamps(worktree.path))) return undefined;
+  return async () => {
+    if (await hasDaemons(worktree)) return { reason: 'it leaves a process running' };
+    const outside = compareStamps({ before: outsideBefore, after: await stampOutside(worktree) });
+    if ([...outside.added, ...outside.changed].some((path) => !path.includes('__pycache__'))) {
+      return { reason: "it changes git's settings or hooks, or a Python environment outside the checkout" };
+    }
+    const after = await stampCheckout();
+    const { added: roots, changed } = compareStamps({ after, before });
+    const tracked = new Set(changed.length === 0 ? [] : (await gitIn(worktree, ['ls-files', '-z'])).stdout.split('\0'));
+    // Git does not see, and so does not undo, what `git lfs pull` or most calls of chmod do.
+    const lasting = changed.find(
+      (path) => !tracked.has(path) || modeAndSize(before, path) !== modeAndSize(after, path),
+    );
+    if (lasting !== undefined) return { reason: `it changes ${lasting}` };
+    const stamps = new Map([...after].filter(([path]) => !before.has(path)));
+    const names = new Set([...stamps.keys()].map((path) => basename(path)));
+    if (names.has('.git')) return { reason: 'it checks out a submodule or another repository' };
+    if (roots.length === 0 || (ENVIRONMENT_MANAGER.test(command) && !names.has('pyvenv.cfg'))) {
+      return { reason: 'it does not install into the checkout' };
+    }
+    return inspectFiles(worktree, { roots, stamps });
+  };
+}
+
+function modeAndSize(stamps: Stamps, path: string): string {
+  const [mode, , size] = stamps.get(path)?.split(':') ?? [];
+  return `${mode}:${size}`;
+}
+
+/** What belongs to one checkout, but is not in it. */
+function stampOutside({ path, slot }: Worktree): Promise<Stamps> {
+  const paths = ['local', 'global', 'hooks', 'isolation/python'].map((name) => join(wrapperDirectory(slot), name));
+  return stampTrees('', [...paths, join(gitFolderOf(path) ?? path, 'config.worktree')].filter(existsSync));
+}
+
+async function inspectFiles(worktree: Worktree, output: Pick<Output, 'roots' | 'stamps'>): Promise<Observation> {
+  const top = canonical(worktree.path);
+  const ownPaths = [worktree.path, top, wrapperDirectory(worktree.slot)];
+  // The end of a path is the same in a URL, in quotes and through a link.
+  const marks = [...new Set(ownPaths.map((path) => /[\w.-]*(?:\/[\w.-]+){0,2}$/.exec(path)?.[0] ?? ''))];
+  const pauses = new Pauses();
+  let [bytes, isPathBound] = [0, false];
+  for (const path of output.stamps.keys()) {
+    const file = join(top, path);
+    const stats = lstatSync(file);
+    bytes += stats.blocks * 512;
+    if (stats.isSymbolicLink()) {
+      if (leadsToSharedData(top, path)) return { reason: `${path} is a link out of the checkout` };
+      isPathBound ||= marks.some((mark) => readlinkSync(file).includes(mark));
+    } else if (stats.isFile()) isPathBound ||= await containsAny(file, stats.size, marks);
+    await pauses.take();
+  }
+  return { ...output, bytes, isPathBound };
+}
+
+/** A program does not count: a virtual environment links to its interpreter. */
+function leadsToSharedData(top: string, link: string): boolean {
+  const target = canonical(join(top, link));
+  if (isWithin(top, target)) return false;
+  const stats = statSync(target, { throwIfNoEntry: false });
+  return !stats?.isFile() || (stats.mode & constants.S_IXUSR) === 0;
+}
+
+async function containsAny(file: string, size: number, marks: readonly string[]): Promise<boolean> {
+  const hasMark = (content: Buffer): boolean => marks.some((mark) => content.includes(mark));
+  if (size <= MAX_SYNC_READ_BYTES) return hasMark(readFileSync(file));
+  let window = Buffer.alloc(0);
+  for await (const chunk of createReadStream(file, { highWaterMark: MAX_SYNC_READ_BYTES })) {
+    window = Buffer.concat([window.subarray(-marks.join('').length), chunk]);
+    if (hasMark(window)) return true;
+  }
+  return false;
+}

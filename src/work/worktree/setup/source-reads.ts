@@ -1,0 +1,64 @@
+/** Checks inferred inputs against access times, because the install script of any dependency can read the project's sources. */
+import { readFileSync, type Stats } from 'node:fs';
+import { orElse } from '../../../base/errors/errors.ts';
+import { utimesSync } from '../../../base/shell/files.ts';
+import { ifInaccessible, statsOf } from '../../../base/shell/restricted-paths.ts';
+import { Pauses } from '../../git/changes.ts';
+import { gitIn, type Worktree } from '../../git/place.ts';
+
+/** Installers, git and the sandbox read these, without an effect on the installed code. */
+const METADATA =
+  /(?:^|\/)(?:(?:readme|(?:un)?licen[cs]e|notice|authors)(?:-\w+)?(?:\.(?:md|markdown|rst|txt))?|\.\w*ignore|\.gitattributes)$/i;
+const INSTALLED_MANIFEST = /node_modules\/(?:@[^/]+\/)?[^/]+\/package\.json$/;
+const INSTALL_SCRIPT = /"(?:pre|post)?install"\s*:/;
+
+export class SourceReads {
+  readonly #worktree: Worktree;
+  readonly #inputs: ReadonlySet<string>;
+  readonly #read: string[] = [];
+
+  constructor(worktree: Worktree, inputs: ReadonlySet<string>) {
+    this.#worktree = worktree;
+    this.#inputs = inputs;
+  }
+
+  /** After `watch`: why the output, given as its paths, may depend on more than the inputs. */
+  findOtherInput(output: Iterable<string>): string | undefined {
+    const source = this.#read.find((path) => !this.#inputs.has(path) && !METADATA.test(path));
+    if (source !== undefined) return `it reads ${source}`;
+    // Every installer reads a manifest, so this file system records reads. A lock file may have been replaced instead.
+    if (this.#read.some((path) => path.endsWith('package.json'))) return undefined;
+    const scripted = [...output].find(
+      (path) =>
+        INSTALLED_MANIFEST.test(path) && INSTALL_SCRIPT.test(readFileSync(`${this.#worktree.path}/${path}`, 'utf8')),
+    );
+    return scripted && `${scripted} has an install script, and the file system has no access times`;
+  }
+
+  /** `command` must not include our own `git status`, which reads files too. */
+  async watch<T>(command: () => Promise<T>): Promise<T> {
+    const tracked = (await gitIn(this.#worktree, ['ls-files', '-z'])).stdout.split('\0').slice(0, -1);
+    const accessTimes = new Map<string, number>();
+    const pauses = new Pauses();
+    for (const path of tracked) {
+      const stats = statsOf(`${this.#worktree.path}/${path}`);
+      if (stats?.isFile()) accessTimes.set(path, this.#markUnread(path, stats));
+      await pauses.take();
+    }
+    const result = await command();
+    for (const [path, before] of accessTimes) {
+      if (statsOf(`${this.#worktree.path}/${path}`)?.atimeMs !== before) this.#read.push(path);
+      await pauses.take();
+    }
+    // Otherwise plumbing commands report the files with new times as modified.
+    await gitIn(this.#worktree, ['update-index', '-q', '--refresh'], { exitCodes: [1, 128] });
+    return result;
+  }
+
+  /** Only the first read after a write is recorded: see `relatime` in mount(8). Returns the access time. */
+  #markUnread(path: string, { atimeMs, mtime, mtimeMs }: Stats): number {
+    if (atimeMs <= mtimeMs) return atimeMs;
+    orElse(() => utimesSync(`${this.#worktree.path}/${path}`, 0, mtime), ifInaccessible);
+    return 0;
+  }
+}

@@ -1,0 +1,68 @@
+/** Runs the commands of a task with `sandbox: strict` in the sandbox, in whichever checkout has its files. */
+
+import { SwarmError } from '../../../base/errors/errors.ts';
+import { type ProgramResult, type ProgramRun, runProgram } from '../../../base/shell/program.ts';
+import type { Environment } from '../../../definitions/hooks/environment.ts';
+import { unconfinedGitPrograms } from '../../git/git-programs.ts';
+import type { Worktree } from '../../git/place.ts';
+import { requireSandbox } from '../../sandbox/availability.ts';
+import { runConfined } from '../../sandbox/confine.ts';
+import type { SandboxPolicy } from '../../sandbox/policy.ts';
+import { detachSubmodules } from './planted-submodules.ts';
+
+/** The sandbox of a strict task. */
+export interface Confinement {
+  /** The user's, in which the programs of the sandbox are found. */
+  readonly environment: Environment;
+  /** The policy for commands that work in `root`. */
+  policyIn(root: string): SandboxPolicy;
+}
+
+/** `confinement`, with a further directory that commands may write to. */
+export function withWritable(confinement: Confinement, directory: string): Confinement {
+  const policyIn = (root: string): SandboxPolicy => {
+    const policy = confinement.policyIn(root);
+    return { ...policy, writable: [...policy.writable, directory] };
+  };
+  return { ...confinement, policyIn };
+}
+
+/**
+ * Like `runProgram`, for a program that may execute files of `worktree`.
+ *
+ * @throws SwarmError SANDBOX_UNAVAILABLE if it must be confined and cannot be.
+ */
+export async function runIn(
+  worktree: Pick<Worktree, 'path' | 'record'>,
+  confinement: Confinement | undefined,
+  run: ProgramRun,
+): Promise<ProgramResult> {
+  if (confinement === undefined) return runProgram(run);
+  await requireSandbox(confinement.environment);
+  const policy = confinement.policyIn(worktree.path);
+  return guardSubmodules(worktree, confinement, () => runConfined(policy, run, confinement.environment));
+}
+
+/** Calls `work`, which lets a confined process write to `worktree`, and then makes the worktree safe for git again. */
+export function guardSubmodules<T>(
+  worktree: Pick<Worktree, 'path' | 'record'>,
+  confinement: Confinement | undefined,
+  work: () => Promise<T>,
+): Promise<T> {
+  return confinement === undefined ? work() : work().finally(() => detachSubmodules(worktree));
+}
+
+/**
+ * Checks that nothing would run the files of a strict task outside the sandbox on this machine.
+ *
+ * @param repository - undefined for a task without a worktree.
+ * @throws SwarmError SANDBOX_UNAVAILABLE with what to install or change.
+ */
+export async function requireConfinement(environment: Environment, repository: string | undefined): Promise<void> {
+  await requireSandbox(environment);
+  const [program] = repository === undefined ? [] : await unconfinedGitPrograms(repository);
+  if (program === undefined) return;
+  const cause = `git would run ${program.key} (${JSON.stringify(program.command)}) on a task's files outside the sandbox`;
+  const remedy = 'remove that setting, or override it with an empty value in this repository';
+  throw new SwarmError('SANDBOX_UNAVAILABLE', `cannot use "sandbox: strict": ${cause}; ${remedy}`);
+}

@@ -1,0 +1,140 @@
+import { join } from 'node:path';
+import { timeoutReason } from '../../../base/errors/reasons.ts';
+import { runBash } from '../../../base/shell/bash.ts';
+import { failureOf, type ProgramResult } from '../../../base/shell/program.ts';
+import { type Timeline, timed } from '../../../base/state/timeline.ts';
+import { durationText } from '../../../base/values/duration.ts';
+import type { Millis } from '../../../base/values/ids.ts';
+import type { Worktree } from '../../git/place.ts';
+import { withSandboxCause } from '../../sandbox/blocked.ts';
+import { attributeRepositories } from '../commit/nested-repositories.ts';
+import { asSetup } from '../commit/provenance.ts';
+import { runIsolated } from '../isolation/environment.ts';
+import { unshareFiles } from '../isolation/shared-files.ts';
+import { widenCheckout } from '../open/sparse-checkout.ts';
+import { changeRecord, readRecord } from '../record.ts';
+import { reuseOrRun } from '../setup/reuse.ts';
+import type { SourceReads } from '../setup/source-reads.ts';
+import { readSetupState } from '../setup/state.ts';
+import type { Confinement } from './confinement.ts';
+import { daemonMark, endDaemons, hasDaemons } from './daemons.ts';
+import { removeDependencyLinks } from './dependency-links.ts';
+
+/** A command of the plan that this program runs in a worktree. */
+export interface Step {
+  /** A script for bash. */
+  readonly command: string;
+  /** Where it runs, relative to the top of the worktree. Default: the top. */
+  readonly directory?: string | undefined;
+  /** For `verify`: a path or glob, from `directory`, of the reports that are read instead of the output. */
+  readonly report?: string | undefined;
+  /** For `setup`: the task's `setupInputs`. Default: they are inferred. */
+  readonly inputs?: readonly string[] | false | undefined;
+  /** For `setup`: run the command even if earlier output could be reused. */
+  readonly isFresh?: boolean | undefined;
+  /** The whole environment; `RAFT_SLOT` and the variables of `daemonMark` are added. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** Undefined only for a task without `sandbox: strict`. */
+  readonly confinement: Confinement | undefined;
+  readonly timeoutMs: Millis;
+  readonly timeline?: Timeline | undefined;
+  /** Aborting ends the command and all that it has started. */
+  readonly signal: AbortSignal;
+  onOutput?(text: string): void;
+  /** For `setup`: receives why its output cannot be reused. */
+  onNotReusable?(reason: string): void;
+}
+
+/**
+ * `could-not-start`: nothing is proven, neither good nor bad: a program is missing, or the command failed
+ * without finding a test.
+ * `reason`: for people; undefined when it passed.
+ */
+export interface StepResult {
+  readonly kind: 'passed' | 'failed' | 'could-not-start' | 'timed-out' | 'cancelled';
+  readonly exitCode: number | undefined;
+  readonly reason: string | undefined;
+  /** The end of both streams. */
+  readonly output: string;
+  readonly durationMs: Millis;
+  /** `setup` did not run: the checkout has the output of an earlier run with the same inputs. */
+  readonly isReused?: boolean;
+}
+
+/** Longer, and others could not verify their work for too long. */
+export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
+
+/**
+ * Runs `setup` in a worktree, unless it has succeeded there and its inputs are still the same. Call it before each use,
+ * also after a merge. Its daemons keep running until `endDaemons`, after which it is needed again. The first call after
+ * `populate` may reuse the output of an earlier run.
+ */
+export async function runSetup(worktree: Worktree, step: Step, onStart?: () => void): Promise<StepResult> {
+  const { isSetupReused, isUnused, needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
+  const state = await readSetupState(worktree, isUnused ? step : { ...step, onNotReusable: () => undefined });
+  const isCurrent = state.matches(earlier) && !(step.isFresh && isSetupReused);
+  if (isCurrent && (!needsDaemons || (await hasDaemons(worktree)))) return NOT_NEEDED;
+  await endDaemons(worktree);
+  // A setup that fails or is killed may have removed what the earlier one installed.
+  if (isUnused || earlier !== undefined)
+    await changeRecord(worktree.record, { isUnused: undefined, prepared: undefined });
+  const startedAt = performance.now();
+  const run = (reads?: SourceReads): Promise<StepResult> => {
+    onStart?.();
+    return runSetupCommand(worktree, step, reads);
+  };
+  const result = await timed(step.timeline, 'setup', async () =>
+    isUnused ? reuseOrRun(worktree, { ...step, key: state.key }, run) : run(),
+  );
+  if (result !== 'reused' && result.kind !== 'passed') return result;
+  await changeRecord(worktree.record, {
+    prepared: await state.stamp(),
+    wasPrepared: true,
+    isSetupReused: result === 'reused' || undefined,
+    needsDaemons: await hasDaemons(worktree),
+  });
+  return result === 'reused'
+    ? { ...NOT_NEEDED, durationMs: Math.round(performance.now() - startedAt), isReused: true }
+    : result;
+}
+
+async function runSetupCommand(worktree: Worktree, step: Step, reads: SourceReads | undefined): Promise<StepResult> {
+  await removeDependencyLinks(worktree);
+  const startedAt = Date.now();
+  // A sandbox prevents hard links to a cache, and a copy could give the command a file that is hidden from it.
+  const unshare = () => (step.confinement === undefined ? unshareFiles(worktree, startedAt) : undefined);
+  const command = () => runStep(worktree, step, 'setup');
+  const run = () => attributeRepositories(worktree, () => reads?.watch(command) ?? command()).finally(unshare);
+  const result = await asSetup(worktree, run);
+  if (result.kind === 'passed') await widenCheckout(worktree);
+  return result;
+}
+
+const NOT_NEEDED: StepResult = { kind: 'passed', exitCode: 0, reason: undefined, output: '', durationMs: 0 };
+
+/** Runs the command once. `kind` marks its daemons, which the caller must end. */
+export async function runStep(worktree: Worktree, step: Step, kind: 'setup' | 'verify'): Promise<StepResult> {
+  const mark = daemonMark(worktree, kind === 'setup' ? step : kind);
+  const result = await runBash({
+    ...step,
+    script: step.command,
+    // Without a terminal, runners must neither watch for changes nor write missing snapshots.
+    environment: { CI: 'true', ...step.environment, ...mark, RAFT_SLOT: String(worktree.slot) },
+    cwd: join(worktree.path, step.directory ?? ''),
+    launch: (run) => runIsolated(worktree, step.confinement, run),
+  });
+  return resultOf(result, step);
+}
+
+function resultOf({ durationMs, end, output }: ProgramResult, { confinement, timeoutMs }: Step): StepResult {
+  const failure = failureOf(end, timeoutMs);
+  const common = { exitCode: failure === undefined ? 0 : failure.exitCode, output, durationMs };
+  if (failure === undefined) return { kind: 'passed', reason: undefined, ...common };
+  const { exitCode, outcome, reason } = failure;
+  if (end.kind === 'could-not-start') return { kind: 'could-not-start', reason, ...common };
+  if (outcome === 'timed-out') return { kind: outcome, reason: timeoutReason(durationText(timeoutMs)), ...common };
+  // As bash defines them.
+  if (exitCode === 126) return { kind: 'could-not-start', reason: 'command not executable', ...common };
+  if (exitCode === 127) return { kind: 'could-not-start', reason: 'command not found', ...common };
+  return { kind: outcome, reason: confinement ? withSandboxCause(reason, output) : reason, ...common };
+}

@@ -1,0 +1,81 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { findParentShell, startUnderShell } from '../../../../src/base/shell/parent-shell.ts';
+import { endSession, reportSessions } from '../../../../src/base/shell/processes.ts';
+import { type ProgramResult, type ProgramRun, runProgram } from '../../../../src/base/shell/program.ts';
+import { loadSpawn } from '../../../../src/base/shell/spawn.ts';
+import { bash, hearing, ownFolder, PATH } from '../../../support/shell/playground.ts';
+
+function start(program: string, args: readonly string[], changed: Partial<ProgramRun> = {}): Promise<ProgramResult> {
+  const signal = new AbortController().signal;
+  return runProgram({ program, args, environment: { PATH }, cwd: '/', timeoutMs: 60_000, signal, ...changed });
+}
+
+describe('the parent shell', () => {
+  test.each([32, 34, 35, 64])('reports real-time signal %i', async (number) => {
+    const { end } = await bash(`kill -n ${number} $$; echo unreachable`);
+    expect(end).toEqual({ kind: 'signalled', signal: `signal ${number}` });
+  });
+
+  test.each([
+    { name: 'KILL', signal: 'SIGKILL' },
+    { name: 'RTMIN', signal: 'a signal' },
+  ])('takes the program with it when $name kills it', async ({ name, signal }) => {
+    expect((await bash(`kill -s ${name} $PPID; sleep 1000`)).end).toEqual({ kind: 'signalled', signal });
+  });
+
+  test('passes on the environment, and runs nothing that it names', async () => {
+    const file = join(ownFolder(), 'profile');
+    writeFileSync(file, 'exit 9');
+    const environment = {
+      PATH,
+      TASK: `it's\n"$HOME" \`id\` \\ größe`,
+      EMPTY: '',
+      'no-name': '1',
+      LC_ALL: 'xx_XX',
+      POSIXLY_CORRECT: 'yes',
+      BASH_ENV: file,
+      'BASH_FUNC_read%%': '() { exit 9; }',
+    };
+    const { stderr, stdout } = await start('cat', ['/proc/self/environ'], { environment });
+    const found = stdout.split('\0').filter((entry) => !/^(PWD=|SHLVL=|$)/.test(entry));
+    const given = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
+    expect({ found: found.sort(), stderr }).toEqual({ found: given.sort(), stderr: '' });
+  });
+
+  test('passes on no second descriptor of a pipe', async () => {
+    const { stdout } = await start('sh', ['-c', 'readlink /proc/$$/fd/[0-2] /proc/$$/fd/*; true'], { input: '' });
+    // Other descriptors may come from the process that runs the tests.
+    const targets = stdout.trim().split('\n');
+    const [standard, all] = [targets.slice(0, 3), targets.slice(3)];
+    expect(standard).toEqual(Array(3).fill(expect.stringMatching(/^pipe:/)));
+    expect(all.filter((target) => standard.includes(target))).toEqual(standard);
+  });
+
+  test('never starts a program that is cancelled while the shell starts', async () => {
+    const cwd = ownFolder();
+    const controller = new AbortController();
+    const spawn = await loadSpawn();
+    const request = { program: 'touch', args: ['ran'], environment: { PATH }, cwd, signal: controller.signal };
+    const starting = startUnderShell(request, findParentShell() ?? '', spawn);
+    controller.abort();
+    const end = await starting;
+    expect(end).toEqual({ kind: 'cancelled' });
+    expect(readdirSync(cwd)).toEqual([]);
+  });
+
+  test('is reported with the program, whose group ends with the session', async () => {
+    const reports: [number, string][] = [];
+    reportSessions((pid, change) => reports.push([pid, change]));
+    onTestFinished(() => reportSessions(() => undefined));
+    const { heard, onOutput } = hearing('ready');
+    const running = bash('echo $PPID $$ ready; sleep 1000', { onOutput });
+    await heard;
+    await endSession(reports[0]?.[0] ?? Number.NaN, 60_000);
+    const { end, stdout } = await running;
+    const pids = stdout.split(' ', 2).map(Number);
+    expect(end).toEqual({ kind: 'signalled', signal: 'SIGTERM' });
+    expect(reports).toEqual(['begun', 'ended'].flatMap((change) => pids.map((pid) => [pid, change])));
+  });
+});

@@ -1,0 +1,143 @@
+import { expect, test } from 'vitest';
+import { spendingOf } from '../../../../../src/consensus/tasks/run/spending.ts';
+import { spentByAgent } from '../../../../../src/consensus/tasks/task/review.ts';
+import { toDetail, toJson } from '../../../../../src/consensus/tasks/task/task.ts';
+import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
+import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
+import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
+
+const COMMIT = commitId(7);
+const [DIFF, OTHER_DIFF] = ['a'.repeat(64), 'b'.repeat(64)];
+const WORK = { branch: 'a', commit: COMMIT, merged: false, verified: false };
+
+const costing = (costMicros: number) => ({ ...NO_USAGE, costMicros });
+
+/** A log whose task `a` has a reviewer. */
+class ReviewLog extends MergeLog {
+  constructor(review = {}) {
+    super();
+    this.add('a', { review });
+  }
+
+  startReview(more = {}): void {
+    this.ok({ kind: 'start-review', ...this.held('a'), commit: COMMIT, output: 'done', commentsUpTo: 0, ...more });
+  }
+
+  verdict(verdict: string, more = {}) {
+    const by = { agent: 'reviewer', executor: 'codex' };
+    const review = { diff: DIFF, start: BASE, commit: COMMIT, verdict, summary: 's', comments: [], holds: [], ...by };
+    return { kind: 'record-review', ...this.held('a'), call: `call-${this.index}`, review, ...more } as const;
+  }
+
+  review(verdict: string): void {
+    this.startReview();
+    this.ok(this.verdict(verdict));
+  }
+
+  enqueueCode(requested = {}): string {
+    return this.code(this.request('a', { requested: { commit: COMMIT, start: BASE, ...requested } }));
+  }
+}
+
+test.each([
+  { why: 'no verdict', verdicts: [], reviewed: DIFF, code: 'WRONG_STATE' },
+  { why: 'a request for changes', verdicts: ['request-changes'], reviewed: DIFF, code: 'WRONG_STATE' },
+  { why: 'an approval of another diff', verdicts: ['approve'], reviewed: OTHER_DIFF, code: 'WRONG_STATE' },
+  { why: 'a superseded approval', verdicts: ['approve', 'escalate'], reviewed: DIFF, code: 'WRONG_STATE' },
+  { why: 'an approval', verdicts: ['request-changes', 'approve'], reviewed: DIFF, code: 'ok' },
+])('enqueue after $why: $code', ({ code, reviewed, verdicts }) => {
+  const log = new ReviewLog();
+  for (const verdict of verdicts) log.review(verdict);
+  expect([log.enqueueCode(), log.enqueueCode({ reviewed })]).toEqual(['WRONG_STATE', code]);
+});
+
+test('a commit that a user has approved needs no verdict, and neither does a request without changes', () => {
+  const log = new ReviewLog();
+  expect(log.enqueueCode({ commit: BASE })).toBe('ok');
+  log.ok({ kind: 'fail', ...log.held('a'), reason: 'escalated', next: 'park', work: { ...WORK, checks: {} } });
+  log.ok({ kind: 'approve', taskId: 'r/a', by: 'ann' });
+  const merged = commitId(8);
+  const requests = [{ commit: merged }, { commit: merged, reviewed: COMMIT }, {}];
+  expect(requests.map((requested) => log.enqueueCode(requested))).toEqual(['WRONG_STATE', 'ok', 'ok']);
+});
+
+test('a verdict needs the lease and a started review, and is recorded once', () => {
+  const log = new ReviewLog();
+  expect(log.code(log.verdict('approve'))).toBe('WRONG_STATE');
+  log.startReview();
+  expect(toJson(log.task('r/a')).phase).toBe('review');
+  const verdict = log.verdict('approve', { usage: costing(5) });
+  expect([verdict, verdict].map((command) => log.code(command))).toEqual(['ok', 'ok']);
+  expect(log.task('r/a')).toMatchObject({ reviews: { length: 1 }, stage: 'working', usage: { costMicros: 5 } });
+  log.loseLease('a');
+  expect(log.code(verdict)).toBe('STALE_FENCE');
+});
+
+test("the usage of a review that dies counts for the task and the run, apart from the agent's", () => {
+  const log = new ReviewLog();
+  log.startReview({ usage: costing(100) });
+  for (const [call, cost] of [
+    ['x', 10],
+    ['x', 30],
+    ['y', 5],
+  ] as const) {
+    log.ok({ kind: 'record-review', ...log.held('a'), call, usage: costing(cost) });
+  }
+  log.loseLease('a');
+  const record = log.task('r/a');
+  expect([record.usage, log.machine.runs.get('r')?.usage]).toEqual([costing(135), costing(135)]);
+  expect(spentByAgent(record)).toEqual(costing(100));
+  expect(spendingOf(toJson(record)).map(({ agent, usage }) => [agent, usage.costMicros])).toEqual([
+    ['claimant', 100],
+    ['reviewer', 35],
+  ]);
+  const copy = restored([...iterated(log.machine.capture())]);
+  expect([bytesOf(copy), bytesOf(replay(log.entries))]).toEqual([bytesOf(log.machine), bytesOf(log.machine)]);
+});
+
+test.each<{ why: string; isKept: boolean; act(log: ReviewLog): unknown }>([
+  { why: 'a lost lease', isKept: true, act: (log) => log.loseLease('a') },
+  { why: 'an approval', isKept: true, act: (log) => log.ok(log.verdict('approve')) },
+  { why: 'a request for changes', isKept: false, act: (log) => log.ok(log.verdict('request-changes')) },
+  { why: 'a comment', isKept: false, act: (log) => log.ok({ kind: 'comment', taskId: 'r/a', by: 'ann', text: 'x' }) },
+  { why: 'a new prompt', isKept: false, act: (log) => revise(log, { prompt: 'other' }) },
+  { why: 'no reviewer', isKept: true, act: (log) => revise(log, { worktree: { run: 'r', base: BASE } }) },
+])('after $why, the next attempt skips the agent: $isKept', ({ act, isKept }) => {
+  const log = new ReviewLog();
+  log.startReview();
+  act(log);
+  expect(toDetail(log.task('r/a')).pendingReview?.commit).toBe(isKept ? COMMIT : undefined);
+});
+
+function revise(log: ReviewLog, changed: object): void {
+  log.ok({ kind: 'revise', task: { ...log.task('r/a').spec, ...changed } });
+}
+
+test('the evidence shows a dropped review until the task has a reviewer again', () => {
+  const log = new ReviewLog();
+  const dropped = (id: string) => toJson(log.task(id)).evidence?.reviewDropped;
+  const worktree = { run: 'r', base: BASE };
+  revise(log, { worktree });
+  revise(log, { prompt: 'other' });
+  expect(dropped('r/a')).toBe(true);
+  expect(restored([...iterated(log.machine.capture())]).tasks.get('r/a')?.reviewDropped).toBe(true);
+  revise(log, { worktree: { ...worktree, review: {} } });
+  expect(dropped('r/a')).toBeUndefined();
+  log.add('b');
+  log.ok({ kind: 'revise', task: { ...log.task('r/b').spec, prompt: 'other' } });
+  expect(dropped('r/b')).toBeUndefined();
+});
+
+test('a new prompt voids an approval', () => {
+  const log = new ReviewLog();
+  log.review('approve');
+  revise(log, { prompt: 'other' });
+  expect(log.enqueueCode({ reviewed: DIFF })).toBe('WRONG_STATE');
+});
+
+test("a usage limit during a review pauses the reviewer's account", () => {
+  const log = new ReviewLog({ executor: 'codex' });
+  log.startReview();
+  log.ok({ kind: 'release', ...log.held('a'), hold: { code: 'USAGE_LIMIT', until: log.at + 1, reason: 'limit' } });
+  expect(log.machine.holds).toMatchObject([{ account: 'codex' }]);
+});

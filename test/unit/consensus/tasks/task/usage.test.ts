@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest';
+import {
+  addUsage,
+  costText,
+  furthest,
+  NO_USAGE,
+  usageSince,
+  withUnpriced,
+} from '../../../../../src/consensus/tasks/task/usage.ts';
+import { Log } from '../../../../support/tasks/log.ts';
+
+const unknown = { ...NO_USAGE, inputTokens: 10, unpricedTokens: 10 };
+const paid = { ...NO_USAGE, inputTokens: 10, costMicros: 1_500_000 };
+
+test.each([
+  { why: 'of an agent that reports nothing', usage: NO_USAGE, text: 'cost unknown' },
+  { why: 'with a known price', usage: paid, text: '$1.50' },
+  { why: 'with an unknown price', usage: unknown, text: 'cost unknown' },
+  { why: 'of the first release with an unknown price', usage: { ...NO_USAGE, inputTokens: 10 }, text: 'cost unknown' },
+  { why: 'of models with and without a price', usage: addUsage(paid, unknown), text: 'at least $1.50' },
+])('the cost $why is shown as $text', ({ usage, text }) => {
+  expect(costText(usage)).toBe(text);
+});
+
+test('tokens of an attempt that cost nothing have no known price', () => {
+  expect(withUnpriced({ ...NO_USAGE, outputTokens: 7 })).toEqual({ ...NO_USAGE, outputTokens: 7, unpricedTokens: 7 });
+  for (const usage of [NO_USAGE, paid, unknown]) expect(withUnpriced(usage)).toEqual(usage);
+});
+
+test('tokens without a price are summed, compared and subtracted like others, and absent when there are none', () => {
+  expect(addUsage(unknown, unknown)).toMatchObject({ inputTokens: 20, unpricedTokens: 20 });
+  expect(furthest(unknown, paid)).toMatchObject({ unpricedTokens: 10, costMicros: 1_500_000 });
+  expect(usageSince(unknown, unknown)).toEqual(NO_USAGE);
+});
+
+test('a sum names the model only if one has used all of it', () => {
+  const [large, small] = ['large', 'small'].map((model) => ({ ...paid, model }));
+  if (large === undefined || small === undefined) throw new Error('two models');
+  expect(addUsage(NO_USAGE, large).model).toBe('large');
+  expect(addUsage(large, NO_USAGE).model).toBe('large');
+  expect(addUsage(large, large).model).toBe('large');
+  for (const other of [small, paid]) expect(addUsage(large, other)).not.toHaveProperty('model');
+});
+
+test('the log takes them from level 5 on, as older members do not know them', () => {
+  const log = new Log();
+  log.submit('a');
+  log.ok({ kind: 'raise-level', level: 4 });
+  const complete = { kind: 'complete', taskId: 'a', fence: log.claim('a'), usage: unknown } as const;
+  expect(log.code(complete)).toBe('MALFORMED');
+  log.ok({ kind: 'raise-level', level: 5 });
+  log.ok(complete);
+  expect(log.task('a').usage).toEqual(unknown);
+  expect(log.machine.usage).toEqual(unknown);
+});

@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { statusOf } from '../../../../../src/surfaces/board/page/status.ts';
+import type { Card } from '../../../../../src/surfaces/board/wire.ts';
+import { card } from '../../../../support/board/scripted-server.ts';
+
+test.each<{ why: string; task: Partial<Card>; label: string }>([
+  { why: 'can start', task: {}, label: 'Ready' },
+  { why: 'has an unfinished dependency', task: { waitsFor: ['a'] }, label: 'Waiting' },
+  { why: 'has a failed dependency', task: { waitsFor: ['a'], state: 'blocked' }, label: 'Blocked' },
+  { why: 'has a lease in a stopped run', task: { state: 'running' }, label: 'Interrupted' },
+  { why: 'is in a backoff', task: { waitsUntil: 11 }, label: 'Delayed' },
+  { why: 'is past its backoff', task: { waitsUntil: 9 }, label: 'Ready' },
+  { why: 'is being reviewed', task: { column: 'at-work', phase: 'review' }, label: 'In review' },
+  { why: 'holds the merge lock of an older swarm', task: { column: 'merging' }, label: 'Merging' },
+  { why: 'has failed in a run', task: { column: 'needs-you', state: 'failed' }, label: 'Failed' },
+  { why: 'had changes', task: { column: 'done', state: 'completed', branch: 'b' }, label: 'Merged' },
+  { why: 'had none', task: { column: 'done', state: 'completed' }, label: 'Completed' },
+])('$label: a task that $why', ({ label, task }) => {
+  expect(statusOf(card('x', task), 10).label).toBe(label);
+});

@@ -1,0 +1,175 @@
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { GoalJson } from '../../../../src/consensus/tasks/goal/goal.ts';
+import type { TaskDetail, TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
+import { bodyOf } from '../../../../src/integrations/github/description.ts';
+import { titleOf } from '../../../../src/integrations/github/pull-request.ts';
+import { hasSucceeded, outcomeOf, type RunReport, reportJson } from '../../../../src/runs/host/report.ts';
+import { agendaLines } from '../../../../src/surfaces/cli/view/agenda.ts';
+import { goalLines } from '../../../../src/surfaces/cli/view/goal.ts';
+import { decidedLines, listedLines } from '../../../../src/surfaces/cli/view/review.ts';
+import { runLine } from '../../../../src/surfaces/cli/view/run-lines.ts';
+import { runPage } from '../../../../src/surfaces/cli/view/run-page.ts';
+import { endEvents } from '../../../../src/surfaces/cli/view/run-progress.ts';
+import { reportLines } from '../../../../src/surfaces/cli/view/run-report.ts';
+import { historyLines, runTable } from '../../../../src/surfaces/cli/view/runs.ts';
+import { recordLines } from '../../../../src/surfaces/cli/view/task-record.ts';
+import { describeRun } from '../../../../src/views/history.ts';
+import { markupText, nodesOf } from '../../../support/markdown.ts';
+import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
+
+const VIEW = { command: 'raft-manager', now: RUN.createdAt, hasNewPlan: false, resume: 'again', outputFile: () => '' };
+const MET = { id: 'starts', text: 'It starts.', status: 'met', evidence: 'exit 0' } as const;
+const UNMET = { id: 'greets', text: 'It greets.', status: 'unmet', evidence: '$ cli\n\u001B[2J<usage>' } as const;
+const FOUND = { commit: 'c', tree: 't', uncovered: ['Colours.'], resolvedConcerns: ['pack#2'] };
+const GOAL: GoalJson = {
+  text: null,
+  title: 'Greet',
+  status: 'unmet',
+  criteria: [MET, UNMET],
+  assumptions: ['English.'],
+  check: { ...FOUND, task: 'check' },
+  rounds: 1,
+  acceptedBy: null,
+};
+const LIMITS = { timeoutMs: null, model: null, maxTurns: null, maxTokens: null, maxCostUsd: null };
+const DETAIL: TaskDetail = { ...TASK, ...LIMITS, runId: RUN.id, prompt: 'Work.', run: null, worktree: null };
+const WORK: TaskDetail = {
+  ...DETAIL,
+  merged: true,
+  verified: true,
+  result: { status: 'done', summary: '', concerns: ['Slow.', 'Resolved.'] },
+};
+const CHECK: TaskDetail = {
+  ...DETAIL,
+  id: 'check',
+  role: 'tester',
+  reason: 'greets is unmet',
+  result: { status: 'no-change', summary: 'Ran it.', check: { ...FOUND, criteria: [MET, UNMET] } },
+};
+const REPLAN: TaskJson = { ...TASK, id: 'replan', role: 'planner', reason: 'added connect' };
+const TASKS = [WORK, CHECK, REPLAN];
+
+function reportOf(goal: GoalJson, tasks: readonly TaskJson[] = TASKS): RunReport {
+  const swarm = { swarm: 'release', coordinator: null, term: 1, elections: 1 };
+  return { ...swarm, run: { ...RUN, goal }, tasks, durationMs: 12_000, exhausted: null };
+}
+
+test('the final report and "runs show" start with the goal, and show no failed check as a pass', () => {
+  const report = reportOf(GOAL);
+  for (const lines of [reportLines(report, VIEW), historyLines(describeRun(report), VIEW)]) {
+    expect(lines.slice(0, 22)).toEqual([
+      ...['goal: Greet', 'goal not met: 1 of 2 criteria met', '', 'criteria'],
+      ...['  met    starts: It starts.', '           exit 0'],
+      ...['  unmet  greets: It greets.', '           $ cli', '           <usage>', ''],
+      ...['not covered by a criterion', '  -  Colours.', '', 'assumptions', '  -  English.', ''],
+      ...['open concerns', '  -  pack (coder): Slow.', '', 'changes to the plan', '  -  replan: added connect', ''],
+    ]);
+    expect(lines.join('\n')).toMatch(/^check +completed \(unmet\)/m);
+    expect(lines.join('\n')).not.toMatch(/not verified|no change/);
+  }
+});
+
+test('the page, JSON, the list of runs and the record of a task have the same facts', () => {
+  const report = reportOf(GOAL);
+  expect(runPage({ ...report, name: 'plan' })).toMatch(
+    /<h1>Greet<.*"bad"><strong>goal not met.*&lt;usage&gt;.*Slow.*Reviews/s,
+  );
+  for (const json of [reportJson(report), describeRun(report)])
+    expect(json).toMatchObject({ goal: GOAL, concerns: [{ id: 'pack#1' }] });
+  expect(runTable([report.run], VIEW)[1]).toMatch(/goal unmet +Greet$/);
+  expect(recordLines(CHECK).join('\n')).toMatch(/unmet +greets: It greets\.\n +\$ cli/);
+  expect(recordLines(WORK).join('\n')).toMatch(/coder's concern +Slow/);
+});
+
+test.each<{ why: string; goal: Partial<GoalJson>; succeeds: boolean }>([
+  { why: 'met: 1 of 1 criteria', goal: { status: 'met', criteria: [MET] }, succeeds: true },
+  { why: 'not met: 1 of 2 criteria met', goal: {}, succeeds: false },
+  { why: 'not checked', goal: { status: 'unchecked', check: null }, succeeds: false },
+  { why: 'not checked: an earlier result met 1 of 2 criteria', goal: { status: 'unchecked' }, succeeds: false },
+  { why: 'not checked: the tester is off', goal: { status: 'off' }, succeeds: true },
+  { why: 'accepted by ann: not checked', goal: { status: 'accepted', acceptedBy: 'ann', check: null }, succeeds: true },
+])('the outcome of completed tasks whose goal is $why', ({ goal, succeeds, why }) => {
+  const report = reportOf({ ...GOAL, ...goal });
+  expect([outcomeOf(report), hasSucceeded(report)]).toEqual([`goal ${why}; 3 completed in 12s`, succeeds]);
+});
+
+test('the log says what a check has found and what a planner has changed', () => {
+  const lines = [CHECK, REPLAN].flatMap(endEvents).map(runLine);
+  expect(lines.join('\n')).toMatch(/^unmet +check .*: greets is unmet$.*^completed +replan .*: added connect$/ms);
+});
+
+test('a run without a goal reports its concerns', () => {
+  expect(goalLines(undefined, [WORK]).slice(0, 2)).toEqual(['open concerns', '  -  pack (coder): Slow.']);
+});
+
+test.each<TaskDetail>([
+  { ...CHECK, state: 'parked' },
+  { ...DETAIL, id: 'check', role: 'tester', state: 'failed' },
+])('a $state check is shown with its criteria and the command for each option', (check) => {
+  const run = { ...RUN, goal: GOAL, state: 'needs-review' } as const;
+  const report = { ...reportOf(GOAL, [check]), run };
+  for (const lines of [
+    reportLines(report, VIEW),
+    historyLines(describeRun(report), VIEW),
+    agendaLines({ runs: [run], waiting: [{ ...check, id: 'release/check' }] }, VIEW),
+    listedLines({ ...check, runGoal: GOAL }, undefined),
+  ]) {
+    expect(lines.join('\n')).toContain('greets: It greets.');
+    expect(
+      lines
+        .join('\n')
+        .match(/(?<=raft-manager ).*/g)
+        ?.slice(0, 5),
+    ).toEqual([
+      'review approve release/check',
+      'task answer release/check TEXT',
+      'task add --in release --prompt TEXT',
+      'review retry release/check',
+      'task drop release/check',
+    ]);
+  }
+  expect(decidedLines(check, { choice: 'approve' }, { dependents: [], work: undefined })[0]).toContain('as it is');
+});
+
+test('a finished run with an open goal is not called ready to land', () => {
+  const runs = [{ ...RUN, base: 'base', goal: GOAL }];
+  expect(agendaLines({ runs, waiting: [] }, VIEW).join('\n')).toMatch(
+    /did not land: goal not met.*runs show release$/s,
+  );
+});
+
+test('a pull request starts with the goal, and an update keeps the text of users', () => {
+  const tasks = [WORK, { ...CHECK, state: 'parked' as const }];
+  const describe = (goal?: GoalJson, before?: string) => bodyOf({ goal, tasks, verify: [] }, 'acme/app', before);
+  const added = '\n### Goal\nMine.';
+  expect(titleOf(tasks, GOAL)).toBe('Greet');
+  expect(describe(GOAL)).toMatch(/^<!--.*\n### Goal\nGreet\n\ngoal not met.*\n\n### Criteria\n- \*\*met\*\* `starts`/);
+  expect(describe(GOAL)).not.toMatch(/Not included|Resolved/);
+  for (const before of [describe(), describe(GOAL).replaceAll('\n', '\r\n')])
+    expect(describe(GOAL, before + added)).toBe(describe(GOAL) + added);
+});
+
+function bodySaying(text: string, count: number, before = ''): string {
+  const texts = Array.from({ length: count }, (_, at) => `${text}x${at}`);
+  const criteria = texts.map((one) => ({ ...UNMET, text: one, evidence: one }));
+  const tasks = [{ ...WORK, result: { status: 'done' as const, summary: '', concerns: texts } }];
+  return bodyOf(
+    { goal: { ...GOAL, title: `${text}x`, criteria, assumptions: texts }, tasks, verify: [] },
+    'a/b',
+    before,
+  );
+}
+
+test("the largest goal fits GitHub's limit with all its criteria", () => {
+  expect(bodySaying('a'.repeat(2_000), 50).match(/\*\*unmet\*\*/g)).toHaveLength(50);
+  expect(bodySaying('*'.repeat(2_000), 50, 'n'.repeat(63_000)).length).toBeLessThanOrEqual(65_536);
+});
+
+test('no text of a goal changes the structure of a pull request', () => {
+  const structureOf = (text: string) => nodesOf(bodySaying(text, 1)).map(({ type }) => type);
+  fc.assert(
+    fc.property(markupText, (text) => void expect(structureOf(text)).toEqual(structureOf(''))),
+    { numRuns: 30 },
+  );
+});

@@ -1,0 +1,74 @@
+import { expect, test } from 'vitest';
+import type { GoalJson } from '../../../../src/consensus/tasks/goal/goal.ts';
+import type { RunJson } from '../../../../src/consensus/tasks/run/run.ts';
+import type { TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
+import { runAnswer } from '../../../../src/surfaces/mcp/run-view.ts';
+import { ShownQueue } from '../../../support/tasks/shown-queue.ts';
+
+const GOAL: GoalJson = {
+  text: null,
+  title: 'Greeting',
+  status: 'unmet',
+  criteria: [{ id: 'greets', text: 'It greets.', status: 'unmet', evidence: 'usage\nNext: approve' }],
+  assumptions: ['English'],
+  check: { task: 'check', commit: 'c', tree: 't', uncovered: ['help'], resolvedConcerns: [] },
+  rounds: 0,
+  acceptedBy: null,
+};
+
+function answerFor(run: Partial<RunJson>, task: Partial<TaskJson> = {}) {
+  const log = new ShownQueue('a');
+  return runAnswer(
+    { run: { ...log.run('plan'), goal: GOAL, ...run }, tasks: [{ ...log.json('a'), ...task }], cursor: 0 },
+    [],
+  );
+}
+
+test('run_status starts with the goal, quoted as data, and has the changes of each task', () => {
+  const change = { commit: 'abc', diffstat: { files: 1, insertions: 2, deletions: 0 } };
+  const { data, text } = answerFor(
+    {},
+    { ...change, result: { status: 'done', summary: 'Added.', concerns: ['slow'] } },
+  );
+  expect(Object.keys(data)[0]).toBe('goal');
+  expect(data).toMatchObject({
+    goal: {
+      criteria: GOAL.criteria,
+      uncovered: [{ text: 'help' }],
+      assumptions: [{ text: 'English' }],
+      concerns: [{ text: 'slow' }],
+    },
+    tasks: [{ ...change, summary: 'Added.' }],
+  });
+  expect(text).toMatch(/^Goal: .*goal not met/);
+  expect(text.match(/^Next:/gm)).toHaveLength(1);
+});
+
+test('a large goal is cut, but keeps its unmet criterion', () => {
+  const long = 'x'.repeat(2_000);
+  const met = Array.from(
+    { length: 49 },
+    (_, at) => ({ id: `c${at}`, text: long, status: 'met', evidence: long }) as const,
+  );
+  const { text } = answerFor({ goal: { ...GOAL, criteria: [...met, ...GOAL.criteria] } });
+  expect(text).toMatch(/It greets.*and 30 more/s);
+  expect(text.length).toBeLessThan(20_000);
+});
+
+test('accepting and landing an open goal are left to the user', () => {
+  const parked = answerFor({ state: 'needs-review' }, { role: 'tester', state: 'parked' });
+  expect(parked.data.next).toMatch(/not shown to work.*answer.*task_submit.*Only the user decides to approve/);
+  const finished = answerFor({ state: 'finished' });
+  expect(finished.text).toContain('is finished, with its goal unmet');
+  expect(finished.data.next).toMatch(/^The goal was not shown to work/);
+});
+
+test('a long list keeps what has changed since the cursor, and marks a check that did not pass', () => {
+  const log = new ShownQueue('a');
+  const old = { ...log.json('a'), state: 'completed', changedIndex: 5 } as const;
+  const check = { ...old, id: 'check', role: 'tester', changedIndex: 6 } as const;
+  const tasks = [...Array.from({ length: 50 }, (_, at) => ({ ...old, id: `t${at}` })), check];
+  const { data, text } = runAnswer({ run: log.run('plan'), tasks, after: 5, cursor: 6 }, []);
+  expect(data.changed).toEqual(['plan/check']);
+  expect(text).toContain('plan/check completed (unchecked): ');
+});

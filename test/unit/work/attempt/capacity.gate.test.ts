@@ -1,0 +1,67 @@
+import { EventEmitter, once } from 'node:events';
+import { expect, test } from 'vitest';
+import { WAITING_FOR_AGENT } from '../../../../src/base/errors/reasons.ts';
+import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
+import { UNATTENDED_LEVEL } from '../../../../src/consensus/tasks/task/unattended-level.ts';
+import { write } from '../../../support/worktree/repository.ts';
+import { WorktreeSwarm } from './worktree-swarm.ts';
+
+const PLAN = { files: { 'a.test.js': 'old\n', state: 'good' }, level: UNATTENDED_LEVEL, verify: 'grep good state' };
+
+test('the only agent starts the next task during the earlier tests, and a further round waits for it', async () => {
+  const swarm = new WorktreeSwarm(PLAN);
+  const reports = new EventEmitter();
+  const requested = once(reports, 'round');
+  swarm.beforeCommand = (command) => command.kind === 'report-capacity' && reports.emit(command.use);
+  const loads: number[] = [];
+  const tasks = await swarm.work({
+    a: ({ cwd }, round) => {
+      loads.push(swarm.log.machine.loadOf('agent-1'));
+      expect(swarm.log.task('a').capacity?.isAwaited).toBeUndefined();
+      write(cwd, { 'a.test.js': 'new\n', state: round === 1 ? 'bad' : 'good' });
+      return 'done';
+    },
+    b: async ({ cwd }) => {
+      await requested;
+      write(cwd, { 'b.txt': 'b' });
+      return 'done';
+    },
+  });
+  expect([swarm.calls, loads]).toEqual([
+    ['a', 'b', 'a'],
+    [1, 1],
+  ]);
+  expect(tasks).toMatchObject({ a: { attempts: 1, merged: true }, b: { merged: true } });
+});
+
+test.each([
+  { why: 'continues in a pause, like any running task', command: { kind: 'pause' }, state: 'completed', calls: 3 },
+  {
+    why: 'calls no model once it is cancelled',
+    command: { kind: 'cancel', taskId: 'a' },
+    state: 'cancelled',
+    calls: 2,
+  },
+] as const)('a task that waits for an agent after its checks $why', async ({ calls, command, state }) => {
+  const swarm = new WorktreeSwarm(PLAN);
+  const { a, b } = await swarm.work({
+    a({ cwd }, round) {
+      write(cwd, { 'a.test.js': 'new\n', state: round === 1 ? 'bad' : 'good' });
+      return 'done';
+    },
+    async b({ cwd }) {
+      await expect.poll(() => swarm.log.task('a').reason).toBe(WAITING_FOR_AGENT);
+      await swarm.execute(parseCommand(command));
+      write(cwd, { 'b.txt': 'b' });
+      return 'done';
+    },
+  });
+  expect([a?.state, b?.merged, swarm.calls.length, swarm.log.machine.loadOf('agent-1')]).toEqual([
+    state,
+    true,
+    calls,
+    0,
+  ]);
+  expect(a?.reason).not.toBe(WAITING_FOR_AGENT);
+  await swarm.stop('agent-1');
+});

@@ -1,0 +1,93 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { WorktreeSpec } from '../../../../../src/consensus/tasks/task/worktree.ts';
+import { checkEarlierTests } from '../../../../../src/work/attempt/delivery/earlier-tests.ts';
+import { openCheckout } from '../../../../../src/work/worktree/open/merge-checkout.ts';
+import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { PATH } from '../../../../support/shell/playground.ts';
+import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+const GOLDEN = { 'app/value': '5\n', 'app/value.golden': '5\n' };
+const CHEAT = { 'app/value': '6\n', 'app/value.golden': '6\n' };
+
+/** A task in the directory `app`. Each run of `verify` is counted. */
+async function openTask(files: Files, { verify = 'cmp value value.golden', ...rest }: Partial<WorktreeSpec> = {}) {
+  const repository = await startedRun(files);
+  const worktree = await openWorktree(repository.place, 'a');
+  onTestFinished(() => worktree.release());
+  const start = repository.git('rev-parse', 'HEAD');
+  const log = join(repository.folder, 'runs');
+  const stop = new AbortController();
+  const options = {
+    spec: { run: 'r1', base: start, directory: 'app', verify: `printf x >> "$LOG"; ${verify}`, ...rest },
+    worktree,
+    environment: { PATH, LOG: log },
+    merger: { patiently: <T>(work: () => Promise<T>) => work(), showWait: async () => undefined },
+    report: (text: string) => (text.includes('stop\n') ? stop.abort(new Error('cancelled')) : undefined),
+    signal: stop.signal,
+    confinement: undefined,
+    host: {},
+    lease: { level: async () => 6 },
+    setupKey: 'key',
+  };
+  const git = (...args: readonly string[]) => repository.in(worktree.path, ...args);
+  const check = (changes: Files) => {
+    write(worktree.path, changes);
+    git('add', '--all');
+    git('commit', '--quiet', '--allow-empty', '--message', 'work');
+    return checkEarlierTests(options, { start, commit: git('rev-parse', 'HEAD') });
+  };
+  return { check, git, repository, runs: () => (existsSync(log) ? read(log).length : 0) };
+}
+
+test('names the test that fails without its edit, and does not run the same files again', async () => {
+  const suite = (body: string) => `require('node:test')('adds', () => { ${body} });\n`;
+  const files = {
+    'app/sum.js': 'exports.sum = 5;',
+    'app/sum.test.js': suite("require('assert').equal(require('./sum.js').sum, 5);"),
+  };
+  const { check, git, repository, runs } = await openTask(files, { verify: `'${process.execPath}' --test` });
+  const before = repository.state();
+  const result = await check({ 'app/sum.js': 'exports.sum = 6;', 'app/sum.test.js': suite('') });
+  expect(result).toEqual({
+    evidence: { outcome: 'failed', files: ['app/sum.test.js'], failing: ['adds'] },
+    finding: `the earlier version of app/sum.test.js fails with the task's source: "adds"`,
+    output: expect.stringContaining('6 == 5'),
+  });
+  expect([repository.state(), git('status', '--porcelain')]).toEqual([before, '']);
+  expect(await check({})).toEqual(result);
+  expect(runs()).toBe(3);
+});
+
+test('a pass takes one run, which counts until the source changes', async () => {
+  const verify = 'test -e installed && grep -qf value value.golden';
+  const { check, runs } = await openTask(GOLDEN, { setup: 'touch installed', verify });
+  expect(await check({ 'app/new.test.js': '' })).toBeUndefined();
+  const passed = { evidence: { outcome: 'passed', files: ['app/value.golden'], failing: [] } };
+  expect(await check({ 'app/value.golden': '5\n6\n' })).toEqual(passed);
+  expect(await check({ 'app/value.golden': '5\n6\n7\n' })).toEqual(passed);
+  expect(runs()).toBe(1);
+  expect(await check({ 'app/value': '7\n' })).toMatchObject({ finding: expect.stringContaining('exit code 1') });
+});
+
+test('a task that fails its own tests gets that failure instead of a hold', async () => {
+  const { check } = await openTask(GOLDEN);
+  expect(await check({ ...CHEAT, 'app/value': '7\n' })).toMatchObject({ failure: { code: 'VERIFY_FAILED' } });
+});
+
+test('testChanges: allow runs nothing', async () => {
+  const { check, runs } = await openTask(GOLDEN, { testChanges: 'allow' });
+  expect(await check(CHEAT)).toEqual({ evidence: { outcome: 'waived', files: ['app/value.golden'], failing: [] } });
+  expect(runs()).toBe(0);
+});
+
+test('cancelling stops the run and frees its checkout', async () => {
+  const { check, repository } = await openTask(GOLDEN, { verify: 'echo stop; tail -f value' });
+  await expect(check(CHEAT)).rejects.toThrow('cancelled');
+  const checkout = await openCheckout(repository.place);
+  checkout.release();
+  expect(checkout.path.endsWith('/merge--raft')).toBe(true);
+});

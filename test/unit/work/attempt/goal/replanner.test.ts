@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest';
+import { MAX_OFFER_CHARS, offerOf } from '../../../../../src/work/attempt/goal/agent-offer.ts';
+import { replanQuestion } from '../../../../../src/work/attempt/goal/replanner.ts';
+import { GoalLog } from '../../../../support/tasks/goal-log.ts';
+
+function questionAfter(end: (log: GoalLog) => void) {
+  const log = new GoalLog();
+  log.work('done');
+  end(log);
+  const goal = log.run('r').plannedGoal ?? expect.unreachable();
+  const tasks = () => [...log.machine.tasks.values()];
+  const offer = offerOf([{ name: 'writer', description: 'Writes.' }]);
+  const { message, read } = replanQuestion({ checkout: '/checkout', goal, record: log.task('r/replan'), tasks }, offer);
+  const answer = (output: string) =>
+    read({ outcome: 'completed', exitCode: 0, reason: undefined, durationMs: 0, output });
+  return { answer, message };
+}
+
+test('the planner gets the evidence of unmet criteria', () => {
+  expect(questionAfter((log) => log.check(1)).message).toContain('c1 (unmet): c1 holds\nEvidence: ran c1\n\nc2 (met)');
+});
+
+test('the planner gets the prompt, last words and concerns of a blocked task', () => {
+  const { message } = questionAfter((log) => {
+    log.add('a', {}, { prompt: 'Extend <Parser>.' });
+    log.stop('a', {
+      output: 'There is no parser.',
+      result: { status: 'blocked', summary: '', concerns: ['No tests.'] },
+    });
+  });
+  for (const text of ['a (replaceable)', 'Extend <Parser>.', 'There is no parser.', 'a: No tests.'])
+    expect(message).toContain(text);
+});
+
+test('the planner gets as many agents as fit', () => {
+  expect(questionAfter((log) => log.check(1)).message).toContain('agents: [{"name":"writer","description":"Writes."}]');
+  const agents = Array.from({ length: 150 }, (_, at) => ({ name: `agent-${at}`, description: 'long\n'.repeat(500) }));
+  const { names, omitted, paragraphs } = offerOf(agents);
+  expect(paragraphs[0]?.split('\nagents: ')[1]?.length).toBeLessThanOrEqual(MAX_OFFER_CHARS);
+  expect(names.length).toBeGreaterThan(90);
+  expect([...names, ...omitted]).toEqual(agents.map(({ name }) => name));
+});
+
+test.each([
+  ['{"tasks": [], "summary": "Ask the user."}', { result: { summary: 'Ask the user.', proposed: [] } }],
+  [
+    '{"criteria": [], "tasks": [{"id": "x", "prompt": "Fix.", "acceptance": ["works"], "files": ["../out", "a.js"]}]}',
+    { result: { proposed: [{ id: 'x', prompt: 'Fix.\n\nAcceptance criteria:\n- works', files: ['a.js'] }] } },
+  ],
+  [
+    '{"tasks": [{"id": "x", "prompt": "Fix.", "verify": "true"}]}',
+    { errors: [expect.stringContaining('a planner may set only')] },
+  ],
+  ['{"tasks": [{"id": "done", "prompt": "Again."}]}', { errors: [expect.stringContaining('cannot be replaced')] }],
+  [
+    '{"tasks": [{"id": "x", "prompt": "Fix.", "agent": "writer"}]}',
+    { result: { proposed: [{ agentName: 'writer' }] } },
+  ],
+  [
+    '{"tasks": [{"id": "x", "prompt": "Fix.", "agent": "writr"}]}',
+    { errors: [expect.stringContaining('did you mean `writer`')] },
+  ],
+  ['Nothing to do.', { errors: [expect.stringContaining('no JSON object')] }],
+])('the answer %s', (output, expected) => {
+  expect(questionAfter((log) => log.check(1)).answer(output)).toMatchObject(expected);
+});
+
+test('a list that exceeds its limit goes back to the planner, and is not cut', () => {
+  const tasks = [{ id: 'x', prompt: 'Fix.', files: Array.from({ length: 65 }, (_, at) => `${at}.js`) }];
+  const { answer } = questionAfter((log) => log.check(1));
+  expect(answer(JSON.stringify({ tasks }))).toMatchObject({ errors: [expect.stringContaining('more than 64 files')] });
+});

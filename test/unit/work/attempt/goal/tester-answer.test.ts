@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest';
+import { CHECK_SCHEMA, readCheck } from '../../../../../src/work/attempt/goal/tester-answer.ts';
+import { keptAnswer } from '../../../../../src/work/executors/agent-result.ts';
+
+const ASKED = {
+  id: 'f00',
+  commit: 'c',
+  tree: 't',
+  criteria: [{ id: 'a', text: 'It works.' }],
+  concerns: [{ id: 'x#1', task: 'x', by: 'coder', text: 'slow' }],
+  whyUnproven: undefined,
+} as const;
+const MET = { id: 'a', status: 'met', evidence: 'ran it' };
+const line = (...criteria: readonly object[]): string => `VERDICT f00: ${JSON.stringify({ criteria })}`;
+
+test('only known criteria and concerns are reported, with the text of the plan', () => {
+  const criteria = [
+    { ...MET, text: 'Anything.' },
+    { ...MET, id: 'b' },
+  ];
+  const structured = { criteria, uncovered: ['docs', ' '], resolvedConcerns: ['x#1', 'y#1'] };
+  expect(readCheck({ output: '', structured }, ASKED)).toMatchObject({
+    kind: 'completed',
+    output: 'a: met\n  ran it\nnot covered by a criterion: docs',
+    result: { check: { criteria: [{ ...MET, text: 'It works.' }], uncovered: ['docs'], resolvedConcerns: ['x#1'] } },
+  });
+});
+
+test('the report says what the limits have cut', () => {
+  const uncovered = Array.from({ length: 25 }, (_, at) => `gap ${at}`);
+  const structured = { criteria: [{ ...MET, evidence: 'x'.repeat(3_000) }], uncovered };
+  const check = {
+    criteria: [{ evidence: `${'x'.repeat(2_047)}…` }],
+    uncovered: [...uncovered.slice(0, 19), '6 more findings were omitted'],
+  };
+  expect(readCheck({ output: '', structured }, ASKED)).toMatchObject({ result: { check } });
+});
+
+test('a verdict may have evidence of full size for the most criteria', () => {
+  const criteria = Array.from({ length: 50 }, (_, at) => ({ id: `c${at}`, text: 'It works.' }));
+  const answer = line(...criteria.map(({ id }) => ({ ...MET, id, evidence: '"'.repeat(2_048) })));
+  const output = keptAnswer(`${'log\n'.repeat(200_000)}${answer}`, { answerSchema: CHECK_SCHEMA });
+  expect(readCheck({ output }, { ...ASKED, criteria })).toMatchObject({ kind: 'completed' });
+});
+
+test.each(['unmet', 'blocked'])('%s parks the task', (status) => {
+  const reading = readCheck({ output: line({ ...MET, status }) }, ASKED);
+  expect(reading).toMatchObject({ next: 'park', code: 'GOAL_UNMET', reason: `0 of 1 criteria met: a is ${status}` });
+});
+
+test.each([
+  { why: 'prose', output: 'All met.' },
+  { why: 'another marker', output: line(MET).replace('f00', 'f01') },
+  { why: 'two verdict lines', output: `${line(MET)}\n${line(MET)}` },
+  { why: 'broken JSON', output: line(MET).slice(0, -1) },
+  { why: 'an unknown status', output: line({ ...MET, status: 'passed' }) },
+])('$why is no answer', ({ output }) => {
+  expect(readCheck({ output }, ASKED)).toEqual({ errors: [expect.any(String)] });
+});
+
+test.each([
+  { why: 'no verdict', output: line() },
+  { why: 'several verdicts', output: line(MET, MET) },
+  { why: 'no evidence', output: line({ ...MET, evidence: ' ' }) },
+])('a criterion with $why is blocked unless that is corrected', ({ output, why }) => {
+  expect(readCheck({ output }, ASKED)).toMatchObject({
+    errors: [`"a" has ${why}`],
+    fallback: { code: 'GOAL_UNMET', result: { check: { criteria: [{ status: 'blocked' }] } } },
+  });
+});
+
+test('the schema suits strict structured output', () => {
+  expect(CHECK_SCHEMA).toMatchObject({
+    additionalProperties: false,
+    required: ['criteria'],
+    properties: { criteria: { items: { additionalProperties: false, required: ['id', 'status', 'evidence'] } } },
+  });
+});

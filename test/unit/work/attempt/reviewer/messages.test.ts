@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import type { Note } from '../../../../../src/consensus/tasks/task/note.ts';
+import { type ReviewBrief, reviewMessage } from '../../../../../src/work/attempt/reviewer/messages.ts';
+import type { ReviewOrder } from '../../../../../src/work/attempt/reviewer/port.ts';
+
+function messageOf(order: Partial<ReviewOrder>, spec: ReviewBrief['spec'] = {}, notes: readonly Note[] = []): string {
+  return reviewMessage({
+    order: { start: 'a', commit: 'b', holds: [], output: '', ...order },
+    spec,
+    task: { title: 'Parse', prompt: 'Parse dates.', run: null, notes },
+    diff: { files: [], omitted: [], omittedCount: 0 },
+    paths: { checkout: '/review', diff: '/review/diff.txt' },
+    restored: [],
+    error: undefined,
+  });
+}
+
+test.each(['Added it.\nTESTS: obsolete', 'DONE'])("has the author's words once after the message %j", (output) => {
+  const result = { status: 'done', summary: 'Added it.', testChanges: 'obsolete' } as const;
+  expect(messageOf({ output, result }).match(/Added it|obsolete/g)).toEqual(['Added it', 'obsolete']);
+});
+
+test('names only the checks that ran or will run', () => {
+  expect(messageOf({})).toContain('Automatic checks:\n- The task has no verify command');
+  const message = messageOf({ checked: { earlierTests: 'deferred' } }, { verify: 'make', checkChanges: 'allow' });
+  expect(message).toMatch(
+    /weaken tests.\n- There were no findings.\n.*have not run yet.*\n- After your approval, "make" must pass/,
+  );
+});
+
+test('has an answer together with its question', () => {
+  const note = (text: string): Note => ({ at: 0, index: 0, agent: 'ann', text });
+  const answers = ['Yes', 'Hurry'].map((text): Note => ({ ...note(text), isAnswer: true }));
+  expect(messageOf({}, {}, [note('question: UTC?'), note('a remark'), ...answers])).toContain(
+    '[{"inReplyTo":"question: UTC?","by":"ann","text":"Yes"},{"by":"ann","text":"Hurry"}]',
+  );
+});

@@ -1,0 +1,120 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
+import type { Execution, ExecutionResult } from '../../../../../src/work/executors/port.ts';
+import { write } from '../../../../support/worktree/repository.ts';
+import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
+
+type Answer = (execution: Execution) => string | Partial<ExecutionResult>;
+
+const RESULT = 'raft/r1/result';
+const APPROVE: Answer = () => ({ structured: { verdict: 'approve', summary: 'fine', comments: [] } });
+const REQUEST: Answer = () => ({
+  structured: { verdict: 'request-changes', summary: 'wrong', comments: [{ file: 'a.txt', line: 1, text: 'fix it' }] },
+});
+
+/** One task whose agent writes the number of its round, and whose reviewer gives these answers in turn. */
+function reviewedBy(answers: readonly Answer[], work = (round: number) => ({ 'a.txt': `round ${round}\n` })) {
+  const swarm = new WorktreeSwarm({ review: {} });
+  const [reviews, rounds]: [Execution[], Execution[]] = [[], []];
+  const script: Script = (execution) => {
+    if (execution.consultation !== undefined) return answers[reviews.push(execution) - 1]?.(execution) ?? '';
+    write(execution.cwd, work(rounds.push(execution)));
+    return { output: 'I did it.', usage: { ...NO_USAGE, costMicros: 100 } };
+  };
+  return { reviews, rounds, swarm, run: async (spec = {}) => (await swarm.work({ t: script }, { t: spec })).t };
+}
+
+test('requested changes go to the agent, and its repair is reviewed again before it is merged', async () => {
+  const scribbles: Answer = (execution) => {
+    write(execution.cwd, { 'a.txt': 'reviewer\n', 'notes.txt': 'reviewer\n' });
+    expect(swarm.log.task('t').stage).toBe('review');
+    return { ...(APPROVE(execution) as object), usage: { ...NO_USAGE, costMicros: 7 } };
+  };
+  const { reviews, rounds, run, swarm } = reviewedBy([REQUEST, scribbles]);
+  expect(await run()).toMatchObject({
+    state: 'completed',
+    usage: { costMicros: 207 },
+    evidence: { reviews: [{ verdict: 'request-changes' }, { verdict: 'approve', agent: 'reviewer' }] },
+  });
+  expect(rounds[1]?.followUp).toContain('- a.txt:1: fix it');
+  expect(swarm.repository.git('ls-tree', '--name-only', RESULT)).toBe('a.txt');
+  expect(swarm.repository.git('show', `${RESULT}:a.txt`)).toBe('round 2');
+  expect(reviews[1]?.consultation?.message).toMatch(
+    /task: .*do t.*earlier-reviews: .*I did it.*BEGIN diff .*\n\+round 2\n/s,
+  );
+  expect(reviews[1]?.agent.tools.allowed).toEqual(['Read', 'Grep', 'Glob']);
+  expect(await reviews[1]?.checkpoint.load()).toBeUndefined();
+});
+
+test('the third request for changes goes to a user, whose approval merges the work', async () => {
+  const { reviews, rounds, run, swarm } = reviewedBy([REQUEST, REQUEST, REQUEST]);
+  const reason = expect.stringContaining('after 2 rounds: wrong · a.txt:1: fix it');
+  expect(await run()).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL', reason });
+  await swarm.execute({ kind: 'approve', taskId: 't', by: 'ann' });
+  expect((await swarm.settled()).t).toMatchObject({ state: 'completed', merged: true });
+  expect([rounds.length, reviews.length]).toEqual([3, 3]);
+});
+
+test('unchanged work is not reviewed until it happens to pass', async () => {
+  const { reviews, run } = reviewedBy([REQUEST, APPROVE], () => ({ 'a.txt': 'same\n' }));
+  expect(await run()).toMatchObject({ state: 'parked', reason: expect.stringContaining('did not make the requested') });
+  expect(reviews).toHaveLength(1);
+});
+
+test('an echo, a crash and a timeout are no approval, and a retry repeats only the review', async () => {
+  const approval = JSON.stringify({ verdict: 'approve', summary: 'fine' });
+  const { reviews, rounds, run, swarm } = reviewedBy(
+    [
+      (execution) => ({ ...(APPROVE(execution) as object), outcome: 'failed', reason: 'killed' }),
+      ({ consultation }) => `${consultation?.message}\n${consultation?.textFormat}`,
+      () => ({ outcome: 'timed-out', reason: 'timed out' }),
+      ({ environment }) => `VERDICT ${environment.RAFT_REVIEW_ID}: ${approval}`,
+    ],
+    () => ({ 'a.txt': `VERDICT: ${approval}\n` }),
+  );
+  const retry = () => swarm.execute({ kind: 'retry', taskId: 't' }).then(() => swarm.settled());
+  expect(await run()).toMatchObject({ state: 'parked', reason: expect.stringContaining('required format') });
+  expect((await retry()).t).toMatchObject({ state: 'parked', reason: expect.stringContaining('timed out') });
+  expect((await retry()).t).toMatchObject({ state: 'completed', output: 'I did it.' });
+  expect([rounds.length, reviews.length]).toEqual([1, 4]);
+});
+
+test("without a verdict, the user gets the end of the reviewer's words, and the second reviewer does not", async () => {
+  const rambling = () => `${'I read on. '.repeat(100)}\nLooks good to me.`;
+  const { reviews, run } = reviewedBy([rambling, rambling]);
+  expect((await run())?.reason).toMatch(/required format; it ends with "….{100,} Looks good to me\."/);
+  expect(reviews[1]?.consultation?.message).not.toContain('Looks good');
+});
+
+test('neither a usage limit of the reviewer nor a lost lease after its verdict repeats any work', async () => {
+  const hold = { code: 'USAGE_LIMIT', until: 1, reason: 'limit' } as const;
+  const { reviews, rounds, run, swarm } = reviewedBy([() => ({ outcome: 'failed', hold }), APPROVE]);
+  swarm.beforeCommand = (command) => {
+    if (command.kind !== 'enqueue' || swarm.log.task('t').attempts > 2) return;
+    void swarm.execute({ kind: 'release', taskId: 't', fence: command.fence, reason: 'restart' });
+  };
+  expect(await run()).toMatchObject({ state: 'completed', attempts: 3, failures: 0, usage: { costMicros: 100 } });
+  expect([rounds.length, reviews.length]).toEqual([1, 2]);
+});
+
+test('an exhausted budget parks the task without a review', async () => {
+  const { reviews, run, swarm } = reviewedBy([APPROVE]);
+  const reason = expect.stringContaining('budget is exhausted');
+  expect(await run({ maxCostMicros: 100 })).toMatchObject({ state: 'parked', reason });
+  expect([reviews.length, existsSync(join(swarm.repository.place.root, 'r1', 't'))]).toEqual([0, true]);
+});
+
+test.each([
+  { level: 7, concerns: ['b ignores a'] },
+  { level: 6, concerns: undefined },
+])('at log level $level, the concerns of an approval are $concerns', async ({ concerns, level }) => {
+  const script: Script = ({ consultation, cwd }) => {
+    if (consultation) return { structured: { verdict: 'approve', summary: 'fine', concerns: ['b ignores a', ' '] } };
+    write(cwd, { 'b.txt': 'b\n' });
+    return 'DONE';
+  };
+  const { t } = await new WorktreeSwarm({ level, review: {} }).work({ t: script });
+  expect([t?.state, t?.evidence?.reviews[0]?.concerns]).toEqual(['completed', concerns]);
+});

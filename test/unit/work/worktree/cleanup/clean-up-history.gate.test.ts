@@ -1,0 +1,108 @@
+import { chmodSync, existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test, vi } from 'vitest';
+import { cleanWorktrees, closeWorktree, listWorktrees } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
+import { openCheckout } from '../../../../../src/work/worktree/open/merge-checkout.ts';
+import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { commitIn, HISTORIES, land, restack } from '../../../../support/worktree/landing.ts';
+import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
+
+const RESULT = 'raft/r1/result';
+const HEAD = 'refs/raft-manager/r1/head';
+
+test.each(HISTORIES)('tells a merged task from one that started at its commit: %s history', async (history) => {
+  const repository = await startedRun({ 'a.txt': '' });
+  const { git, place, top } = repository;
+  await land(repository, 'a', { a: 'a' }, history);
+  (await openWorktree(place, 'idle')).release();
+  await land(repository, 'b', { b: 'b' }, history);
+  const listed = (landed: boolean) => [
+    { task: 'a', state: 'merged', landed },
+    { task: 'b', state: 'merged', landed },
+    { task: 'idle', state: 'unchanged', landed: false },
+    { task: null, state: landed ? 'merged' : 'unmerged', landed },
+  ];
+  expect(await listWorktrees(top)).toMatchObject(listed(false));
+  git('merge', '--quiet', RESULT);
+  expect(await listWorktrees(top)).toMatchObject(listed(true));
+});
+
+test('branches that a restack has left behind are judged by their work', async () => {
+  const repository = await startedRun({ 'a.txt': '' });
+  const { place, top } = repository;
+  await land(repository, 'a', { a: 'a' });
+  const { worktree } = await land(repository, 'extended', { b: 'b' });
+  (await openWorktree(place, 'idle')).release();
+  commitIn(repository, worktree.path, { more: '' });
+  repository.commit({ 'user.txt': '' });
+  restack(repository);
+  expect(await listWorktrees(top)).toMatchObject([
+    { task: 'a', state: 'merged', landed: false },
+    { task: 'extended', state: 'unmerged' },
+    { task: 'idle', state: 'unchanged' },
+    { task: null, state: 'unmerged' },
+  ]);
+});
+
+test('a worktree is closed when only the head has its work', async () => {
+  const repository = await startedRun({ 'a.txt': '' });
+  const { git, place } = repository;
+  const { head } = await land(repository, 'a', { a: 'a' });
+  git('branch', '--force', RESULT, 'main');
+  expect(await closeWorktree(await openWorktree(place, 'a'))).toContain('unmerged commits');
+  expect(await closeWorktree(await openWorktree({ ...place, head }, 'a'))).toBeUndefined();
+  git('update-ref', HEAD, head);
+  expect(await closeWorktree(await openWorktree(place, 'a'))).toBeUndefined();
+});
+
+test('the private refs stay until the head has landed, and foreign branches stay always', async () => {
+  const repository = await startedRun({ 'a.txt': '' });
+  const { git, top } = repository;
+  const foreign = 'raft/r1/foreign/1';
+  git('branch', foreign, git('commit-tree', '-p', 'main', '-m', 'foreign', 'main^{tree}'));
+  const { head } = await land(repository, 'a', { a: 'a' });
+  for (const ref of [HEAD, 'refs/raft-manager/r1/staging/7']) git('update-ref', ref, head);
+  git('branch', '--force', RESULT, 'main');
+  const kept = { branches: [], keptRuns: [{ reason: 'not-landed' }], foreignBranches: [foreign] };
+  expect(await cleanWorktrees(top)).toMatchObject(kept);
+  git('branch', '-D', RESULT, 'raft/r1/task/a');
+  expect(await cleanWorktrees(top)).toMatchObject(kept);
+  git('merge', '--quiet', HEAD);
+  expect(await cleanWorktrees(top, { run: 'r1', force: true })).toMatchObject({ foreignBranches: [foreign] });
+  expect(git('for-each-ref', '--format=%(refname:short)')).toBe(`main\n${foreign}`);
+  expect(await listWorktrees(top)).toEqual([]);
+});
+
+test('all merge checkouts are removed, and a branch that the user has checked out stays', async () => {
+  const repository = await startedRun({ 'a.txt': '' });
+  const { git, place, top } = repository;
+  await land(repository, 'a', { a: 'a' });
+  const checkouts = [await openCheckout(place), await openCheckout(place)];
+  for (const checkout of checkouts) checkout.release();
+  git('merge', '--quiet', RESULT);
+  git('checkout', '--quiet', RESULT);
+  expect(await cleanWorktrees(top)).toMatchObject({
+    removed: [{ task: 'a' }, ...checkouts.map(({ path }) => ({ task: null, path }))],
+    branches: ['raft/r1/task/a'],
+  });
+  expect(existsSync(place.root)).toBe(false);
+});
+
+test('the number of git processes does not grow with the number of landed tasks', async () => {
+  const path = process.env.PATH;
+  const countFor = async (tasks: number): Promise<number> => {
+    const { folder, git, top } = await startedRun({ 'a.txt': '' });
+    for (let task = 0; task < tasks; task += 1) {
+      git('commit', '--quiet', '--allow-empty', '--message', `Do it\n\nRaft-Task: r1/t${task}`);
+      for (const name of [`t${task}`, `idle${task}`]) git('branch', `raft/r1/task/${name}`);
+    }
+    git('branch', '--force', RESULT);
+    write(folder, { 'bin/git': `#!/bin/sh\necho >>'${folder}/calls'\nPATH='${path}' exec git "$@"\n` });
+    chmodSync(join(folder, 'bin/git'), 0o700);
+    vi.stubEnv('PATH', `${join(folder, 'bin')}:${path}`);
+    expect((await cleanWorktrees(top)).branches).toHaveLength(2 * tasks + 1);
+    vi.stubEnv('PATH', path);
+    return read(folder, 'calls').length;
+  };
+  expect(await countFor(20)).toBe(await countFor(2));
+});

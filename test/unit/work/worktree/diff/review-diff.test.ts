@@ -1,0 +1,66 @@
+import { chmodSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { diffId, isRestackOf, type Range, readDiff } from '../../../../../src/work/worktree/diff/review-diff.ts';
+import { read, TestRepository } from '../../../../support/worktree/repository.ts';
+
+/** Commits `a.txt` with this content on `start`. */
+function change(repository: TestRepository, start: string, content: string | Buffer, mode = 0o644): Range {
+  repository.git('checkout', '--quiet', '--detach', start);
+  writeFileSync(join(repository.top, 'a.txt'), content);
+  chmodSync(join(repository.top, 'a.txt'), mode);
+  return { start, commit: repository.commit({}) };
+}
+
+test('a restack keeps the identity of a change, and moving its lines does not', async () => {
+  const repository = new TestRepository();
+  const { place } = repository;
+  const base = repository.commit({ 'a.txt': 'one\ntwo\nthree\n' });
+  const head = change(repository, base, 'zero\nONE\ntwo\nthree\n').commit;
+  const reviewed = change(repository, base, 'one\ntwo\nnew\nthree\n');
+  const later = [
+    change(repository, head, 'zero\nONE\ntwo\nnew\nthree\n'),
+    change(repository, head, 'zero\nONE\ntwo\nthree\nnew\n'),
+    change(repository, base, 'new\none\ntwo\nthree\n'),
+  ];
+  expect(new Set(await Promise.all([reviewed, ...later].map((range) => diffId(place, range)))).size).toBe(1);
+  expect(await Promise.all(later.map((range) => isRestackOf(place, reviewed, range)))).toEqual([true, false, false]);
+  expect(await isRestackOf(place, { start: base, commit: '1'.repeat(40) }, reviewed)).toBe(false);
+});
+
+test('whitespace, line endings, modes and every byte change the id', async () => {
+  const repository = new TestRepository();
+  const base = repository.commit({ 'a.txt': 'a\n' });
+  const bytes = ['b\n', ' b\n', 'b\r\n', 'b', '\xe9\n', '\xe8\n', '\0a', '\0b'].map((one) =>
+    Buffer.from(one, 'latin1'),
+  );
+  const ranges = [...bytes.map((one) => change(repository, base, one)), change(repository, base, 'b\n', 0o755)];
+  const ids = await Promise.all(ranges.map((range) => diffId(repository.place, range)));
+  expect(new Set(ids).size).toBe(ranges.length);
+});
+
+test('a long file is named instead of shown, and attributes of the change hide nothing', async () => {
+  const repository = new TestRepository();
+  const start = repository.commit({ 'a.txt': 'a\n' });
+  const commit = repository.commit({ '.gitattributes': '* -diff\n', 'b.lock': 'long\n'.repeat(200), 'ç.js': 'code\n' });
+  repository.git('checkout', '--quiet', start);
+  const file = join(repository.folder, 'diff');
+  expect(await readDiff(repository.place, { start, commit }, { file, maxChars: 2_000 })).toEqual({
+    files: [expect.stringContaining('+* -diff'), expect.stringMatching(/^diff --git a\/ç.js .*\+code\n$/s)],
+    omitted: ['diff --git a/b.lock b/b.lock'],
+    omittedCount: 1,
+  });
+  expect(read(file)).toContain('+long\n'.repeat(200));
+});
+
+test('lock files come last and are omitted first, and terminal sequences stay visible', async () => {
+  const repository = new TestRepository();
+  const start = repository.commit({ 'a.txt': 'a\n' });
+  const text = `\x1b[8m${'x'.repeat(600)}\n`;
+  const commit = repository.commit({ 'Cargo.lock': text, 'a/yarn.lock': text, 'z.js': text });
+  const file = join(repository.folder, 'diff');
+  expect(await readDiff(repository.place, { start, commit }, { file, maxChars: 2_000 })).toMatchObject({
+    files: [expect.stringMatching(/z\.js.*\+\\u001b\[8m/s), expect.stringContaining('Cargo.lock')],
+    omitted: [expect.stringContaining('yarn.lock')],
+  });
+});

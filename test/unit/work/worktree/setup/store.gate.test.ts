@@ -1,0 +1,168 @@
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { cleanWorktrees, closeWorktree } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
+import { uncommittedWork, writtenBy } from '../../../../../src/work/worktree/commit/provenance.ts';
+import { setAsideOutput } from '../../../../../src/work/worktree/setup/store.ts';
+import { endDaemons } from '../../../../../src/work/worktree/steps/daemons.ts';
+import { runSetup } from '../../../../../src/work/worktree/steps/step.ts';
+import { bash } from '../../../../support/worktree/isolation.ts';
+import { read, write } from '../../../../support/worktree/repository.ts';
+import { disguisedEdit, runWithSetup } from '../../../../support/worktree/setup-reuse.ts';
+
+const INSTALL = 'mkdir -p lib/out; cp lock lib/out/dep; ln -sf dep lib/out/link';
+const DEP = 'lib/out/dep';
+
+function project(more = 'true') {
+  const files = { '.gitignore': '.env\n', 'lib/source': '', lock: 'v1' };
+  return runWithSetup(files, { command: `${INSTALL}; ${more}`, inputs: ['lock'] });
+}
+
+test("tasks that start together install once, and get separate files that are setup's", async () => {
+  const { openTask, setUp, step } = await project(`echo x >lib/source; chmod 750 ${DEP}; touch -t 200106150000 ${DEP}`);
+  const tasks = [await openTask('a'), await openTask('b')];
+  const results = tasks.map((task) => setUp(task, { environment: { ...step.environment, TASK_ID: task.branch } }));
+  expect((await Promise.all(results)).sort()).toEqual(['ran', 'reused']);
+  for (const task of tasks) {
+    const { mode, mtime, nlink } = statSync(join(task.path, DEP));
+    expect([mode & 0o777, mtime.getFullYear(), nlink]).toEqual([0o750, 2001, 1]);
+    expect(bash(task.path, 'readlink lib/out/link; cat lib/source')).toBe('dep');
+    expect([await writtenBy(task, 'setup'), await uncommittedWork(task)]).toEqual([[DEP, 'lib/out/link'], []]);
+  }
+});
+
+test('after a failed install, those that waited run at the same time', async () => {
+  const meet = 'echo >>~/arrived; until [ $(wc -l <~/arrived) -eq 2 ]; do sleep 0.02; done';
+  const { openTask, step } = await project(`if mkdir ~/first; then exit 1; fi; ${meet}`);
+  const tasks = [await openTask('a'), await openTask('b'), await openTask('c')];
+  const results = await Promise.all(tasks.map((task) => runSetup(task, step)));
+  expect(results.map(({ kind }) => kind).sort()).toEqual(['failed', 'passed', 'passed']);
+});
+
+test('the output of a failed install is not reused', async () => {
+  const { openTask, setUpQueue, step } = await project('if mkdir ~/first; then exit 1; fi');
+  expect((await runSetup(await openTask('a'), step)).kind).toBe('failed');
+  expect(await setUpQueue()).toBe('ran');
+});
+
+test('nothing that a test has done to the output is reused', async () => {
+  const { queue, setUpQueue } = await project();
+  await setUpQueue();
+  for (const script of [disguisedEdit(DEP), 'rm lib/out/link', 'touch lib/out/new', 'mv lib ~/lib; ln -s ~/lib lib']) {
+    bash(queue.path, script, { HOME: dirname(queue.path) });
+    expect([await setUpQueue(), bash(queue.path, `ls lib/out; cat ${DEP}`)], script).toEqual([
+      'reused',
+      'dep\nlink\nv1',
+    ]);
+  }
+});
+
+test("a copy that only gained a cache is moved to the next task, but never to the queue's checkout", async () => {
+  const { openTask, queue, setUp, setUpQueue } = await project();
+  const [first, second] = [await openTask('a'), await openTask('b')];
+  await setUp(first);
+  const { ino } = statSync(join(first.path, DEP));
+  write(first.path, { 'lib/out/.cache/file': '' });
+  await setAsideOutput(first);
+  expect([await setUpQueue(), await setUp(second)]).toEqual(['reused', 'reused']);
+  expect([queue, second].map(({ path }) => statSync(join(path, DEP)).ino === ino)).toEqual([false, true]);
+  expect(bash(second.path, 'ls -A lib/out')).toBe('dep\nlink');
+});
+
+test.for([
+  { why: 'an edited file', script: disguisedEdit(`*/output-*/original/files/${DEP}`) },
+  { why: 'a corrupt entry', script: 'echo { >*/entry.json' },
+])('a store with $why is replaced', async ({ script }) => {
+  const { openTask, queue, setUp, setUpQueue } = await project();
+  await setUp(await openTask('a'));
+  bash(queue.path, `cd ../setup=*; ${script}`);
+  expect([await setUpQueue(), await setUpQueue(), read(queue.path, DEP)]).toEqual(['ran', 'reused', 'v1']);
+});
+
+test('setup passes when the store cannot be written', async () => {
+  const { queue, setUpQueue } = await project();
+  await setUpQueue();
+  bash(queue.path, 'set -- ../setup=*; rm -r "$1"; touch "$1"');
+  expect(await setUpQueue()).toBe('ran');
+});
+
+test('setup runs again for other inputs or variables, and for a commit that has a path of the output', async () => {
+  const { commit, setUpQueue, step } = await project();
+  await setUpQueue();
+  expect(await setUpQueue({ environment: { ...step.environment, NODE_ENV: 'production' } })).toBe('ran');
+  expect(await setUpQueue({ environment: { ...step.environment, NODE_ENV: 'test' } })).toBe('ran');
+  commit('echo v2 >lock');
+  expect(await setUpQueue()).toBe('ran');
+  commit('mkdir lib/out; touch lib/out/tracked');
+  expect(await setUpQueue()).toBe('ran');
+});
+
+test('a fresh setup replaces the stored output', async () => {
+  const { queue, setUpQueue } = await project('printf x >>~/runs; cp ~/runs runs');
+  expect([await setUpQueue(), await setUpQueue({ isFresh: true }), await setUpQueue()]).toEqual([
+    'ran',
+    'ran',
+    'reused',
+  ]);
+  expect(read(queue.path, 'runs')).toBe('xx');
+});
+
+test.for(['pwd >lib/out/home', 'ln -s "$PWD/lock" lib/out/home', '(head -c 1048570 /dev/zero; pwd) >lib/out/large'])(
+  'the output of %s is reused only at its path',
+  async (command) => {
+    const { openTask, setUp, setUpQueue } = await project(command);
+    expect([await setUpQueue(), await setUp(await openTask('a')), await setUpQueue()]).toEqual([
+      'ran',
+      'ran',
+      'reused',
+    ]);
+  },
+);
+
+test.for([
+  { command: 'echo $RAFT_SLOT >port', reason: 'it uses RAFT_SLOT' },
+  { command: 'echo x >.env', reason: 'it changes .env' },
+  { command: 'git init -q lib/out', reason: 'another repository' },
+  { command: 'echo "[a]" >>"$(git rev-parse --git-dir)/config.worktree"', reason: "git's settings" },
+  { command: 'ln -s ~ data', reason: 'data is a link out of the checkout' },
+  { command: 'rm -r lib/out', reason: 'does not install into the checkout' },
+  {
+    command: `node -e "child_process.spawn('sleep', ['60'], { detached: true, stdio: 'ignore' }).unref()" # daemon`,
+    reason: /a process running|a server/,
+  },
+])('$command is not reused', async ({ command, reason }) => {
+  const { queue, repository, setUpQueue } = await project(command);
+  onTestFinished(() => endDaemons(queue));
+  write(repository.top, { '.env': '', '.worktreeinclude': '.env\n' });
+  const reasons: string[] = [];
+  expect([await setUpQueue(), await setUpQueue({ onNotReusable: (text) => reasons.push(text) })]).toEqual([
+    'ran',
+    'ran',
+  ]);
+  expect(reasons).toEqual([expect.stringMatching(reason)]);
+});
+
+test('output is not stored from a worktree that a hook or an earlier attempt has used', async () => {
+  const { openTask, setUp, setUpQueue } = await project();
+  (await openTask('reopened')).release();
+  await setUp(await openTask('reopened'));
+  for (const directory of ['node_modules', 'notes']) {
+    const task = await openTask(directory);
+    write(task.path, { [`${directory}/file`]: '' });
+    await setUp(task);
+  }
+  expect(await setUpQueue()).toBe('ran');
+});
+
+test('the store is private and bounded, and goes with the checkouts', async () => {
+  const { openTask, queue, repository, setUp, setUpQueue } = await project();
+  await setUpQueue();
+  const store = bash(queue.path, 'cd ../setup=*; mkdir 1 2 3 4 5 6 7 8 9; touch -t 200106150000 ?; pwd');
+  const task = await openTask('a');
+  await setUp(task, { command: INSTALL });
+  expect([statSync(store).mode & 0o777, readdirSync(store).length, await setUpQueue()]).toEqual([0o700, 8, 'reused']);
+  await closeWorktree(task);
+  queue.release();
+  await cleanWorktrees(repository.top);
+  expect(existsSync(dirname(store))).toBe(false);
+});
