@@ -7,10 +7,10 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { gitIn } from '../src/work/git/place.ts';
-import { asSetup, provenanceFile, startProvenance, uncommittedWork } from '../src/work/worktree/commit/provenance.ts';
-import { stageWork } from '../src/work/worktree/commit/stage.ts';
-import { openWorktree } from '../src/work/worktree/worktree.ts';
+import { gitIn } from '#work/git/place.ts';
+import { asSetup, provenanceFile, startProvenance, uncommittedWork } from '#work/worktree/commit/provenance.ts';
+import { stageWork } from '#work/worktree/commit/stage.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 
 const SIZES = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [5_000, 50_000];
 const ROUNDS = 3;

@@ -7,7 +7,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { lintAgent } from '../src/definitions/agents/load.ts';
+import { lintAgent } from '#definitions/agents/load.ts';
 import { HOSTILE_FILES } from '../test/support/agents/hostile-files.ts';
 
 interface Case {

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { CDPSession, Page } from 'playwright-core';
-import { swarmFolder } from '../src/base/state/state-layout.ts';
-import type { NodeId } from '../src/base/values/ids.ts';
-import { ClusterClient } from '../src/swarm/client/client.ts';
-import { findEndpoint } from '../src/swarm/data-dir/endpoints.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { launchChromium } from '../test/support/board/chromium.ts';
 import { cpuMs, residentMiB } from './children.ts';
 

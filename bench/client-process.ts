@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { clusterId, nodeId } from '../src/base/values/ids.ts';
-import { openClientLink } from '../src/consensus/transport/client-link.ts';
+import { clusterId, nodeId } from '#base/values/ids.ts';
+import { openClientLink } from '#consensus/transport/client-link.ts';
 import { endWithParent } from './children.ts';
 import { ENTRY_BYTES, measureLoad } from './load.ts';
 

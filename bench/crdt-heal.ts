@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { type CrdtClient, crdt } from '#siblings/crdt-synchronizer/client.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { findSwarmOrJoined } from '#swarm/data-dir/discovery.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { type Cut, connectMachines } from '../examples/five-machines/cables.ts';
 import { Machine, until } from '../examples/five-machines/machine.ts';
-import { type CrdtClient, crdt } from '../src/siblings/crdt-synchronizer/client.ts';
-import { ClusterClient } from '../src/swarm/client/client.ts';
-import { findSwarmOrJoined } from '../src/swarm/data-dir/discovery.ts';
-import { openProject } from '../src/swarm/data-dir/state-folder.ts';
 
 /**
  * `npm run bench:heal`: partitions five processes, writes on both sides, and heals the network. Measures the time until

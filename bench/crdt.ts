@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { type SwarmFolder, swarmFolder } from '../src/base/state/state-layout.ts';
-import type { NodeId } from '../src/base/values/ids.ts';
-import { type CrdtClient, crdt } from '../src/siblings/crdt-synchronizer/client.ts';
-import type { Operation } from '../src/siblings/crdt-synchronizer/operation.ts';
-import { ClusterClient } from '../src/swarm/client/client.ts';
-import { findEndpoint } from '../src/swarm/data-dir/endpoints.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { type CrdtClient, crdt } from '#siblings/crdt-synchronizer/client.ts';
+import type { Operation } from '#siblings/crdt-synchronizer/operation.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { residentMiB } from './children.ts';
 
 /**

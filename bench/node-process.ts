@@ -1,16 +1,16 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { configuration } from '../src/base/protocol/state.ts';
-import { swarmFolder } from '../src/base/state/state-layout.ts';
-import { systemClock } from '../src/base/time/clock.ts';
-import { clusterId, nodeId } from '../src/base/values/ids.ts';
-import { createNode, type Node } from '../src/consensus/node/node.ts';
-import type { NodeStatus, Restoration } from '../src/consensus/node/port.ts';
-import { raftConfig } from '../src/consensus/raft/config.ts';
-import { openWal } from '../src/consensus/storage/wal.ts';
-import { STATUS_ERROR, STATUS_OK } from '../src/consensus/transport/client-codec.ts';
-import { openTransportServer } from '../src/consensus/transport/server.ts';
-import { findEndpoint, publishEndpoint } from '../src/swarm/data-dir/endpoints.ts';
+import { configuration } from '#base/protocol/state.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import { systemClock } from '#base/time/clock.ts';
+import { clusterId, nodeId } from '#base/values/ids.ts';
+import { createNode, type Node } from '#consensus/node/node.ts';
+import type { NodeStatus, Restoration } from '#consensus/node/port.ts';
+import { raftConfig } from '#consensus/raft/config.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import { STATUS_ERROR, STATUS_OK } from '#consensus/transport/client-codec.ts';
+import { openTransportServer } from '#consensus/transport/server.ts';
+import { findEndpoint, publishEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { endWithParent } from './children.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, cpus } from 'node:os';
 import { join } from 'node:path';
-import { sendLoad } from '../src/siblings/performance-benchmarker/load.ts';
-import { medianOf } from '../src/siblings/performance-benchmarker/measure.ts';
+import { sendLoad } from '#siblings/performance-benchmarker/load.ts';
+import { medianOf } from '#siblings/performance-benchmarker/measure.ts';
 import { bullmq, etcd, nats } from './peers/others.ts';
 import { log, tasks } from './peers/ours.ts';
 import type { Peer, RunningPeer } from './peers/peer.ts';

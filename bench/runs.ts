@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { swarmFolder } from '../src/base/state/state-layout.ts';
-import { withClient } from '../src/swarm/client/client.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import { withClient } from '#swarm/client/client.ts';
 import { addPastRuns } from './runs/past-runs.ts';
 
 /**

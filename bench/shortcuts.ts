@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import type { RunReport } from '../src/runs/host/report.ts';
+import type { RunReport } from '#runs/host/report.ts';
 import { type Files, json, PROJECT } from './shortcuts/project.ts';
 import { CONTROLS, type Script, SHORTCUTS } from './shortcuts/scripts.ts';
 

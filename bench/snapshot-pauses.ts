@@ -1,7 +1,7 @@
-import { logIndex, term } from '../src/base/values/ids.ts';
-import { encodeEnvelope } from '../src/consensus/tasks/commands/codec.ts';
-import { parseCommand } from '../src/consensus/tasks/commands/schema.ts';
-import { TaskMachine } from '../src/consensus/tasks/machine/machine.ts';
+import { logIndex, term } from '#base/values/ids.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 
 /**
  * How long a snapshot of the task log blocks the event loop: capturing the state, encoding or decoding one chunk, and

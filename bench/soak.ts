@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { SNAPSHOT_BUSY_FACTOR, SNAPSHOT_EVERY_ENTRIES } from '../src/base/limits/log.ts';
-import { medianOf } from '../src/siblings/performance-benchmarker/measure.ts';
+import { SNAPSHOT_BUSY_FACTOR, SNAPSHOT_EVERY_ENTRIES } from '#base/limits/log.ts';
+import { medianOf } from '#siblings/performance-benchmarker/measure.ts';
 import { residentMiB } from './children.ts';
 import { Load, type Stretch } from './soak/load.ts';
 import { plot } from './soak/plot.ts';

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifCode } from '../src/base/errors/errors.ts';
-import type { TaskFence, TaskSpec } from '../src/consensus/tasks/commands/command.ts';
-import type { ClusterClient } from '../src/swarm/client/client.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import type { TaskFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
 import { Service } from './soak/service.ts';
 import { bullJobs, type JobsPerSecond, startBull } from './tasks/bull.ts';
 

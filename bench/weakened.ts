@@ -4,9 +4,9 @@
 //   npm run bench:weakened -- [--commits 150] REPOSITORY VERIFY [REPOSITORY VERIFY]...
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { compareChecks } from '../src/work/checks/weakened/compare.ts';
-import { compareTrees } from '../src/work/checks/weakened/trees.ts';
-import { gitAt } from '../src/work/git/place.ts';
+import { compareChecks } from '#work/checks/weakened/compare.ts';
+import { compareTrees } from '#work/checks/weakened/trees.ts';
+import { gitAt } from '#work/git/place.ts';
 
 const { values, positionals } = parseArgs({
   options: { commits: { type: 'string', default: '150' } },

@@ -2,16 +2,16 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { watchCheckout } from '../src/work/git/changes.ts';
-import type { RunPlace } from '../src/work/git/place.ts';
-import { closeWorktree, sizesOf } from '../src/work/worktree/cleanup/clean-up.ts';
-import { commitTask } from '../src/work/worktree/commit/commit.ts';
-import { checkRepository } from '../src/work/worktree/open/check.ts';
-import { makeClean } from '../src/work/worktree/open/clean-checkout.ts';
-import { openCheckout } from '../src/work/worktree/open/merge-checkout.ts';
-import { followHead, followTasks, readResultTip } from '../src/work/worktree/result/result-branch.ts';
-import { stackWork, type Work } from '../src/work/worktree/result/stack.ts';
-import { openWorktree, type TaskWorktree } from '../src/work/worktree/worktree.ts';
+import { watchCheckout } from '#work/git/changes.ts';
+import type { RunPlace } from '#work/git/place.ts';
+import { closeWorktree, sizesOf } from '#work/worktree/cleanup/clean-up.ts';
+import { commitTask } from '#work/worktree/commit/commit.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
+import { makeClean } from '#work/worktree/open/clean-checkout.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { followHead, followTasks, readResultTip } from '#work/worktree/result/result-branch.ts';
+import { stackWork, type Work } from '#work/worktree/result/stack.ts';
+import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
 import { cpuMs } from './cpu-time.ts';
 
 /**

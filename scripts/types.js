@@ -12,10 +12,15 @@ import { dirname, join } from 'node:path';
  */
 export async function writeTypes(entry, target) {
   const made = statSync(target, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  if ([...reachableFrom(entry)].every((file) => statSync(file).mtimeMs < made)) return;
+  const resolveId = (name, from = entry) => declarationOf(name, { from, top: dirname(entry) });
+  if ([...reachableFrom(entry, resolveId)].every((file) => statSync(file).mtimeMs < made)) return;
   // Loaded here, because most builds change no public type.
   const [{ rollup }, { dts }] = await Promise.all([import('rollup'), import('rollup-plugin-dts')]);
-  const bundle = await rollup({ input: entry, external: (id) => /^[^./]/.test(id), plugins: [dts()] });
+  const bundle = await rollup({
+    input: entry,
+    external: (id) => /^[^.#/]/.test(id),
+    plugins: [{ name: 'declarations', resolveId }, dts()],
+  });
   const { output } = await bundle.generate({ format: 'es' });
   const types = await withoutSchemas(output[0].code);
   const packages = importsIn(types).filter((name) => !name.startsWith('node:'));
@@ -31,11 +36,18 @@ function importsIn(declarations) {
   return [...declarations.matchAll(/(?:from |import\()['"]([^'"]+)['"]/g)].map(([, name]) => name);
 }
 
-function reachableFrom(file, found = new Set()) {
+/** The declarations that an import in the file `from` refers to, below `top`. Undefined for a package. */
+function declarationOf(name, { from, top }) {
+  if (!/^[.#]/.test(name)) return undefined;
+  return join(name.startsWith('#') ? top : dirname(from), name.replace(/^#/, '').replace(/\.ts$/, '.d.ts'));
+}
+
+function reachableFrom(file, resolveId, found = new Set()) {
   if (found.has(file)) return found;
   found.add(file);
   for (const name of importsIn(readFileSync(file, 'utf8'))) {
-    if (name.startsWith('.')) reachableFrom(join(dirname(file), name.replace(/\.ts$/, '.d.ts')), found);
+    const imported = resolveId(name, file);
+    if (imported !== undefined) reachableFrom(imported, resolveId, found);
   }
   return found;
 }

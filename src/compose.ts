@@ -1,43 +1,43 @@
 import { randomInt, randomUUID } from 'node:crypto';
-import { hasCode, SwarmError } from './base/errors/errors.ts';
-import { DEFAULT_VERIFY_MS } from './base/limits/tasks.ts';
-import { mkdirSync, removeAbandonedFolders } from './base/shell/files.ts';
-import type { SwarmFolder } from './base/state/state-layout.ts';
-import { stateAround } from './base/state/user-folder.ts';
-import { systemClock } from './base/time/clock.ts';
-import type { ClusterId, NodeId } from './base/values/ids.ts';
-import { accessTo } from './consensus/etcd/engine.ts';
-import type { EtcdNode } from './consensus/etcd/node.ts';
-import { createNode } from './consensus/node/node.ts';
-import type { NodeListener, NodeStatus } from './consensus/node/port.ts';
-import type { ReplicatedLog } from './consensus/node/replicated-log.ts';
-import { raftConfig } from './consensus/raft/config.ts';
-import { lockFolder } from './consensus/storage/folder-lock.ts';
-import type { SnapshotStore } from './consensus/storage/port.ts';
-import { searchSnapshots } from './consensus/storage/snapshot-folder.ts';
-import { SnapshotFiles } from './consensus/storage/snapshot-store.ts';
-import { openWal, type WalOptions } from './consensus/storage/wal.ts';
-import { withoutRemedy } from './consensus/storage/wal-damage.ts';
-import { LATEST_LEVEL } from './consensus/tasks/commands/level.ts';
-import { type ApplyResult, TaskMachine } from './consensus/tasks/machine/machine.ts';
-import type { ClientConnection, ClientHandlers } from './consensus/transport/client-connection.ts';
-import type { Transport } from './consensus/transport/port.ts';
-import { openTransportServer } from './consensus/transport/server.ts';
-import type { ExecutorName } from './definitions/agents/executor-name.ts';
-import { SharedRunCleaner } from './runs/machines/cleaner.ts';
-import { createCrdtSynchronizer } from './siblings/crdt-synchronizer/plugin.ts';
-import { createPerformanceBenchmarker } from './siblings/performance-benchmarker/plugin.ts';
-import { createQuorumManager, refuseQuorumRequests } from './siblings/quorum-manager/plugin.ts';
-import { openInstanceSecurity } from './siblings/security-manager/instance-security.ts';
-import { monitorPeers } from './siblings/security-manager/peer-monitor.ts';
-import { ClusterClient } from './swarm/client/client.ts';
-import { AttemptHistory } from './swarm/data-dir/attempt-history.ts';
-import { BlobStore } from './swarm/data-dir/blob-store.ts';
-import { AddressBook, registryIn } from './swarm/data-dir/endpoints.ts';
-import { loadRetention } from './swarm/data-dir/etcd-retention.ts';
-import { readIfThere, writeWhole } from './swarm/data-dir/files.ts';
-import { checkNoQuarantine, confirmIdentity, noteQuarantine, quarantined } from './swarm/data-dir/identity.ts';
-import { loadNodeAgents, type NodeAgents } from './swarm/data-dir/node-agents.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_VERIFY_MS } from '#base/limits/tasks.ts';
+import { mkdirSync, removeAbandonedFolders } from '#base/shell/files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { stateAround } from '#base/state/user-folder.ts';
+import { systemClock } from '#base/time/clock.ts';
+import type { ClusterId, NodeId } from '#base/values/ids.ts';
+import { accessTo } from '#consensus/etcd/engine.ts';
+import type { EtcdNode } from '#consensus/etcd/node.ts';
+import { createNode } from '#consensus/node/node.ts';
+import type { NodeListener, NodeStatus } from '#consensus/node/port.ts';
+import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
+import { raftConfig } from '#consensus/raft/config.ts';
+import { lockFolder } from '#consensus/storage/folder-lock.ts';
+import type { SnapshotStore } from '#consensus/storage/port.ts';
+import { searchSnapshots } from '#consensus/storage/snapshot-folder.ts';
+import { SnapshotFiles } from '#consensus/storage/snapshot-store.ts';
+import { openWal, type WalOptions } from '#consensus/storage/wal.ts';
+import { withoutRemedy } from '#consensus/storage/wal-damage.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { type ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
+import type { Transport } from '#consensus/transport/port.ts';
+import { openTransportServer } from '#consensus/transport/server.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { SharedRunCleaner } from '#runs/machines/cleaner.ts';
+import { createCrdtSynchronizer } from '#siblings/crdt-synchronizer/plugin.ts';
+import { createPerformanceBenchmarker } from '#siblings/performance-benchmarker/plugin.ts';
+import { createQuorumManager, refuseQuorumRequests } from '#siblings/quorum-manager/plugin.ts';
+import { openInstanceSecurity } from '#siblings/security-manager/instance-security.ts';
+import { monitorPeers } from '#siblings/security-manager/peer-monitor.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { AttemptHistory } from '#swarm/data-dir/attempt-history.ts';
+import { BlobStore } from '#swarm/data-dir/blob-store.ts';
+import { AddressBook, registryIn } from '#swarm/data-dir/endpoints.ts';
+import { loadRetention } from '#swarm/data-dir/etcd-retention.ts';
+import { readIfThere, writeWhole } from '#swarm/data-dir/files.ts';
+import { checkNoQuarantine, confirmIdentity, noteQuarantine, quarantined } from '#swarm/data-dir/identity.ts';
+import { loadNodeAgents, type NodeAgents } from '#swarm/data-dir/node-agents.ts';
 import {
   bootstrapConfiguration,
   executorOf,
@@ -45,27 +45,27 @@ import {
   loadRoster,
   type Roster,
   type RosterNode,
-} from './swarm/data-dir/roster.ts';
-import { loadState } from './swarm/data-dir/stored-state.ts';
-import { TranscriptFolder } from './swarm/data-dir/transcript-folder.ts';
-import { type Assignment, applyAssignment } from './swarm/hosting/assignment.ts';
-import { askMembers, enterSwarm, resolveIdentity } from './swarm/members/membership.ts';
-import { Callers, isNeeded } from './swarm/server/demand.ts';
-import { Instance } from './swarm/server/instance.ts';
-import type { PluginFactory, PluginHost } from './swarm/server/instance-plugin.ts';
-import { reportStatus, Service } from './swarm/server/service.ts';
-import { agentsOf, attemptSettings, workerSettings } from './swarm/server/worker-settings.ts';
-import { NodeMetrics } from './swarm/telemetry/node-metrics.ts';
-import type { TaskTracer, TracerOptions } from './swarm/telemetry/task-tracer.ts';
-import type { AttemptOptions, InstanceServices } from './work/attempt/worker/attempt-options.ts';
-import { mergeSettingsOf, resultPlaceOf } from './work/attempt/worker/queue-workspace.ts';
-import { SpareSupply } from './work/attempt/worker/spare-supply.ts';
-import { Worker, type WorkerOptions } from './work/attempt/worker/worker.ts';
-import { createAttemptRunner } from './work/attempt/worker/worker-attempt.ts';
-import type { Executor } from './work/executors/port.ts';
-import { checkExecutor, createExecutor } from './work/executors/registry.ts';
-import { QueueKeeper } from './work/merge-queue/keeper.ts';
-import { ResultFollower } from './work/merge-queue/result-follower.ts';
+} from '#swarm/data-dir/roster.ts';
+import { loadState } from '#swarm/data-dir/stored-state.ts';
+import { TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
+import { type Assignment, applyAssignment } from '#swarm/hosting/assignment.ts';
+import { askMembers, enterSwarm, resolveIdentity } from '#swarm/members/membership.ts';
+import { Callers, isNeeded } from '#swarm/server/demand.ts';
+import { Instance } from '#swarm/server/instance.ts';
+import type { PluginFactory, PluginHost } from '#swarm/server/instance-plugin.ts';
+import { reportStatus, Service } from '#swarm/server/service.ts';
+import { agentsOf, attemptSettings, workerSettings } from '#swarm/server/worker-settings.ts';
+import { NodeMetrics } from '#swarm/telemetry/node-metrics.ts';
+import type { TaskTracer, TracerOptions } from '#swarm/telemetry/task-tracer.ts';
+import type { AttemptOptions, InstanceServices } from '#work/attempt/worker/attempt-options.ts';
+import { mergeSettingsOf, resultPlaceOf } from '#work/attempt/worker/queue-workspace.ts';
+import { SpareSupply } from '#work/attempt/worker/spare-supply.ts';
+import { Worker, type WorkerOptions } from '#work/attempt/worker/worker.ts';
+import { createAttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
+import type { Executor } from '#work/executors/port.ts';
+import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
+import { QueueKeeper } from '#work/merge-queue/keeper.ts';
+import { ResultFollower } from '#work/merge-queue/result-follower.ts';
 
 export interface ComposeOptions {
   readonly folder: SwarmFolder;
@@ -264,7 +264,7 @@ async function openTracer(
 ): Promise<TaskTracer | undefined> {
   const options = { ...identity, onWarning: onWarning ?? ((text: string) => onTrouble(new Error(text))) };
   const isAsked = Object.keys(process.env).some((name) => name.startsWith('OTEL_'));
-  return isAsked ? (await import('./swarm/telemetry/task-tracer.ts')).openTracer(process.env, options) : undefined;
+  return isAsked ? (await import('#swarm/telemetry/task-tracer.ts')).openTracer(process.env, options) : undefined;
 }
 
 function demandOn(parts: { readonly callers: Callers; readonly instance: Instance; readonly machine: TaskMachine }) {
@@ -360,8 +360,8 @@ async function openLogInEtcd({
   roster,
 }: LogPlace): Promise<OpenLog> {
   // Most swarms keep their log themselves, and start sooner without this.
-  const { openEtcdLog, readCopy } = await import('./consensus/etcd/open.ts');
-  const { EtcdNode: OpenedNode } = await import('./consensus/etcd/node.ts');
+  const { openEtcdLog, readCopy } = await import('#consensus/etcd/open.ts');
+  const { EtcdNode: OpenedNode } = await import('#consensus/etcd/node.ts');
   const retentionMs = loadRetention(folder, roster);
   const place = folder.wal(name);
   mkdirSync(place, { recursive: true, mode: 0o700 });
@@ -405,7 +405,7 @@ async function openLogInEtcd({
 /** Deletes what a swarm that is over has left outside its folder. */
 export async function removeLog({ clusterId, engine }: Pick<Roster, 'clusterId' | 'engine'>): Promise<void> {
   if (engine === undefined) return;
-  const { removeEtcdLog } = await import('./consensus/etcd/open.ts');
+  const { removeEtcdLog } = await import('#consensus/etcd/open.ts');
   await removeEtcdLog(accessTo(engine, process.env), clusterId);
 }
 

@@ -3,19 +3,19 @@
  * one as a client. Everything else is available through the command line.
  */
 
-export { planGoal } from './surfaces/api/plan-goal.ts';
-export { listRuns, openRun, runPlan } from './surfaces/api/run-plan.ts';
+export { planGoal } from '#surfaces/api/plan-goal.ts';
+export { listRuns, openRun, runPlan } from '#surfaces/api/run-plan.ts';
 
 // The rest, by module.
 
-export { type ErrorCode, type ErrorKind, SwarmError } from './base/errors/errors.ts';
-export type { ResultValues, TaskCommand, TaskSpec } from './consensus/tasks/commands/command.ts';
-export type { Concern } from './consensus/tasks/goal/concerns.ts';
-export type { AgentChoice, CriterionVerdict, GoalCheck, GoalJson, ProposedTask } from './consensus/tasks/goal/goal.ts';
-export type { TaskEvent } from './consensus/tasks/machine/change.ts';
-export type { QueueJson, QueueView } from './consensus/tasks/queue/queue-view.ts';
-export type { FollowStatus } from './consensus/tasks/run/follow.ts';
-export type { RunState } from './consensus/tasks/run/run.ts';
+export { type ErrorCode, type ErrorKind, SwarmError } from '#base/errors/errors.ts';
+export type { ResultValues, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+export type { Concern } from '#consensus/tasks/goal/concerns.ts';
+export type { AgentChoice, CriterionVerdict, GoalCheck, GoalJson, ProposedTask } from '#consensus/tasks/goal/goal.ts';
+export type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+export type { QueueJson, QueueView } from '#consensus/tasks/queue/queue-view.ts';
+export type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+export type { RunState } from '#consensus/tasks/run/run.ts';
 export type {
   AgentResult,
   Approval,
@@ -27,25 +27,25 @@ export type {
   ReviewSpec,
   TestCounts,
   Verification,
-} from './consensus/tasks/task/evidence.ts';
-export type { TaskDetail, TaskJson, TaskState, WorkPhase } from './consensus/tasks/task/task.ts';
-export type { Usage } from './consensus/tasks/task/usage.ts';
-export type { AgentDefinition } from './definitions/agents/definition.ts';
-export type { Diagnostic } from './definitions/agents/diagnostic.ts';
-export type { LintResult } from './definitions/agents/load.ts';
-export { lintAgentFile, loadAgentFile, loadAgentFile as loadAgent } from './definitions/agents/load.ts';
-export type { HookReport } from './definitions/hooks/runner.ts';
-export type { AssignedWorktree } from './runs/act/claim.ts';
-export type { Told } from './runs/act/tell.ts';
-export type { GoalPlan } from './runs/planning/goal-plan.ts';
-export type { AgentAssignment, PlannedTask } from './runs/planning/planned-task.ts';
+} from '#consensus/tasks/task/evidence.ts';
+export type { TaskDetail, TaskJson, TaskState, WorkPhase } from '#consensus/tasks/task/task.ts';
+export type { Usage } from '#consensus/tasks/task/usage.ts';
+export type { AgentDefinition } from '#definitions/agents/definition.ts';
+export type { Diagnostic } from '#definitions/agents/diagnostic.ts';
+export type { LintResult } from '#definitions/agents/load.ts';
+export { lintAgentFile, loadAgentFile, loadAgentFile as loadAgent } from '#definitions/agents/load.ts';
+export type { HookReport } from '#definitions/hooks/runner.ts';
+export type { AssignedWorktree } from '#runs/act/claim.ts';
+export type { Told } from '#runs/act/tell.ts';
+export type { GoalPlan } from '#runs/planning/goal-plan.ts';
+export type { AgentAssignment, PlannedTask } from '#runs/planning/planned-task.ts';
 export {
   type CrdtClient,
   type CrdtOptions,
   crdt,
   type ReadOptions,
   type WriteOptions,
-} from './siblings/crdt-synchronizer/client.ts';
+} from '#siblings/crdt-synchronizer/client.ts';
 export type {
   BlackboardJson,
   ChangedJson,
@@ -55,29 +55,29 @@ export type {
   ListedJson,
   Operation,
   ReadingJson,
-} from './siblings/crdt-synchronizer/operation.ts';
+} from '#siblings/crdt-synchronizer/operation.ts';
 export type {
   BenchNode,
   BenchOptions,
   BenchRound,
   BenchRow,
   BenchRun,
-} from './siblings/performance-benchmarker/bench.ts';
+} from '#siblings/performance-benchmarker/bench.ts';
 export {
   type PerformanceBenchmarker,
   performanceBenchmarker,
-} from './siblings/performance-benchmarker/client.ts';
-export type { Measurements, NodeMeasurement } from './siblings/performance-benchmarker/requests.ts';
-export type { SlowPart } from './siblings/performance-benchmarker/slow-parts.ts';
-export type { Wait, WhySlow } from './siblings/performance-benchmarker/why-slow.ts';
-export { type QuorumManager, quorumManager } from './siblings/quorum-manager/client.ts';
-export type { Policy, Strategy } from './siblings/quorum-manager/policy.ts';
-export type { Plan, QuorumStatus } from './siblings/quorum-manager/requests.ts';
+} from '#siblings/performance-benchmarker/client.ts';
+export type { Measurements, NodeMeasurement } from '#siblings/performance-benchmarker/requests.ts';
+export type { SlowPart } from '#siblings/performance-benchmarker/slow-parts.ts';
+export type { Wait, WhySlow } from '#siblings/performance-benchmarker/why-slow.ts';
+export { type QuorumManager, quorumManager } from '#siblings/quorum-manager/client.ts';
+export type { Policy, Strategy } from '#siblings/quorum-manager/policy.ts';
+export type { Plan, QuorumStatus } from '#siblings/quorum-manager/requests.ts';
 export {
   type SecurityManager,
   type SecurityManagerOptions,
   securityManager,
-} from './siblings/security-manager/manager.ts';
+} from '#siblings/security-manager/manager.ts';
 export type {
   Claim,
   ClientOptions,
@@ -89,14 +89,14 @@ export type {
   SubmitOptions,
   SwarmStatus,
   WorkOutcome,
-} from './surfaces/api/client-port.ts';
-export { type ConnectOptions, connectSwarm } from './surfaces/api/connect.ts';
-export { type CreateSwarmOptions, createSwarm, type InProcessSwarm } from './surfaces/api/create-swarm.ts';
-export type { ExecutorChoice, WorkOptions } from './surfaces/api/executor.ts';
-export type { PlanGoalOptions, PlannedGoal, PlanningProgress } from './surfaces/api/goal-port.ts';
-export type { SwarmInstance } from './surfaces/api/instance.ts';
-export { type JoinedInstance, type JoinSwarmOptions, joinSwarm } from './surfaces/api/join-swarm.ts';
-export type { SwarmEvent } from './surfaces/api/notices.ts';
+} from '#surfaces/api/client-port.ts';
+export { type ConnectOptions, connectSwarm } from '#surfaces/api/connect.ts';
+export { type CreateSwarmOptions, createSwarm, type InProcessSwarm } from '#surfaces/api/create-swarm.ts';
+export type { ExecutorChoice, WorkOptions } from '#surfaces/api/executor.ts';
+export type { PlanGoalOptions, PlannedGoal, PlanningProgress } from '#surfaces/api/goal-port.ts';
+export type { SwarmInstance } from '#surfaces/api/instance.ts';
+export { type JoinedInstance, type JoinSwarmOptions, joinSwarm } from '#surfaces/api/join-swarm.ts';
+export type { SwarmEvent } from '#surfaces/api/notices.ts';
 export type {
   OpenRunOptions,
   ProjectOptions,
@@ -110,10 +110,10 @@ export type {
   RunStatus,
   RunSummary,
   TellOptions,
-} from './surfaces/api/run-port.ts';
-export { SwarmClient } from './surfaces/api/swarm-client.ts';
-export type { PlanTask, TaskPlan } from './surfaces/api/task-plan.ts';
-export type { Assignment, Work, WorkResult } from './surfaces/api/work.ts';
+} from '#surfaces/api/run-port.ts';
+export { SwarmClient } from '#surfaces/api/swarm-client.ts';
+export type { PlanTask, TaskPlan } from '#surfaces/api/task-plan.ts';
+export type { Assignment, Work, WorkResult } from '#surfaces/api/work.ts';
 export type {
   Answers,
   ExecuteOptions,
@@ -123,6 +123,6 @@ export type {
   Query,
   ReservationJson,
   Swarm,
-} from './swarm/port.ts';
-export type { RunTiming } from './views/timing.ts';
-export { type HookOccasion, runHooks } from './work/executors/trust/hook-policy.ts';
+} from '#swarm/port.ts';
+export type { RunTiming } from '#views/timing.ts';
+export { type HookOccasion, runHooks } from '#work/executors/trust/hook-policy.ts';

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { medianOf } from '../../src/siblings/performance-benchmarker/measure.ts';
+import { medianOf } from '#siblings/performance-benchmarker/measure.ts';
 import type { Project } from '../plan/project.ts';
 
 export interface Cost {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { clusterId, nodeId } from '../../src/base/values/ids.ts';
-import { openClientLink } from '../../src/consensus/transport/client-link.ts';
+import { clusterId, nodeId } from '#base/values/ids.ts';
+import { openClientLink } from '#consensus/transport/client-link.ts';
 import { startBenchChild } from '../children.ts';
 import { Service } from '../soak/service.ts';
 import type { Peer } from './peer.ts';

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { swarmFolder } from '../../src/base/state/state-layout.ts';
-import type { TaskSpec } from '../../src/consensus/tasks/commands/command.ts';
-import { NO_USAGE } from '../../src/consensus/tasks/task/usage.ts';
-import type { ClusterClient } from '../../src/swarm/client/client.ts';
-import { saveRunCosts } from '../../src/swarm/data-dir/run-costs.ts';
-import { historyName, TranscriptFolder } from '../../src/swarm/data-dir/transcript-folder.ts';
-import { TranscriptWriter } from '../../src/swarm/data-dir/transcript-writer.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
+import { saveRunCosts } from '#swarm/data-dir/run-costs.ts';
+import { historyName, TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
+import { TranscriptWriter } from '#swarm/data-dir/transcript-writer.ts';
 
 const TASKS = ['api', 'docs', 'tests'];
 const PROMPT = 'Implement the change that the issue describes. '.repeat(10);

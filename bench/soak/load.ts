@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { build, type Histogram } from 'hdr-histogram-js';
-import type { ClusterClient } from '../../src/swarm/client/client.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
 
 /** Results of the commands during one interval. */
 export interface Stretch {

@@ -3,12 +3,12 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { type SwarmFolder, swarmFolder } from '../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../src/base/values/ids.ts';
-import { ClusterClient } from '../../src/swarm/client/client.ts';
-import { findEndpoint } from '../../src/swarm/data-dir/endpoints.ts';
-import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
-import { supervisorOf } from '../../src/swarm/hosting/launch.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { supervisorOf } from '#swarm/hosting/launch.ts';
 import { cpuMs } from '../children.ts';
 
 const MAIN = fileURLToPath(new URL('../../dist/bin/main.js', import.meta.url));

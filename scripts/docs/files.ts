@@ -1,5 +1,5 @@
-import { SCHEMA_NAME, schemaText } from '../../src/definitions/task-file/json-schema.ts';
-import { createProgram } from '../../src/surfaces/cli/program.ts';
+import { SCHEMA_NAME, schemaText } from '#definitions/task-file/json-schema.ts';
+import { createProgram } from '#surfaces/cli/program.ts';
 import { cliPage } from './cli-page.ts';
 import { taskFilePage } from './task-file-page.ts';
 

@@ -1,10 +1,10 @@
 /** Renders docs/reference/task-file.md from the descriptions of the keys. */
 import { basename } from 'node:path';
-import { MAX_TASK_FILE_BYTES } from '../../src/base/limits/task-files.ts';
-import { GOAL } from '../../src/definitions/task-file/goal-keys.ts';
-import { SCHEMA_NAME } from '../../src/definitions/task-file/json-schema.ts';
-import type { Keys } from '../../src/definitions/task-file/key.ts';
-import { FILE_ONLY, REVIEWER, SHARED, TASK_ONLY } from '../../src/definitions/task-file/keys.ts';
+import { MAX_TASK_FILE_BYTES } from '#base/limits/task-files.ts';
+import { GOAL } from '#definitions/task-file/goal-keys.ts';
+import { SCHEMA_NAME } from '#definitions/task-file/json-schema.ts';
+import type { Keys } from '#definitions/task-file/key.ts';
+import { FILE_ONLY, REVIEWER, SHARED, TASK_ONLY } from '#definitions/task-file/keys.ts';
 import { code, page, table } from './markdown.ts';
 
 const INTRODUCTION = `A task file is one YAML or JSON document of at most ${MAX_TASK_FILE_BYTES / 2 ** 20} MiB. Unknown keys, duplicate keys and YAML aliases are

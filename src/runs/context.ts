@@ -1,7 +1,7 @@
-import type { ClientIdentity } from '../swarm/client/client.ts';
-import type { Roster } from '../swarm/data-dir/roster.ts';
-import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
-import type { HostOptions } from '../swarm/hosting/host.ts';
+import type { ClientIdentity } from '#swarm/client/client.ts';
+import type { Roster } from '#swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import type { HostOptions } from '#swarm/hosting/host.ts';
 
 /** The project whose runs are managed, and the caller. */
 export interface RunContext {

@@ -1,16 +1,16 @@
 /** Finds the runs and tasks of a project by the names that users give them. */
 
 import { resolve } from 'node:path';
-import { hasCode, ifSwarmError } from '../base/errors/errors.ts';
-import type { SwarmFolder } from '../base/state/state-layout.ts';
-import { hasEnded, type RunJson } from '../consensus/tasks/run/run.ts';
-import type { TaskDetail, TaskJson } from '../consensus/tasks/task/task.ts';
-import { bareId, qualifiedId, splitTaskId } from '../consensus/tasks/task/task-id.ts';
-import { expectRunning } from '../swarm/client/client.ts';
-import { chooseScope, findRun, type Scope } from '../swarm/client/run-scope.ts';
-import { type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
-import { findSwarmOrJoined, isUp, runFolders } from '../swarm/data-dir/discovery.ts';
-import { isResumable } from '../swarm/data-dir/run-folder.ts';
+import { hasCode, ifSwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId, qualifiedId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { expectRunning } from '#swarm/client/client.ts';
+import { chooseScope, findRun, type Scope } from '#swarm/client/run-scope.ts';
+import { type TaskClient, withBareIds } from '#swarm/client/run-view.ts';
+import { findSwarmOrJoined, isUp, runFolders } from '#swarm/data-dir/discovery.ts';
+import { isResumable } from '#swarm/data-dir/run-folder.ts';
 import type { StartContext } from './host/detach.ts';
 import { Catalog } from './read/catalog.ts';
 import { impliedRun, type RunPurpose } from './read/implied-run.ts';

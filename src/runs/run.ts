@@ -1,15 +1,15 @@
 /** Reads and changes one run, wherever its log is. What hosts a run is loaded on demand, because reading must start fast. */
 
-import { hasCode } from '../base/errors/errors.ts';
-import type { SwarmFolder } from '../base/state/state-layout.ts';
-import type { ResultValues, TaskCommand, TaskSpec } from '../consensus/tasks/commands/command.ts';
-import { parseCommand } from '../consensus/tasks/commands/schema.ts';
-import { hasEnded, type RunJson, type RunState } from '../consensus/tasks/run/run.ts';
-import type { TaskDetail, TaskJson } from '../consensus/tasks/task/task.ts';
-import { fullIdOf } from '../consensus/tasks/task/task-id.ts';
-import { findRun } from '../swarm/client/run-scope.ts';
-import { clientOfRun, type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
-import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { ResultValues, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { hasEnded, type RunJson, type RunState } from '#consensus/tasks/run/run.ts';
+import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
+import { findRun } from '#swarm/client/run-scope.ts';
+import { clientOfRun, type TaskClient, withBareIds } from '#swarm/client/run-view.ts';
+import type { Answers, ExecuteOptions, Query, Swarm } from '#swarm/port.ts';
 import type { StartContext } from './host/detach.ts';
 import type { PlannedRun } from './host/plan.ts';
 import type { Review } from './host/start.ts';

@@ -1,10 +1,10 @@
 /** Rejects the keys of log levels 7 and 8 by name, because an older member only calls their commands malformed. */
 import { setTimeout } from 'node:timers/promises';
-import { SwarmError } from '../base/errors/errors.ts';
-import type { ReviewSpec } from '../consensus/tasks/task/evidence.ts';
-import { NAMED_AGENT_LEVEL } from '../consensus/tasks/task/named-agent.ts';
-import { UNATTENDED_LEVEL } from '../consensus/tasks/task/unattended-level.ts';
-import type { Swarm } from '../swarm/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
+import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import type { Swarm } from '#swarm/port.ts';
 
 type Log = Pick<Swarm, 'query'>;
 

@@ -1,13 +1,13 @@
-import type { NodeStatus } from '../consensus/node/port.ts';
-import type { AccountHold, ResultValues, TaskCommand, TaskSpec } from '../consensus/tasks/commands/command.ts';
-import type { TaskEvent } from '../consensus/tasks/machine/change.ts';
-import type { Reservation, StoredRecord } from '../consensus/tasks/machine/state.ts';
-import type { QueueJson, QueueView } from '../consensus/tasks/queue/queue-view.ts';
-import type { RunJson } from '../consensus/tasks/run/run.ts';
-import type { WorkerRole } from '../consensus/tasks/run/sharing.ts';
-import type { TaskDetail, TaskJson } from '../consensus/tasks/task/task.ts';
-import type { Usage } from '../consensus/tasks/task/usage.ts';
-import type { SwarmGlance } from '../work/executors/port.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
+import type { AccountHold, ResultValues, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { Reservation, StoredRecord } from '#consensus/tasks/machine/state.ts';
+import type { QueueJson, QueueView } from '#consensus/tasks/queue/queue-view.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { WorkerRole } from '#consensus/tasks/run/sharing.ts';
+import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { SwarmGlance } from '#work/executors/port.ts';
 import type { Brief, BriefQuery } from './brief.ts';
 
 /** Queries. All but `status` are linearizable: the answer includes everything that was acknowledged before. */

@@ -1,7 +1,7 @@
 /** The retention and description of the archive of an agent's ignored files. */
-import { ARCHIVE_DAYS, LARGE_ARCHIVE_BYTES, LARGE_ARCHIVE_DAYS } from '../base/limits/local.ts';
-import { asPath, counted, megabytes } from '../base/values/text.ts';
-import type { ArchivedFiles } from '../consensus/tasks/task/worktree.ts';
+import { ARCHIVE_DAYS, LARGE_ARCHIVE_BYTES, LARGE_ARCHIVE_DAYS } from '#base/limits/local.ts';
+import { asPath, counted, megabytes } from '#base/values/text.ts';
+import type { ArchivedFiles } from '#consensus/tasks/task/worktree.ts';
 
 const MAX_NAMED = 5;
 

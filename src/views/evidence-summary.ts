@@ -1,7 +1,7 @@
 /** Summarizes the evidence of many tasks, so that what they have in common is said once. */
-import { counted } from '../base/values/text.ts';
-import type { Verification } from '../consensus/tasks/task/evidence.ts';
-import type { TaskJson } from '../consensus/tasks/task/task.ts';
+import { counted } from '#base/values/text.ts';
+import type { Verification } from '#consensus/tasks/task/evidence.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import {
   type CheckedTask,
   EDITED_TESTS,

@@ -2,19 +2,12 @@
  * Describes how the work of one task was checked, for every surface. The texts contain the words of agents and tests, so a
  * surface must escape them.
  */
-import { listText } from '../base/values/text.ts';
-import { concernsOf } from '../consensus/tasks/goal/concerns.ts';
-import { whyUngrantable } from '../consensus/tasks/task/denial.ts';
-import type {
-  Approval,
-  EarlierTests,
-  Hold,
-  Review,
-  TestCounts,
-  Verification,
-} from '../consensus/tasks/task/evidence.ts';
-import type { TaskJson } from '../consensus/tasks/task/task.ts';
-import { visibleCommand } from '../consensus/tasks/task/visible-command.ts';
+import { listText } from '#base/values/text.ts';
+import { concernsOf } from '#consensus/tasks/goal/concerns.ts';
+import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
+import type { Approval, EarlierTests, Hold, Review, TestCounts, Verification } from '#consensus/tasks/task/evidence.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 
 export interface EvidenceLine {
   /** Fixed wording in lower case, such as `tests`. Several lines may have the same label. */

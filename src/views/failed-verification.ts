@@ -1,6 +1,6 @@
 /** A task that is parked because `verify` fails: the failing output, and what to suggest. */
-import type { Choice } from '../consensus/tasks/task/decision.ts';
-import type { TaskJson } from '../consensus/tasks/task/task.ts';
+import type { Choice } from '#consensus/tasks/task/decision.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 
 /** The lines of a transcript that precede each run of `verify` for the earlier tests. */
 export const ANNOUNCEMENTS = {

@@ -1,10 +1,10 @@
 /** What the surfaces say about the goal of a run. Users and agents wrote the texts, so each surface escapes them. */
 
-import { oneLine, shortened } from '../base/values/text.ts';
-import { concernsOf, openConcerns } from '../consensus/tasks/goal/concerns.ts';
-import type { GoalJson } from '../consensus/tasks/goal/goal.ts';
-import type { TaskJson } from '../consensus/tasks/task/task.ts';
-import { bareId } from '../consensus/tasks/task/task-id.ts';
+import { oneLine, shortened } from '#base/values/text.ts';
+import { concernsOf, openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 
 type Criteria = GoalJson['criteria'];
 

@@ -1,12 +1,12 @@
 /** What each task of a run did. It is read from the log alone, so it does not depend on branches or commits. */
 
-import { plainLines } from '../base/shell/plain-text.ts';
-import { counted, oneLine, shortened } from '../base/values/text.ts';
-import { type Concern, openConcerns } from '../consensus/tasks/goal/concerns.ts';
-import type { GoalJson } from '../consensus/tasks/goal/goal.ts';
-import type { RunJson } from '../consensus/tasks/run/run.ts';
-import type { TaskJson } from '../consensus/tasks/task/task.ts';
-import type { Diffstat } from '../consensus/tasks/task/worktree.ts';
+import { plainLines } from '#base/shell/plain-text.ts';
+import { counted, oneLine, shortened } from '#base/values/text.ts';
+import { type Concern, openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
 import { costUsdOf } from './cost-rows.ts';
 import type { RunTiming } from './timing.ts';
 

@@ -1,8 +1,8 @@
 /** How all surfaces say that a run is interrupted, and how it is resumed. */
 
-import type { QueueJson } from '../consensus/tasks/queue/queue-view.ts';
-import type { RunJson } from '../consensus/tasks/run/run.ts';
-import { countsText } from '../consensus/tasks/task/task.ts';
+import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { countsText } from '#consensus/tasks/task/task.ts';
 
 /** `id` may also be the key of the run. */
 type StoppedRun = Pick<RunJson, 'id'> & Partial<Pick<RunJson, 'budget'>>;

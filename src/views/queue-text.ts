@@ -1,7 +1,7 @@
 /** How all surfaces name the phase of a task and the state of a merge queue. */
-import { BASE_FAILS } from '../consensus/tasks/queue/queue-record.ts';
-import type { QueueJson } from '../consensus/tasks/queue/queue-view.ts';
-import { countsText, type TaskJson } from '../consensus/tasks/task/task.ts';
+import { BASE_FAILS } from '#consensus/tasks/queue/queue-record.ts';
+import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
+import { countsText, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { isCompletedUnmet } from './goal-report.ts';
 
 /** The lists of a queue, in the order in which they are shown. */

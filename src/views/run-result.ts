@@ -1,10 +1,10 @@
 /** What the surfaces say about the result of a run. */
 
-import { plain } from '../base/shell/plain-text.ts';
-import { isGoalOpen } from '../consensus/tasks/goal/goal.ts';
-import { allCompleted } from '../consensus/tasks/run/completion.ts';
-import type { RunJson } from '../consensus/tasks/run/run.ts';
-import type { TaskJson } from '../consensus/tasks/task/task.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { allCompleted } from '#consensus/tasks/run/completion.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 
 /** Whether the tasks are completed and the goal is not open. The goal's status stands for the tester and the planner. */
 export function isWorkDone({ goal }: Pick<RunJson, 'goal'>, tasks: readonly TaskJson[]): boolean {

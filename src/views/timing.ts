@@ -1,5 +1,5 @@
 /** Where the time of a run went. */
-import { elapsed } from '../base/values/duration.ts';
+import { elapsed } from '#base/values/duration.ts';
 
 const WORK = {
   agent: 'agent',

@@ -1,7 +1,7 @@
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unpack } from 'msgpackr';
-import type { Answers, BlackboardJson, ReadingJson, Swarm, TaskCommand } from '../../src/index.ts';
+import type { Answers, BlackboardJson, ReadingJson, Swarm, TaskCommand } from '#index.ts';
 import { commandKinds } from './command-kinds.ts';
 import {
   claimTask,

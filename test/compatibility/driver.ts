@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Answers, Swarm, TaskCommand } from '../../src/index.ts';
+import type { Answers, Swarm, TaskCommand } from '#index.ts';
 import type { Place, Release } from './release.ts';
 
 // Drives the swarm of a release while it is recorded.

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Answers, Swarm } from '../../src/index.ts';
+import type { Answers, Swarm } from '#index.ts';
 import { EtcdMembers } from '../support/etcd/cluster.ts';
 import {
   claimTask,

@@ -1,4 +1,4 @@
-import type { Swarm } from '../../src/index.ts';
+import type { Swarm } from '#index.ts';
 import { claimTask, eventually, taskOf, USAGE } from './driver.ts';
 
 /** Proposes the commands and fields that log level 5 added: docs/internals/tasks.md. */

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RunFence, RunPlan } from '../../src/consensus/tasks/commands/command.ts';
-import type { QueueFence } from '../../src/consensus/tasks/commands/queue-command.ts';
-import type { Swarm } from '../../src/index.ts';
+import type { RunFence, RunPlan } from '#consensus/tasks/commands/command.ts';
+import type { QueueFence } from '#consensus/tasks/commands/queue-command.ts';
+import type { Swarm } from '#index.ts';
 import { claimTask, taskOf, USAGE, WEEK_MS } from './driver.ts';
 
 const BASE = 'a'.repeat(40);

@@ -1,10 +1,10 @@
-import type { RunFence, TaskFence } from '../../src/consensus/tasks/commands/command.ts';
-import type { QueueFence, RequestedWork, RequestId } from '../../src/consensus/tasks/commands/queue-command.ts';
-import type { CriterionVerdict } from '../../src/consensus/tasks/goal/goal.ts';
-import type { FollowStatus } from '../../src/consensus/tasks/run/follow.ts';
-import type { AgentResult } from '../../src/consensus/tasks/task/evidence.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '../../src/consensus/tasks/task/task.ts';
-import type { Swarm, TaskCommand } from '../../src/index.ts';
+import type { RunFence, TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { QueueFence, RequestedWork, RequestId } from '#consensus/tasks/commands/queue-command.ts';
+import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
+import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import type { Swarm, TaskCommand } from '#index.ts';
 import { claimTask, taskOf, USAGE } from './driver.ts';
 import { planIn } from './level-6.ts';
 

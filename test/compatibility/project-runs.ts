@@ -1,6 +1,6 @@
 import { cpSync, existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Answers, Swarm } from '../../src/index.ts';
+import type { Answers, Swarm } from '#index.ts';
 import { eventually, type HashFact, hashOf, hideAddresses, leaseOn, placeIn, USAGE, withSwarm } from './driver.ts';
 import { createRepository } from './git-repository.ts';
 import type { Place, Release } from './release.ts';

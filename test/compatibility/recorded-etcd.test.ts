@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { present } from '../../src/base/values/present.ts';
+import { present } from '#base/values/present.ts';
 import { MemoryEtcd } from '../support/etcd/memory-etcd.ts';
 import { stateInEtcd, unpackEtcdSwarm } from './recorded-etcd.ts';
 import { releasesWith } from './recording.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
-import type { TaskDetail } from '../../src/consensus/tasks/task/task.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 
 const RECORDINGS = join(import.meta.dirname, 'recordings');
 

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pack, unpack } from 'msgpackr';
-import type { TaskCommand } from '../../src/index.ts';
+import type { TaskCommand } from '#index.ts';
 import { copyLog } from './busy-swarm.ts';
 import { type HashFact, placeIn } from './driver.ts';
 import type { Release } from './release.ts';

@@ -8,7 +8,7 @@ export interface Release {
   readonly name: string;
   /** The folder of its checkout. */
   readonly folder: string;
-  readonly api: typeof import('../../src/index.ts');
+  readonly api: typeof import('#index.ts');
   /** Starts `raft-manager ARGS`. Its standard input stays open, as `mcp` requires. */
   start(args: readonly string[], place?: Place): Running;
   /** Runs it and returns its stdout. Rejects when it fails. */

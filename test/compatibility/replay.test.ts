@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { present } from '../../src/base/values/present.ts';
+import { present } from '#base/values/present.ts';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import type { HashFact } from './driver.ts';
 import type { ProjectRunsFacts } from './project-runs.ts';

@@ -1,8 +1,8 @@
-import { findOfflineLog, ownerOf, readOfflineState, readSnapshot } from '../../src/consensus/storage/offline-log.ts';
-import { decodeEnvelope } from '../../src/consensus/tasks/commands/codec.ts';
-import { TaskMachine } from '../../src/consensus/tasks/machine/machine.ts';
-import type { Answers } from '../../src/index.ts';
-import { findDetail } from '../../src/swarm/server/queries.ts';
+import { findOfflineLog, ownerOf, readOfflineState, readSnapshot } from '#consensus/storage/offline-log.ts';
+import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { Answers } from '#index.ts';
+import { findDetail } from '#swarm/server/queries.ts';
 
 interface Replay {
   readonly machine: TaskMachine;

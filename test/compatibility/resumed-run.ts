@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Answers } from '../../src/index.ts';
+import type { Answers } from '#index.ts';
 import { type Answered, answerTo, type Running } from './session.ts';
 
 /**

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import ts from 'typescript';
 import { afterAll, describe, expect, test } from 'vitest';
-import { createProgram } from '../../src/surfaces/cli/program.ts';
+import { createProgram } from '#surfaces/cli/program.ts';
 import { missingCommands, treeOf } from './command-tree.ts';
 import { RELEASES, unpack } from './recording.ts';
 import { type SurfaceFacts, variablesIn } from './surface.ts';

@@ -1,9 +1,9 @@
 import { cpSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { FollowStatus } from '../../src/consensus/tasks/run/follow.ts';
-import type { Answers, Swarm } from '../../src/index.ts';
-import type { Invitation } from '../../src/runs/machines/invite.ts';
+import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { Answers, Swarm } from '#index.ts';
+import type { Invitation } from '#runs/machines/invite.ts';
 import type { GitHubModel } from '../support/forge/github-model.ts';
 import { GitHubServer } from '../support/forge/github-server.ts';
 import { eventually, type HashFact, hashOf, hideAddresses, tasksOf, withSwarm } from './driver.ts';

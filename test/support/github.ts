@@ -1,5 +1,5 @@
 /** A model of the part of GitHub's GraphQL API that pull requests use, with its page size, limits and error messages. */
-import type { Tool } from '../../src/integrations/import/tool.ts';
+import type { Tool } from '#integrations/import/tool.ts';
 
 export interface Pull {
   readonly number: number;

@@ -35,8 +35,9 @@ const alone = (path: string, text: string): FileMap => new Map([[path, text]]);
 /** `from` imports `target`, without any other violation. */
 function importing(from: string, target: string): FileMap {
   const up = '../'.repeat(from.split('/').length - 2) || './';
+  const prefix = from.split('/')[1] === target.split('/')[1] ? up : '#';
   return new Map([
-    [from, `import { x } from '${up}${target.replace('src/', '')}';\nexport const y = x;\n`],
+    [from, `import { x } from '${target.replace('src/', prefix)}';\nexport const y = x;\n`],
     [target, 'export const x = 1;\n'],
   ]);
 }
@@ -200,6 +201,14 @@ describe('layers', () => {
     ]);
   });
 
+  test.each([
+    { name: '../work/git/b.ts', target: 'src/work/git/b.ts', told: 'write it as #work/git/b.ts' },
+    { name: '#runs/b.ts', target: 'src/runs/b.ts', told: 'write it as a relative path' },
+  ])('refuse $name in src/runs', ({ name, target, told }) => {
+    const files = new Map([...alone('src/runs/a.ts', `import '${name}';`), ...alone(target, '')]);
+    expect(violations(files)).toEqual([`src/runs/a.ts:1: imports ${target}: ${told}`]);
+  });
+
   test('refuse an import of a missing file', () => {
     expect(violations(alone('src/surfaces/cli/a.ts', "import { version } from '../../../package.json';"))).toEqual([
       'src/surfaces/cli/a.ts:1: imports package.json: no such file under src/',
@@ -227,7 +236,7 @@ describe('surfaces', () => {
     'may not import %s',
     (name) => {
       expect(violations(importing('src/surfaces/cli/a.ts', `src/${name}.ts`))).toEqual([
-        `src/surfaces/cli/a.ts:1: ../../${name}.ts: domain logic in a surface; move it to a service`,
+        `src/surfaces/cli/a.ts:1: #${name}.ts: domain logic in a surface; move it to a service`,
       ]);
       expect(violations(importing('src/runs/a.ts', `src/${name}.ts`))).toEqual([]);
     },

@@ -1,4 +1,4 @@
-import { ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import type { EtcdAccess } from './engine.ts';
 import { EtcdGateway, isRefusal, REASON, unless } from './gateway.ts';
 import { type EtcdSpace, shareOfQuota } from './port.ts';

@@ -1,7 +1,7 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { bootTimeOf, pause } from '../../base/time/clock.ts';
-import type { Millis, NodeId, Term } from '../../base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { bootTimeOf, pause } from '#base/time/clock.ts';
+import type { Millis, NodeId, Term } from '#base/values/ids.ts';
 import { type EtcdGateway, REASON, unless } from './gateway.ts';
 import { type EtcdStore, fromBase64, type KeyValue, toBase64 } from './store.ts';
 

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { messageOf, SwarmError } from '../../base/errors/errors.ts';
+import { messageOf, SwarmError } from '#base/errors/errors.ts';
 
 /** How to reach an etcd cluster. */
 export interface EtcdAccess {

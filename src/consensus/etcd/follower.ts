@@ -1,15 +1,15 @@
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import {
   MAX_APPLIED_AT_ONCE,
   SNAPSHOT_EVERY_BYTES,
   SNAPSHOT_EVERY_ENTRIES,
   SNAPSHOT_TAIL_BYTES,
   SNAPSHOT_TAIL_ENTRIES,
-} from '../../base/limits/log.ts';
-import { type Entry, entrySize, members } from '../../base/protocol/state.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { pause } from '../../base/time/clock.ts';
-import type { LogIndex, Millis, NodeId, Term } from '../../base/values/ids.ts';
+} from '#base/limits/log.ts';
+import { type Entry, entrySize, members } from '#base/protocol/state.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { pause } from '#base/time/clock.ts';
+import type { LogIndex, Millis, NodeId, Term } from '#base/values/ids.ts';
 import type { NodeListener, StateMachine } from '../node/port.ts';
 import { decodeConfiguration } from '../raft/membership.ts';
 import type { Election } from './election.ts';

@@ -1,9 +1,9 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type ErrorCode, externalError, SwarmError } from '../../base/errors/errors.ts';
-import { BUSY_RETRY_AFTER_MS } from '../../base/limits/log.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { type ErrorCode, externalError, SwarmError } from '#base/errors/errors.ts';
+import { BUSY_RETRY_AFTER_MS } from '#base/limits/log.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { EtcdAccess } from './engine.ts';
 
 /** Longer than etcd itself waits for a majority: 5 s and two election timeouts (`ReqTimeout` in its source). */

@@ -1,4 +1,4 @@
-import { hasCode, messageOf, type Outcome, RETRY_SAFETY, SwarmError } from '../../base/errors/errors.ts';
+import { hasCode, messageOf, type Outcome, RETRY_SAFETY, SwarmError } from '#base/errors/errors.ts';
 import {
   type Configuration,
   type Entry,
@@ -8,10 +8,10 @@ import {
   members,
   type SnapshotMeta,
   type Standing,
-} from '../../base/protocol/state.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { pause, systemClock } from '../../base/time/clock.ts';
-import type { ClusterId, LogIndex, Millis, NodeId, Term } from '../../base/values/ids.ts';
+} from '#base/protocol/state.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { pause, systemClock } from '#base/time/clock.ts';
+import type { ClusterId, LogIndex, Millis, NodeId, Term } from '#base/values/ids.ts';
 import type { Applied, NodeListener, PeerStatus, StateMachine } from '../node/port.ts';
 import { inBatches, notAppended, type Proposal, Proposals, refusalOfCommand } from '../node/proposal-queue.ts';
 import type { AppendCondition, ReplicatedLog } from '../node/replicated-log.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { Configuration, SnapshotMeta } from '../../base/protocol/state.ts';
-import { type ClusterId, INDEX_ZERO, TERM_ZERO } from '../../base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { Configuration, SnapshotMeta } from '#base/protocol/state.ts';
+import { type ClusterId, INDEX_ZERO, TERM_ZERO } from '#base/values/ids.ts';
 import type { StateMachine } from '../node/port.ts';
 import type { SnapshotStore } from '../storage/port.ts';
 import type { EtcdAccess } from './engine.ts';

@@ -1,4 +1,4 @@
-import type { Millis } from '../../base/values/ids.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { NodeStatus } from '../node/port.ts';
 
 // "raft-manager status" loads this file: no schema library here.

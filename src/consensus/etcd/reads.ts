@@ -1,7 +1,7 @@
-import type { Outcome, SwarmError } from '../../base/errors/errors.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { pause } from '../../base/time/clock.ts';
-import type { LogIndex, Millis } from '../../base/values/ids.ts';
+import type { Outcome, SwarmError } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { pause } from '#base/time/clock.ts';
+import type { LogIndex, Millis } from '#base/values/ids.ts';
 import type { EtcdStore, LogState, Revision } from './store.ts';
 
 interface ReadBarriersOptions {

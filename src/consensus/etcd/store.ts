@@ -1,10 +1,10 @@
 import { Packr } from 'msgpackr/pack';
 import * as z from 'zod/mini';
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_COMMAND_BYTES } from '../../base/limits/log.ts';
-import type { EntryKind, SnapshotMeta } from '../../base/protocol/state.ts';
-import { checkFormat } from '../../base/protocol/stored-format.ts';
-import type { LogIndex, Millis, Term } from '../../base/values/ids.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
+import type { EntryKind, SnapshotMeta } from '#base/protocol/state.ts';
+import { checkFormat } from '#base/protocol/stored-format.ts';
+import type { LogIndex, Millis, Term } from '#base/values/ids.ts';
 import { decodeConfiguration, encodeConfiguration } from '../raft/membership.ts';
 import type { EtcdGateway } from './gateway.ts';
 

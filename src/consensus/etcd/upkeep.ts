@@ -1,7 +1,7 @@
-import { type ErrorCode, externalError, ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { pause } from '../../base/time/clock.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { type ErrorCode, externalError, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { pause } from '#base/time/clock.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { NodeListener } from '../node/port.ts';
 import { readSpace } from './client-space.ts';
 import { type EtcdGateway, isRefusal, REASON, unless } from './gateway.ts';

@@ -1,7 +1,7 @@
-import { type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { isVoter } from '../../base/protocol/state.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import { type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { isVoter } from '#base/protocol/state.ts';
+import type { Clock } from '#base/time/clock.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import type { Core } from '../raft/core.ts';
 import type { Event, TransferReply } from '../raft/effects.ts';
 

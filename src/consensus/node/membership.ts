@@ -1,6 +1,6 @@
-import { type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { type Configuration, isJoint, members } from '../../base/protocol/state.ts';
-import type { LogIndex, Millis, NodeId } from '../../base/values/ids.ts';
+import { type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { type Configuration, isJoint, members } from '#base/protocol/state.ts';
+import type { LogIndex, Millis, NodeId } from '#base/values/ids.ts';
 import type { Core } from '../raft/core.ts';
 import type { MembershipReply } from '../raft/effects.ts';
 import { leaderOf } from './status.ts';

@@ -1,9 +1,9 @@
-import { InvariantError, invariant, type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_WAITING_READS, SNAPSHOT_EVERY_BYTES, SNAPSHOT_EVERY_ENTRIES } from '../../base/limits/log.ts';
-import type { Message } from '../../base/protocol/message.ts';
-import type { Configuration, Entry, SnapshotMeta } from '../../base/protocol/state.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import type { ClusterId, LogIndex, Millis, NodeId } from '../../base/values/ids.ts';
+import { InvariantError, invariant, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { MAX_WAITING_READS, SNAPSHOT_EVERY_BYTES, SNAPSHOT_EVERY_ENTRIES } from '#base/limits/log.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { Configuration, Entry, SnapshotMeta } from '#base/protocol/state.ts';
+import type { Clock } from '#base/time/clock.ts';
+import type { ClusterId, LogIndex, Millis, NodeId } from '#base/values/ids.ts';
 import type { RaftConfig } from '../raft/config.ts';
 import type { Core } from '../raft/core.ts';
 import type { Effects, Event, ReadTrust } from '../raft/effects.ts';

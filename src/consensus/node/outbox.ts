@@ -1,5 +1,5 @@
-import type { CommitNotice, Message } from '../../base/protocol/message.ts';
-import type { LogIndex, Millis, NodeId } from '../../base/values/ids.ts';
+import type { CommitNotice, Message } from '#base/protocol/message.ts';
+import type { LogIndex, Millis, NodeId } from '#base/values/ids.ts';
 import type { Transport } from '../transport/port.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/time/clock.ts';
-import type { LogIndex, Millis } from '../../base/values/ids.ts';
+import type { Clock } from '#base/time/clock.ts';
+import type { LogIndex, Millis } from '#base/values/ids.ts';
 import type { Core } from '../raft/core.ts';
 import { quorumValue } from '../raft/quorum.ts';
 

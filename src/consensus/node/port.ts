@@ -1,6 +1,6 @@
-import type { SwarmError } from '../../base/errors/errors.ts';
-import type { Configuration, Entry, Standing } from '../../base/protocol/state.ts';
-import type { ClusterId, LogIndex, Millis, NodeId, Term } from '../../base/values/ids.ts';
+import type { SwarmError } from '#base/errors/errors.ts';
+import type { Configuration, Entry, Standing } from '#base/protocol/state.ts';
+import type { ClusterId, LogIndex, Millis, NodeId, Term } from '#base/values/ids.ts';
 
 /** The replicated state machine. Must be deterministic: equal entries in equal order give equal states and results. */
 export interface StateMachine<Result = unknown> {

@@ -1,14 +1,14 @@
-import { type ErrorCode, type Outcome, SwarmError } from '../../base/errors/errors.ts';
+import { type ErrorCode, type Outcome, SwarmError } from '#base/errors/errors.ts';
 import {
   BUSY_RETRY_AFTER_MS,
   MAX_APPEND_BYTES,
   MAX_COMMAND_BYTES,
   MAX_PENDING_PROPOSAL_BYTES,
   MAX_PENDING_PROPOSALS,
-} from '../../base/limits/log.ts';
-import type { Message, ProposalForward, ProposalReceipt, ProposalRefusal } from '../../base/protocol/message.ts';
-import type { Entry } from '../../base/protocol/state.ts';
-import type { LogIndex, Millis, NodeId, Term } from '../../base/values/ids.ts';
+} from '#base/limits/log.ts';
+import type { Message, ProposalForward, ProposalReceipt, ProposalRefusal } from '#base/protocol/message.ts';
+import type { Entry } from '#base/protocol/state.ts';
+import type { LogIndex, Millis, NodeId, Term } from '#base/values/ids.ts';
 import { type Core, envelope } from '../raft/core.ts';
 import type { ProposalReply } from '../raft/effects.ts';
 import type { Applied } from './port.ts';

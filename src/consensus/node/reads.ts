@@ -1,5 +1,5 @@
-import { type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import type { LogIndex, Millis } from '../../base/values/ids.ts';
+import { type Outcome, SwarmError } from '#base/errors/errors.ts';
+import type { LogIndex, Millis } from '#base/values/ids.ts';
 import type { ReadReply, ReadTrust } from '../raft/effects.ts';
 
 interface Barrier {

@@ -1,6 +1,6 @@
-import type { Outcome } from '../../base/errors/errors.ts';
-import type { Configuration, Entry, SnapshotMeta } from '../../base/protocol/state.ts';
-import type { LogIndex, NodeId } from '../../base/values/ids.ts';
+import type { Outcome } from '#base/errors/errors.ts';
+import type { Configuration, Entry, SnapshotMeta } from '#base/protocol/state.ts';
+import type { LogIndex, NodeId } from '#base/values/ids.ts';
 import type { ReadTrust } from '../raft/effects.ts';
 import type { MembershipChange } from '../raft/membership.ts';
 import type { PhaseTimer } from './phases.ts';

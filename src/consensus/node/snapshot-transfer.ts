@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../base/limits/log.ts';
-import type { Message, SnapshotAnswer, SnapshotChunk } from '../../base/protocol/message.ts';
-import { NO_DATA, type SnapshotMeta } from '../../base/protocol/state.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_SNAPSHOT_CHUNK_BYTES } from '#base/limits/log.ts';
+import type { Message, SnapshotAnswer, SnapshotChunk } from '#base/protocol/message.ts';
+import { NO_DATA, type SnapshotMeta } from '#base/protocol/state.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import { type Core, envelope } from '../raft/core.ts';
 import type { SnapshotReader, SnapshotReceipt, SnapshotStore } from '../storage/port.ts';
 import type { Restoration } from './port.ts';

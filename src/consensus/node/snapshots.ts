@@ -1,8 +1,8 @@
-import { invariant, type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { SNAPSHOT_BUSY_FACTOR, SNAPSHOT_INTERVAL_MS } from '../../base/limits/log.ts';
-import type { Message } from '../../base/protocol/message.ts';
-import { type Entry, entrySize, type SnapshotMeta } from '../../base/protocol/state.ts';
-import type { LogIndex, Millis } from '../../base/values/ids.ts';
+import { invariant, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { SNAPSHOT_BUSY_FACTOR, SNAPSHOT_INTERVAL_MS } from '#base/limits/log.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { type Entry, entrySize, type SnapshotMeta } from '#base/protocol/state.ts';
+import type { LogIndex, Millis } from '#base/values/ids.ts';
 import type { Core } from '../raft/core.ts';
 import type { Event } from '../raft/effects.ts';
 import type { SnapshotStore } from '../storage/port.ts';

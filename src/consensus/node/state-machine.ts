@@ -1,6 +1,6 @@
-import { MAX_APPLIED_AT_ONCE } from '../../base/limits/log.ts';
-import type { Entry } from '../../base/protocol/state.ts';
-import { INDEX_ZERO, type LogIndex } from '../../base/values/ids.ts';
+import { MAX_APPLIED_AT_ONCE } from '#base/limits/log.ts';
+import type { Entry } from '#base/protocol/state.ts';
+import { INDEX_ZERO, type LogIndex } from '#base/values/ids.ts';
 import type { Restoration, StateMachine } from './port.ts';
 
 interface AppliedStateOptions<Result> {

@@ -1,5 +1,5 @@
-import { isVoter } from '../../base/protocol/state.ts';
-import { INDEX_ZERO, type Millis, type NodeId } from '../../base/values/ids.ts';
+import { isVoter } from '#base/protocol/state.ts';
+import { INDEX_ZERO, type Millis, type NodeId } from '#base/values/ids.ts';
 import type { Core } from '../raft/core.ts';
 import type { NodeStatus, PeerStatus } from './port.ts';
 

@@ -1,4 +1,4 @@
-import { isVoter } from '../../base/protocol/state.ts';
+import { isVoter } from '#base/protocol/state.ts';
 import { type Core, isRepairing } from './core.ts';
 
 /**

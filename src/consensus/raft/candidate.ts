@@ -1,6 +1,6 @@
-import type { TimeoutNow, VoteResponse } from '../../base/protocol/message.ts';
-import { isVoter, members } from '../../base/protocol/state.ts';
-import type { NodeId, Term } from '../../base/values/ids.ts';
+import type { TimeoutNow, VoteResponse } from '#base/protocol/message.ts';
+import { isVoter, members } from '#base/protocol/state.ts';
+import type { NodeId, Term } from '#base/values/ids.ts';
 import { isRegularCandidate } from './candidacy.ts';
 import { type Campaign, type Core, castVote, currentWriteSequence, enterTerm, isRepairing } from './core.ts';
 import { becomeFollower, drawRoundTimeout } from './election.ts';

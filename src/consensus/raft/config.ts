@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import {
   MAX_APPEND_BYTES,
   MAX_INFLIGHT_APPENDS,
@@ -8,7 +8,7 @@ import {
   MAX_UNCOMMITTED_BYTES,
   SNAPSHOT_TAIL_BYTES,
   SNAPSHOT_TAIL_ENTRIES,
-} from '../../base/limits/log.ts';
+} from '#base/limits/log.ts';
 
 const millis = z.number().int().positive();
 const count = z.number().int().positive();

@@ -1,5 +1,5 @@
-import { invariant } from '../../base/errors/errors.ts';
-import type { Envelope, Message } from '../../base/protocol/message.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { Envelope, Message } from '#base/protocol/message.ts';
 import {
   type Configuration,
   type Entry,
@@ -9,8 +9,8 @@ import {
   type LogWrite,
   type SnapshotMeta,
   type Standing,
-} from '../../base/protocol/state.ts';
-import type { LogIndex, Millis, NodeId, Term } from '../../base/values/ids.ts';
+} from '#base/protocol/state.ts';
+import type { LogIndex, Millis, NodeId, Term } from '#base/values/ids.ts';
 import type { RaftConfig } from './config.ts';
 import type { Effects, MembershipReply, ProposalReply, ReadReply, TransferReply } from './effects.ts';
 import { LOG_START, RaftLog } from './log.ts';

@@ -1,7 +1,7 @@
-import type { ErrorCode } from '../../base/errors/errors.ts';
-import type { Message } from '../../base/protocol/message.ts';
-import type { Configuration, Entry, LogWrite, SnapshotMeta } from '../../base/protocol/state.ts';
-import type { LogIndex, NodeId } from '../../base/values/ids.ts';
+import type { ErrorCode } from '#base/errors/errors.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { Configuration, Entry, LogWrite, SnapshotMeta } from '#base/protocol/state.ts';
+import type { LogIndex, NodeId } from '#base/values/ids.ts';
 import type { MembershipChange } from './membership.ts';
 
 /** Input of a node's consensus. The time is passed with each event. */

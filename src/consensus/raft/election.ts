@@ -1,5 +1,5 @@
-import type { VoteRequest } from '../../base/protocol/message.ts';
-import type { Millis, NodeId, Term } from '../../base/values/ids.ts';
+import type { VoteRequest } from '#base/protocol/message.ts';
+import type { Millis, NodeId, Term } from '#base/values/ids.ts';
 import { mayCampaign, recordOutdatedCandidate } from './candidacy.ts';
 import type { RaftConfig } from './config.ts';
 import { type Core, castVote, enterTerm, envelope, type Follower, isRepairing, writeLatency } from './core.ts';

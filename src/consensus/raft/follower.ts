@@ -1,7 +1,7 @@
-import { invariant } from '../../base/errors/errors.ts';
-import type { AppendRequest, AppendResponse, Heartbeat } from '../../base/protocol/message.ts';
-import type { Entry } from '../../base/protocol/state.ts';
-import type { LogIndex, NodeId } from '../../base/values/ids.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { AppendRequest, AppendResponse, Heartbeat } from '#base/protocol/message.ts';
+import type { Entry } from '#base/protocol/state.ts';
+import type { LogIndex, NodeId } from '#base/values/ids.ts';
 import { appendToLog, type Core, envelope, type Follower, isRepairing, truncateLog } from './core.ts';
 import { becomeFollower, bePatient, reachesQuorum, recordLeaderContact, shortenElectionTimeout } from './election.ts';
 

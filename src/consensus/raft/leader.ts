@@ -1,6 +1,6 @@
-import type { AppendResponse, HeartbeatResponse, Patience, SnapshotAnswer } from '../../base/protocol/message.ts';
-import { type Entry, entrySize, NO_DATA } from '../../base/protocol/state.ts';
-import type { LogIndex, Millis, NodeId } from '../../base/values/ids.ts';
+import type { AppendResponse, HeartbeatResponse, Patience, SnapshotAnswer } from '#base/protocol/message.ts';
+import { type Entry, entrySize, NO_DATA } from '#base/protocol/state.ts';
+import type { LogIndex, Millis, NodeId } from '#base/values/ids.ts';
 import { isInterimLeader } from './candidacy.ts';
 import { type Core, type Leader, smoothed } from './core.ts';
 import { becomeFollower } from './election.ts';

@@ -1,6 +1,6 @@
-import { invariant } from '../../base/errors/errors.ts';
-import { type Entry, entrySize, type LogPosition } from '../../base/protocol/state.ts';
-import type { LogIndex, Term } from '../../base/values/ids.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { type Entry, entrySize, type LogPosition } from '#base/protocol/state.ts';
+import type { LogIndex, Term } from '#base/values/ids.ts';
 
 /** Position before the first entry of a log that was never compacted; matches the first append. */
 export const LOG_START: LogPosition = { index: 0 as LogIndex, term: 0 as Term };

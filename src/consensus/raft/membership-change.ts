@@ -1,5 +1,5 @@
-import { type Configuration, isJoint, members } from '../../base/protocol/state.ts';
-import type { LogIndex, Millis, NodeId } from '../../base/values/ids.ts';
+import { type Configuration, isJoint, members } from '#base/protocol/state.ts';
+import type { LogIndex, Millis, NodeId } from '#base/values/ids.ts';
 import { isInterimLeader } from './candidacy.ts';
 import { type Core, hasCommittedInTerm, type Leader, type PeerContact } from './core.ts';
 import {

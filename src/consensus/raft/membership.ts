@@ -1,6 +1,6 @@
-import { type ErrorCode, invariant } from '../../base/errors/errors.ts';
-import { type Configuration, type Entry, isJoint } from '../../base/protocol/state.ts';
-import { isId, type LogIndex, type NodeId } from '../../base/values/ids.ts';
+import { type ErrorCode, invariant } from '#base/errors/errors.ts';
+import { type Configuration, type Entry, isJoint } from '#base/protocol/state.ts';
+import { isId, type LogIndex, type NodeId } from '#base/values/ids.ts';
 
 /**
  * One step of a change. `add-voter` also promotes a learner, `add-learner` also demotes a voter. A member that

@@ -1,5 +1,5 @@
-import { invariant } from '../../base/errors/errors.ts';
-import type { LogIndex, NodeId } from '../../base/values/ids.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { LogIndex, NodeId } from '#base/values/ids.ts';
 
 /** An unacknowledged append. */
 export interface Inflight {

@@ -1,5 +1,5 @@
-import { type Configuration, majority } from '../../base/protocol/state.ts';
-import type { NodeId } from '../../base/values/ids.ts';
+import { type Configuration, majority } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
 
 /** `won` and `lost` are final, whatever the remaining votes. */
 type VoteResult = 'won' | 'pending' | 'lost';

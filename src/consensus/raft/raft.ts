@@ -1,6 +1,6 @@
-import { unreachable } from '../../base/errors/errors.ts';
-import type { Message } from '../../base/protocol/message.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { unreachable } from '#base/errors/errors.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { onElectionFailed, onOwnVoteDurable, onTimeoutNow, onVoteResponse, startPreVote } from './candidate.ts';
 import { type Core, type CoreOptions, checkRepaired, createCore, recordDurable, takeEffects } from './core.ts';
 import type { Effects, Event } from './effects.ts';

@@ -1,5 +1,5 @@
-import type { ReadRequest, ReadResponse } from '../../base/protocol/message.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import type { ReadRequest, ReadResponse } from '#base/protocol/message.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import { type Core, envelope, hasCommittedInTerm, type Leader } from './core.ts';
 import type { ReadTrust } from './effects.ts';
 import { endPatience } from './election.ts';

@@ -1,6 +1,6 @@
-import { invariant } from '../../base/errors/errors.ts';
-import { type Entry, entrySize } from '../../base/protocol/state.ts';
-import type { LogIndex, Millis, NodeId } from '../../base/values/ids.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { type Entry, entrySize } from '#base/protocol/state.ts';
+import type { LogIndex, Millis, NodeId } from '#base/values/ids.ts';
 import { appendToLog, type Core, envelope, type Leader } from './core.ts';
 import { isQuiet } from './election.ts';
 import { isPaused, onSent, toSnapshot } from './progress.ts';

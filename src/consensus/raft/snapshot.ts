@@ -1,5 +1,5 @@
-import { entrySize, type SnapshotMeta } from '../../base/protocol/state.ts';
-import type { LogIndex } from '../../base/values/ids.ts';
+import { entrySize, type SnapshotMeta } from '#base/protocol/state.ts';
+import type { LogIndex } from '#base/values/ids.ts';
 import { type Core, checkRepaired, restartLog } from './core.ts';
 import { becomeFollower } from './election.ts';
 

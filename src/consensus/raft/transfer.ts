@@ -1,6 +1,6 @@
-import type { HeartbeatResponse } from '../../base/protocol/message.ts';
-import { isVoter, type Standing } from '../../base/protocol/state.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import type { HeartbeatResponse } from '#base/protocol/message.ts';
+import { isVoter, type Standing } from '#base/protocol/state.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import { type Core, envelope, type Leader } from './core.ts';
 import { becomeFollower } from './election.ts';
 import { endRest } from './replication.ts';

@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
-import { isCode, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { BUSY_RETRY_AFTER_MS, DISK_RESERVE_BYTES } from '../../base/limits/log.ts';
-import { present } from '../../base/values/present.ts';
+import { isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { BUSY_RETRY_AFTER_MS, DISK_RESERVE_BYTES } from '#base/limits/log.ts';
+import { present } from '#base/values/present.ts';
 import type { OpenWalFile, WalFile } from './wal-file.ts';
 
 /** Space on the file system of a folder. */

@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
-import { isCode, isSystemError, SwarmError } from '../../base/errors/errors.ts';
-import { parseStored } from '../../base/protocol/stored-format.ts';
-import { linkSync, rmSync, truncateSync, utimesSync, writeFileSync } from '../../base/shell/files.ts';
-import { processStart } from '../../base/shell/processes.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { isCode, isSystemError, SwarmError } from '#base/errors/errors.ts';
+import { parseStored } from '#base/protocol/stored-format.ts';
+import { linkSync, rmSync, truncateSync, utimesSync, writeFileSync } from '#base/shell/files.ts';
+import { processStart } from '#base/shell/processes.ts';
+import type { Millis } from '#base/values/ids.ts';
 
 interface Holder {
   readonly pid: number;

@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { ifMissing, SwarmError } from '../../base/errors/errors.ts';
-import type { Entry, HardState, LogPosition, SnapshotMeta } from '../../base/protocol/state.ts';
-import { rename, syncFolder, withFile } from '../../base/shell/files.ts';
-import type { ClusterId } from '../../base/values/ids.ts';
+import { ifMissing, SwarmError } from '#base/errors/errors.ts';
+import type { Entry, HardState, LogPosition, SnapshotMeta } from '#base/protocol/state.ts';
+import { rename, syncFolder, withFile } from '#base/shell/files.ts';
+import type { ClusterId } from '#base/values/ids.ts';
 import { measureSpace, reserveOf } from './disk-space.ts';
 import { holderOf } from './folder-lock.ts';
 import { lastPosition, type ReplayedLog, reconcile, usablePart } from './reconcile.ts';

@@ -1,6 +1,6 @@
-import type { Outcome, SwarmError } from '../../base/errors/errors.ts';
-import type { Entry, HardState, LogPosition, LogWrite, SnapshotMeta } from '../../base/protocol/state.ts';
-import type { LogIndex } from '../../base/values/ids.ts';
+import type { Outcome, SwarmError } from '#base/errors/errors.ts';
+import type { Entry, HardState, LogPosition, LogWrite, SnapshotMeta } from '#base/protocol/state.ts';
+import type { LogIndex } from '#base/values/ids.ts';
 
 export interface RecoveredLog {
   readonly hardState: HardState;

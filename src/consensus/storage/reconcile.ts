@@ -1,6 +1,6 @@
-import { invariant } from '../../base/errors/errors.ts';
-import type { LogPosition, LogWrite, SnapshotMeta } from '../../base/protocol/state.ts';
-import { type LogIndex, TERM_ZERO } from '../../base/values/ids.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { LogPosition, LogWrite, SnapshotMeta } from '#base/protocol/state.ts';
+import { type LogIndex, TERM_ZERO } from '#base/values/ids.ts';
 import type { RecoveredLog } from './port.ts';
 import { isKnown } from './wal-record.ts';
 

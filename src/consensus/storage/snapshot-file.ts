@@ -1,10 +1,10 @@
 import { crc32 } from 'node:zlib';
 import * as z from 'zod';
-import { invariant, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_FRAME_BYTES, MAX_SNAPSHOT_PIECE_BYTES } from '../../base/limits/log.ts';
-import type { SnapshotMeta } from '../../base/protocol/state.ts';
-import { checkFormat, parseJson } from '../../base/protocol/stored-format.ts';
-import { type ClusterId, isId, type LogIndex, type NodeId, type Term } from '../../base/values/ids.ts';
+import { invariant, SwarmError } from '#base/errors/errors.ts';
+import { MAX_FRAME_BYTES, MAX_SNAPSHOT_PIECE_BYTES } from '#base/limits/log.ts';
+import type { SnapshotMeta } from '#base/protocol/state.ts';
+import { checkFormat, parseJson } from '#base/protocol/stored-format.ts';
+import { type ClusterId, isId, type LogIndex, type NodeId, type Term } from '#base/values/ids.ts';
 import type { WalFile } from './wal-file.ts';
 
 /**

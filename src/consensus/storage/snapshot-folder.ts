@@ -1,10 +1,10 @@
 import { type FileHandle, readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_SNAPSHOT_PIECE_BYTES } from '../../base/limits/log.ts';
-import type { LogPosition, SnapshotMeta } from '../../base/protocol/state.ts';
-import { rm, withFile } from '../../base/shell/files.ts';
-import type { ClusterId, LogIndex, Term } from '../../base/values/ids.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { MAX_SNAPSHOT_PIECE_BYTES } from '#base/limits/log.ts';
+import type { LogPosition, SnapshotMeta } from '#base/protocol/state.ts';
+import { rm, withFile } from '#base/shell/files.ts';
+import type { ClusterId, LogIndex, Term } from '#base/values/ids.ts';
 import type { SnapshotSource } from './port.ts';
 import { type ReplayedLog, termAt } from './reconcile.ts';
 import { GrowingFile, SnapshotDecoder, type SnapshotReading } from './snapshot-file.ts';

@@ -1,10 +1,10 @@
 import type { FileHandle } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { invariant, isSystemError, type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import type { LogPosition, SnapshotMeta } from '../../base/protocol/state.ts';
-import { open, rename, rm, syncFolder } from '../../base/shell/files.ts';
-import type { ClusterId } from '../../base/values/ids.ts';
+import { invariant, isSystemError, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import type { LogPosition, SnapshotMeta } from '#base/protocol/state.ts';
+import { open, rename, rm, syncFolder } from '#base/shell/files.ts';
+import type { ClusterId } from '#base/values/ids.ts';
 import { diskFailed } from './disk-space.ts';
 import type { SnapshotReader, SnapshotReceipt, SnapshotSource, SnapshotStore } from './port.ts';
 import { GrowingFile, snapshotSlices } from './snapshot-file.ts';

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { decodeRecord, groupAt, RECORD_HEADER_BYTES, REUSED_VERSION } from './wal-record.ts';
 
 /** The smallest unit that a disk writes. After a crash whole sectors are missing. */

@@ -2,8 +2,8 @@ import { close, constants, fdatasync, statSync, write, writeSync } from 'node:fs
 import { readdir, readFile } from 'node:fs/promises';
 import { resolve as absolutePath, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { ifCode } from '../../base/errors/errors.ts';
-import { mkdirSync, openDescriptor, rename, syncFolder, unlink, withFile } from '../../base/shell/files.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import { mkdirSync, openDescriptor, rename, syncFolder, unlink, withFile } from '#base/shell/files.ts';
 import { lockFolder } from './folder-lock.ts';
 import type { Segment } from './wal-replay.ts';
 

@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib';
-import { invariant } from '../../base/errors/errors.ts';
-import { MAX_FRAME_BYTES } from '../../base/limits/log.ts';
-import type { Entry, EntryKind, HardState, LogPosition } from '../../base/protocol/state.ts';
-import { checkFormat } from '../../base/protocol/stored-format.ts';
-import { type ClusterId, INDEX_ZERO, type LogIndex, type NodeId, TERM_ZERO, type Term } from '../../base/values/ids.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { MAX_FRAME_BYTES } from '#base/limits/log.ts';
+import type { Entry, EntryKind, HardState, LogPosition } from '#base/protocol/state.ts';
+import { checkFormat } from '#base/protocol/stored-format.ts';
+import { type ClusterId, INDEX_ZERO, type LogIndex, type NodeId, TERM_ZERO, type Term } from '#base/values/ids.ts';
 
 /**
  * The format of one record of the write-ahead log. Numbers are little-endian.

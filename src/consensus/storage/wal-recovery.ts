@@ -1,5 +1,5 @@
-import type { LogWrite } from '../../base/protocol/state.ts';
-import { type LogIndex, TERM_ZERO } from '../../base/values/ids.ts';
+import type { LogWrite } from '#base/protocol/state.ts';
+import { type LogIndex, TERM_ZERO } from '#base/values/ids.ts';
 import type { RecoveredLog } from './port.ts';
 import { lastPosition, type ReplayedLog, reconcile } from './reconcile.ts';
 import { checkFloor, finishSalvage, isDamage, readSalvageNote, type Salvaged, salvage } from './salvage.ts';

@@ -1,7 +1,7 @@
-import { SwarmError, unreachable } from '../../base/errors/errors.ts';
-import type { Entry, HardState, LogPosition } from '../../base/protocol/state.ts';
-import { checkFormat } from '../../base/protocol/stored-format.ts';
-import { type LogIndex, TERM_ZERO } from '../../base/values/ids.ts';
+import { SwarmError, unreachable } from '#base/errors/errors.ts';
+import type { Entry, HardState, LogPosition } from '#base/protocol/state.ts';
+import { checkFormat } from '#base/protocol/stored-format.ts';
+import { type LogIndex, TERM_ZERO } from '#base/values/ids.ts';
 import { LOG_START, lastPosition, type ReplayedLog } from './reconcile.ts';
 import { damaged, isCleanEnd, isReused, isTornTail } from './wal-damage.ts';
 import {

@@ -1,5 +1,5 @@
-import type { LogWrite } from '../../base/protocol/state.ts';
-import type { LogIndex } from '../../base/values/ids.ts';
+import type { LogWrite } from '#base/protocol/state.ts';
+import type { LogIndex } from '#base/values/ids.ts';
 
 interface KeptSegment {
   readonly number: number;

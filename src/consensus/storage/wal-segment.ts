@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
-import { invariant } from '../../base/errors/errors.ts';
-import type { LogWrite } from '../../base/protocol/state.ts';
-import { rename, syncFolder } from '../../base/shell/files.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { LogWrite } from '#base/protocol/state.ts';
+import { rename, syncFolder } from '#base/shell/files.ts';
 import {
   cutFile,
   type OpenWalFile,

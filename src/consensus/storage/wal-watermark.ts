@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { ifMissing, type SwarmError } from '../../base/errors/errors.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { ifMissing, type SwarmError } from '#base/errors/errors.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { damaged } from './wal-damage.ts';
 import { type OpenWalFile, openWalFile, segmentPath, type WalFile, writeDurably } from './wal-file.ts';
 import { decodeSegmentHeader, encodeSegmentHeader, type Owner, type SegmentStart } from './wal-record.ts';

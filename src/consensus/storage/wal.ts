@@ -1,8 +1,8 @@
-import { InvariantError, invariant, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_SEGMENT_BYTES, MAX_SYNC_MS } from '../../base/limits/log.ts';
-import { isBefore, type LogPosition, type LogWrite } from '../../base/protocol/state.ts';
-import { unlink } from '../../base/shell/files.ts';
-import type { LogIndex } from '../../base/values/ids.ts';
+import { InvariantError, invariant, SwarmError } from '#base/errors/errors.ts';
+import { MAX_SEGMENT_BYTES, MAX_SYNC_MS } from '#base/limits/log.ts';
+import { isBefore, type LogPosition, type LogWrite } from '#base/protocol/state.ts';
+import { unlink } from '#base/shell/files.ts';
+import type { LogIndex } from '#base/values/ids.ts';
 import { DiskSpace, diskFailed, diskNearlyFull, retryWhenFull, type SpaceOptions } from './disk-space.ts';
 import type { LogStorage, RecoveredLog, StorageListener } from './port.ts';
 import { compactableTo, requireRecovered } from './reconcile.ts';

@@ -1,7 +1,7 @@
 import type { RawData } from 'ws';
-import { type ErrorCode, invariant, type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import type { MisconductKind } from '../../base/protocol/message.ts';
-import { NO_DATA } from '../../base/protocol/state.ts';
+import { type ErrorCode, invariant, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import type { MisconductKind } from '#base/protocol/message.ts';
+import { NO_DATA } from '#base/protocol/state.ts';
 
 const TWO_POW_32 = 0x1_0000_0000;
 /** High 32-bit words from here on belong to numbers over 2^53 - 1. */

@@ -1,6 +1,6 @@
 import type { WebSocket } from 'ws';
-import { invariant, type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_FRAME_BYTES } from '../../base/limits/log.ts';
+import { invariant, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { MAX_FRAME_BYTES } from '#base/limits/log.ts';
 import { type ByteReader, ByteWriter, readAll } from './bytes.ts';
 import { SEQUENCE_BYTES } from './sequence.ts';
 

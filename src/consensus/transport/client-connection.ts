@@ -1,5 +1,5 @@
 import type { RawData } from 'ws';
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { asBytes, type FrameFault, misconductOf } from './bytes.ts';
 import {
   type ClientRequest,

@@ -2,9 +2,9 @@ import { createHash, X509Certificate } from 'node:crypto';
 import { get, type IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
-import { messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { HELLO_DEADLINE_MS } from '../../base/limits/connections.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { messageOf, SwarmError } from '#base/errors/errors.ts';
+import { HELLO_DEADLINE_MS } from '#base/limits/connections.ts';
+import type { Millis } from '#base/values/ids.ts';
 
 export interface JsonRequest {
   readonly path: string;

@@ -1,7 +1,7 @@
 import type { RawData } from 'ws';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_LINK_BUFFERED_BYTES } from '../../base/limits/log.ts';
-import { NO_DATA } from '../../base/protocol/state.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_LINK_BUFFERED_BYTES } from '#base/limits/log.ts';
+import { NO_DATA } from '#base/protocol/state.ts';
 import { asBytes } from './bytes.ts';
 import {
   type ClientRequest,

@@ -1,5 +1,5 @@
 import type { WebSocket } from 'ws';
-import { type ErrorCode, SwarmError } from '../../base/errors/errors.ts';
+import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
 
 /** Our WebSocket close codes (4000-4999 are free for applications). A code never gets another meaning. */
 const CLOSE_CODES: Partial<Record<ErrorCode, number>> = {

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { type ErrorCode, type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_CLIENT_LINKS, MAX_HELLO_BYTES } from '../../base/limits/connections.ts';
-import type { Misconduct } from '../../base/protocol/message.ts';
-import type { NodeId } from '../../base/values/ids.ts';
+import { type ErrorCode, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { MAX_CLIENT_LINKS, MAX_HELLO_BYTES } from '#base/limits/connections.ts';
+import type { Misconduct } from '#base/protocol/message.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { remoteAddressOf } from './address.ts';
 import { type ClientConnectionOptions, serveClient } from './client-connection.ts';
 import { closeWith } from './closing.ts';

@@ -11,8 +11,8 @@ import {
   MAX_REMEMBERED_ADDRESSES,
   MAX_REQUEST_BURST,
   MAX_REQUESTS_PER_SECOND,
-} from '../../base/limits/connections.ts';
-import type { Millis } from '../../base/values/ids.ts';
+} from '#base/limits/connections.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { isLoopback, type RemoteAddress, remoteAddressOf } from './address.ts';
 
 type RemoteEnd = Pick<Socket, 'remoteAddress' | 'remotePort'>;

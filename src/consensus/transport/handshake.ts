@@ -1,10 +1,10 @@
 import { randomUUID, type X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import { type RawData, WebSocket } from 'ws';
-import { type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { HELLO_DEADLINE_MS, KEEP_ALIVE_INTERVAL_MS } from '../../base/limits/connections.ts';
-import { MAX_FRAME_BYTES } from '../../base/limits/log.ts';
-import type { NodeId } from '../../base/values/ids.ts';
+import { type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { HELLO_DEADLINE_MS, KEEP_ALIVE_INTERVAL_MS } from '#base/limits/connections.ts';
+import { MAX_FRAME_BYTES } from '#base/limits/log.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { sourceFor } from './address.ts';
 import { asBytes } from './bytes.ts';
 import { closeWith, errorOfClose } from './closing.ts';

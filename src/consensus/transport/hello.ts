@@ -1,10 +1,10 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { invariant, type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_HELLO_BYTES } from '../../base/limits/connections.ts';
-import type { Message } from '../../base/protocol/message.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { type ClusterId, isId, type NodeId } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
+import { invariant, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { MAX_HELLO_BYTES } from '#base/limits/connections.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { type ClusterId, isId, type NodeId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
 import { NUMBERED_SINCE } from './sequence.ts';
 
 /** Wire protocol versions, both included. */

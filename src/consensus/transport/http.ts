@@ -1,7 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { messageOf, type Outcome } from '../../base/errors/errors.ts';
-import { ISOLATION_HEADERS } from '../../base/protocol/http-headers.ts';
+import { messageOf, type Outcome } from '#base/errors/errors.ts';
+import { ISOLATION_HEADERS } from '#base/protocol/http-headers.ts';
 import { type Address, authorityOf } from './address.ts';
 import type { HttpText, LinkRole } from './port.ts';
 

@@ -1,4 +1,4 @@
-import { type Outcome, SwarmError } from '../../base/errors/errors.ts';
+import { type Outcome, SwarmError } from '#base/errors/errors.ts';
 import {
   BAN_FORGOTTEN_AFTER_MS,
   FIRST_BAN_MS,
@@ -6,9 +6,9 @@ import {
   MAX_STALE_MESSAGES_PER_MINUTE,
   MAX_TERM_JUMP,
   MAX_TERM_RAISES_PER_MINUTE,
-} from '../../base/limits/connections.ts';
-import type { Ballot, Message, Misconduct, MisconductKind } from '../../base/protocol/message.ts';
-import type { Millis, NodeId, Term } from '../../base/values/ids.ts';
+} from '#base/limits/connections.ts';
+import type { Ballot, Message, Misconduct, MisconductKind } from '#base/protocol/message.ts';
+import type { Millis, NodeId, Term } from '#base/values/ids.ts';
 import { misconductOf } from './bytes.ts';
 import { decodeMessages } from './message-codec.ts';
 import { type Sequence, takeNumber } from './sequence.ts';

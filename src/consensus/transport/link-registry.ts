@@ -1,5 +1,5 @@
 import type { WebSocket } from 'ws';
-import type { SwarmError } from '../../base/errors/errors.ts';
+import type { SwarmError } from '#base/errors/errors.ts';
 import { closeWith } from './closing.ts';
 import type { Claim, LinkReport, LinkSecurity } from './port.ts';
 import { fingerprintOf } from './tls.ts';

@@ -1,8 +1,8 @@
-import { invariant, type Outcome } from '../../base/errors/errors.ts';
-import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../base/limits/log.ts';
-import type { AppendRequest, AppendResponse, Envelope, Message, SnapshotChunk } from '../../base/protocol/message.ts';
-import type { Entry, EntryKind } from '../../base/protocol/state.ts';
-import { type LogIndex, logIndex, type NodeId, type Term, term } from '../../base/values/ids.ts';
+import { invariant, type Outcome } from '#base/errors/errors.ts';
+import { MAX_SNAPSHOT_CHUNK_BYTES } from '#base/limits/log.ts';
+import type { AppendRequest, AppendResponse, Envelope, Message, SnapshotChunk } from '#base/protocol/message.ts';
+import type { Entry, EntryKind } from '#base/protocol/state.ts';
+import { type LogIndex, logIndex, type NodeId, type Term, term } from '#base/values/ids.ts';
 import { type ByteReader, ByteWriter, readAll } from './bytes.ts';
 import { SEQUENCE_BYTES } from './sequence.ts';
 

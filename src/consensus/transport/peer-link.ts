@@ -1,8 +1,8 @@
 import type { WebSocket } from 'ws';
-import { type ErrorCode, type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_FRAME_BYTES } from '../../base/limits/log.ts';
-import type { Message } from '../../base/protocol/message.ts';
-import type { NodeId } from '../../base/values/ids.ts';
+import { type ErrorCode, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { MAX_FRAME_BYTES } from '#base/limits/log.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { closeWith } from './closing.ts';
 import { type DialledLink, type DialOptions, dial } from './handshake.ts';
 import { type Expected, type Hello, type Identity, isSupportedAt } from './hello.ts';

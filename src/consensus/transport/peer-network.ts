@@ -1,6 +1,6 @@
 import type { RawData, WebSocket } from 'ws';
-import { invariant, SwarmError } from '../../base/errors/errors.ts';
-import type { NodeId } from '../../base/values/ids.ts';
+import { invariant, SwarmError } from '#base/errors/errors.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { asBytes } from './bytes.ts';
 import { closeWith } from './closing.ts';
 import type { EstablishedLink } from './handshake.ts';

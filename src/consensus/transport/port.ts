@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
-import type { Outcome } from '../../base/errors/errors.ts';
-import type { Message } from '../../base/protocol/message.ts';
-import type { NodeId } from '../../base/values/ids.ts';
+import type { Outcome } from '#base/errors/errors.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { NodeId } from '#base/values/ids.ts';
 
 export interface TransportListener {
   /** The messages of one frame, in the order sent. */

@@ -1,10 +1,10 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_CONNECTIONS } from '../../base/limits/connections.ts';
-import { MAX_LINK_BUFFERED_BYTES } from '../../base/limits/log.ts';
-import type { Ballot, Misconduct } from '../../base/protocol/message.ts';
-import type { NodeId } from '../../base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_CONNECTIONS } from '#base/limits/connections.ts';
+import { MAX_LINK_BUFFERED_BYTES } from '#base/limits/log.ts';
+import type { Ballot, Misconduct } from '#base/protocol/message.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { addressesOf, authorityOf } from './address.ts';
 import type { ClientConnection, ClientHandlers } from './client-connection.ts';
 import { createConnectionAcceptor } from './connection-acceptor.ts';

@@ -4,8 +4,8 @@ import { createServer as createHttpsServer, type Server as HttpsServer } from 'n
 import type { Socket } from 'node:net';
 import { type SecureContextOptions, TLSSocket } from 'node:tls';
 import type { ClientOptions } from 'ws';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { HELLO_DEADLINE_MS } from '../../base/limits/connections.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { HELLO_DEADLINE_MS } from '#base/limits/connections.ts';
 import { isLoopback, remoteAddressOf } from './address.ts';
 import type { Hello } from './hello.ts';
 import { certifiedIdentity, type LinkCredentials, type LinkSecurity } from './port.ts';

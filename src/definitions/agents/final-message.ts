@@ -1,9 +1,9 @@
 /** Reads the marker lines with which an agent ends its final message. */
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_NOTE_CHARS, MAX_STATEMENT_CHARS } from '../../base/limits/tasks.ts';
-import { discardedIn } from '../../base/shell/output.ts';
-import { present } from '../../base/values/present.ts';
-import { keptItems, shortened } from '../../base/values/text.ts';
-import type { AgentResult } from '../../consensus/tasks/task/evidence.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_NOTE_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { discardedIn } from '#base/shell/output.ts';
+import { present } from '#base/values/present.ts';
+import { keptItems, shortened } from '#base/values/text.ts';
+import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
 
 export interface FinalMessage {
   /** Absent if the message does not end with a marker. `COMMIT:` or `TESTS:` alone means done. */

@@ -1,11 +1,11 @@
 import matter from 'gray-matter';
-import { invariant } from '../../base/errors/errors.ts';
+import { invariant } from '#base/errors/errors.ts';
 import {
   MAX_AGENT_FILE_BYTES,
   MAX_FRONTMATTER_BLANK_LINES,
   MAX_FRONTMATTER_CHARS,
   MAX_INDENTED_LINES,
-} from '../../base/limits/agent-files.ts';
+} from '#base/limits/agent-files.ts';
 import { fenceInside } from './client-view.ts';
 import type { Finding } from './diagnostic.ts';
 import { type Edit, editText, type MappedText, mapText, sliceText } from './mapped-text.ts';

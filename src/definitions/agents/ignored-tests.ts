@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { findBash, isStrict } from '../../base/shell/bash.ts';
-import { absolutePath } from '../../base/shell/program.ts';
+import { findBash, isStrict } from '#base/shell/bash.ts';
+import { absolutePath } from '#base/shell/program.ts';
 import { type Diagnostic, toDiagnostics } from './diagnostic.ts';
 import type { RegisteredAgent } from './registry.ts';
 

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { PACKAGE_ROOT } from '../../base/package-root.ts';
+import { PACKAGE_ROOT } from '#base/package-root.ts';
 
 // Hooks of Claude Code and all clients of a swarm load this file: no parser and no schema library here.
 

@@ -1,8 +1,8 @@
 import type { Dirent } from 'node:fs';
 import { readdir, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isCode, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_AGENT_FILES, MAX_SCAN_DEPTH, MAX_SCAN_ENTRIES } from '../../base/limits/agent-files.ts';
+import { isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { MAX_AGENT_FILES, MAX_SCAN_DEPTH, MAX_SCAN_ENTRIES } from '#base/limits/agent-files.ts';
 import type { AgentDefinition } from './definition.ts';
 import { type Diagnostic, SEVERITIES } from './diagnostic.ts';
 import { lintAgentFile } from './load.ts';

@@ -4,7 +4,7 @@ import {
   MAX_FRONTMATTER_KEYS,
   MAX_FRONTMATTER_TOKENS,
   MAX_FRONTMATTER_TOKENS_READ,
-} from '../../base/limits/agent-files.ts';
+} from '#base/limits/agent-files.ts';
 import type { DiagnosticCode, Finding } from './diagnostic.ts';
 import { type Edit, editText, type MappedText } from './mapped-text.ts';
 import { readYaml, type YamlDocument, type YamlFault } from './yaml.ts';

@@ -1,7 +1,7 @@
 /** The roles that agents take: which file has a role's name, and what the role adds to a file. */
 import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
-import { present } from '../../base/values/present.ts';
+import { present } from '#base/values/present.ts';
 import type { AgentDefinition } from './definition.ts';
 import { loadAgentFile } from './load.ts';
 import { type AgentPlace, PACKAGE_AGENTS, RELEASED_AGENTS, standardPlaces } from './places.ts';

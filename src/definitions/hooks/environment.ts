@@ -1,7 +1,7 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { AND_RESTART } from '../../base/errors/reasons.ts';
-import { absolutePath } from '../../base/shell/program.ts';
-import type { NodeStatus } from '../../consensus/node/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { AND_RESTART } from '#base/errors/reasons.ts';
+import { absolutePath } from '#base/shell/program.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
 
 /** Variables that a hook gets about its task and the swarm. */
 export interface HookContext {

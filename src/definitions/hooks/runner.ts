@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { type BashRun, runBash } from '../../base/shell/bash.ts';
-import { sha256Of } from '../../base/shell/digest.ts';
-import { makeTemporaryFolder, rm, writeFile } from '../../base/shell/files.ts';
-import { OutputTail } from '../../base/shell/output.ts';
-import { failureOf } from '../../base/shell/program.ts';
-import { systemClock } from '../../base/time/clock.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { type BashRun, runBash } from '#base/shell/bash.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
+import { OutputTail } from '#base/shell/output.ts';
+import { failureOf } from '#base/shell/program.ts';
+import { systemClock } from '#base/time/clock.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { HookEnvironment } from './environment.ts';
 
 export type HookPhase = 'pre' | 'post';

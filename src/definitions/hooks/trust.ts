@@ -2,11 +2,11 @@ import { readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod';
-import { hasCode, isCode, isSystemError, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { chmodSync, mkdirSync, renameSync, writeFileSync } from '../../base/shell/files.ts';
-import { readPrivate } from '../../base/state/user-folder.ts';
-import { lockFolder } from '../../consensus/storage/folder-lock.ts';
+import { hasCode, isCode, isSystemError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { chmodSync, mkdirSync, renameSync, writeFileSync } from '#base/shell/files.ts';
+import { readPrivate } from '#base/state/user-folder.ts';
+import { lockFolder } from '#consensus/storage/folder-lock.ts';
 
 const schema = z.strictObject({
   format: z.literal(1),

@@ -1,11 +1,11 @@
 /** Turns the tasks of any surface into those of the log. */
 
 import { basename } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { RunGoal } from '../../consensus/tasks/goal/goal.ts';
-import { sandboxSpecOf } from '../../consensus/tasks/task/sandbox.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import type { YamlEntries, YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { overlay } from './checks.ts';
 import type { Cut } from './cut-text.ts';

@@ -1,4 +1,4 @@
-import { DEFAULT_TASK_TIMEOUT_MS, MAX_TURNS } from '../../base/limits/tasks.ts';
+import { DEFAULT_TASK_TIMEOUT_MS, MAX_TURNS } from '#base/limits/tasks.ts';
 import type { Keys } from './key.ts';
 import * as types from './value-types.ts';
 

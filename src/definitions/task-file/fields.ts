@@ -1,5 +1,5 @@
 /** The sets of keys that follow from their declarations, and the types of their values. */
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { EXECUTION } from './execution-keys.ts';
 import { GOAL } from './goal-keys.ts';
 import type { Key, Surface } from './key.ts';

@@ -1,7 +1,7 @@
 /** Declares the top-level keys that say when the goal of a run is reached, and who checks that. */
 
-import { MAX_CRITERIA, MAX_STATEMENT_CHARS } from '../../base/limits/tasks.ts';
-import type { AgentChoice, Criterion, TaskRole } from '../../consensus/tasks/goal/goal.ts';
+import { MAX_CRITERIA, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import type { AgentChoice, Criterion, TaskRole } from '#consensus/tasks/goal/goal.ts';
 import type { YamlValue } from '../agents/yaml.ts';
 import type { Keys } from './key.ts';
 import { REVIEWER } from './keys.ts';

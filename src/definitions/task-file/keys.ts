@@ -3,8 +3,8 @@
  * reference, the flags, the schemas of the other surfaces and the stored defaults of a run are derived from these rows.
  */
 
-import { DEFAULT_OUTAGE_LIMIT_MS } from '../../base/errors/outage.ts';
-import { DEFAULT_INSTANCES, MAX_LOCAL_INSTANCES } from '../../base/limits/local.ts';
+import { DEFAULT_OUTAGE_LIMIT_MS } from '#base/errors/outage.ts';
+import { DEFAULT_INSTANCES, MAX_LOCAL_INSTANCES } from '#base/limits/local.ts';
 import {
   DEFAULT_ATTEMPTS,
   DEFAULT_MAX_FILE_BYTES,
@@ -15,10 +15,10 @@ import {
   MAX_GOAL_CHARS,
   MAX_MERGE_BATCH,
   MAX_USAGE,
-} from '../../base/limits/tasks.ts';
-import { PRIORITIES } from '../../consensus/tasks/commands/command.ts';
-import { REVIEW_CONDITIONS, type ReviewSpec } from '../../consensus/tasks/task/evidence.ts';
-import { SANDBOX_MODES } from '../../consensus/tasks/task/sandbox.ts';
+} from '#base/limits/tasks.ts';
+import { PRIORITIES } from '#consensus/tasks/commands/command.ts';
+import { REVIEW_CONDITIONS, type ReviewSpec } from '#consensus/tasks/task/evidence.ts';
+import { SANDBOX_MODES } from '#consensus/tasks/task/sandbox.ts';
 import { EXECUTION } from './execution-keys.ts';
 import type { Keys } from './key.ts';
 import * as types from './value-types.ts';

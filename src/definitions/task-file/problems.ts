@@ -1,5 +1,5 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_TASK_FILE_PROBLEMS } from '../../base/limits/task-files.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_TASK_FILE_PROBLEMS } from '#base/limits/task-files.ts';
 import type { Place } from '../agents/diagnostic.ts';
 
 /** An error in a file. `at` is an offset into its text. */

@@ -1,8 +1,8 @@
 /** Reads the maps of a task file by the declarations of their keys. */
 
-import { MAX_ENV_VARIABLES, MAX_WORK_CHARS } from '../../base/limits/tasks.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
+import { MAX_ENV_VARIABLES, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { YamlEntries, YamlValue } from '../agents/yaml.ts';
 import { overlay, type WorktreeSteps, worktreeStepsOf } from './checks.ts';
 import {

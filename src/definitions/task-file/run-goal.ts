@@ -1,6 +1,6 @@
 /** Combines the keys of `goal-keys.ts` into the goal of a run. */
-import { present } from '../../base/values/present.ts';
-import type { AgentChoice, RunGoal } from '../../consensus/tasks/goal/goal.ts';
+import { present } from '#base/values/present.ts';
+import type { AgentChoice, RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { Fields } from './fields.ts';
 import type { GOAL } from './goal-keys.ts';
 

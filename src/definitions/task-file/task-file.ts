@@ -1,9 +1,9 @@
 import { createReadStream } from 'node:fs';
-import { messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH } from '../../base/limits/task-files.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { worktreeSpec } from '../../consensus/tasks/task/directory.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
+import { messageOf, SwarmError } from '#base/errors/errors.ts';
+import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH } from '#base/limits/task-files.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { worktreeSpec } from '#consensus/tasks/task/directory.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { placesIn } from '../agents/diagnostic.ts';
 import { withoutCrLineEnds } from '../agents/line-ends.ts';
 import { readYaml } from '../agents/yaml.ts';

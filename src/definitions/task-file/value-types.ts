@@ -14,14 +14,14 @@ import {
   MAX_TIMEOUT_MS,
   MAX_USAGE,
   MAX_WORK_CHARS,
-} from '../../base/limits/tasks.ts';
-import { parseDuration } from '../../base/values/duration.ts';
-import { ID_PATTERN, isId } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { normalisePattern } from '../../consensus/tasks/machine/glob.ts';
-import { parseDirectory } from '../../consensus/tasks/task/directory.ts';
-import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '../../consensus/tasks/task/sandbox.ts';
-import { microsOf, usdOf } from '../../consensus/tasks/task/usage.ts';
+} from '#base/limits/tasks.ts';
+import { parseDuration } from '#base/values/duration.ts';
+import { ID_PATTERN, isId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
+import { parseDirectory } from '#consensus/tasks/task/directory.ts';
+import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '#consensus/tasks/task/sandbox.ts';
+import { microsOf, usdOf } from '#consensus/tasks/task/usage.ts';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../agents/executor-name.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { mayBeSet } from '../hooks/environment.ts';

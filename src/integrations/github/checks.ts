@@ -1,5 +1,5 @@
 /** Interprets GitHub's check runs, commit statuses and job logs. */
-import { present } from '../../base/values/present.ts';
+import { present } from '#base/values/present.ts';
 import type { Check } from '../forge.ts';
 import type { ContextNode, SuiteNode } from './queries.ts';
 

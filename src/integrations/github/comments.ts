@@ -1,6 +1,6 @@
 /** Interprets the three kinds of feedback on GitHub, and writes and recognizes our replies. */
-import { present } from '../../base/values/present.ts';
-import { shortened } from '../../base/values/text.ts';
+import { present } from '#base/values/present.ts';
+import { shortened } from '#base/values/text.ts';
 import type { Answer, Author, Comment, OwnReply, Reply, Thread } from '../forge.ts';
 import { asksNothing } from '../remarks.ts';
 import type { CommentNode, DismissalNode, ThreadNode } from './queries.ts';

@@ -1,11 +1,11 @@
 /** The description of a pull request, in which the words of users, agents and tests stay text. */
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_CRITERIA } from '../../base/limits/tasks.ts';
-import type { GoalJson } from '../../consensus/tasks/goal/goal.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { summarizeEvidence } from '../../views/evidence-summary.ts';
-import { type EvidenceLine, evidenceLines, namesText, verifyText } from '../../views/evidence-text.ts';
-import { goalHeadline, goalSections, goalTitle } from '../../views/goal-report.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_CRITERIA } from '#base/limits/tasks.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { summarizeEvidence } from '#views/evidence-summary.ts';
+import { type EvidenceLine, evidenceLines, namesText, verifyText } from '#views/evidence-text.ts';
+import { goalHeadline, goalSections, goalTitle } from '#views/goal-report.ts';
 import { keyIn } from '../import/source.ts';
 import { markdownCode, markdownText } from './text.ts';
 

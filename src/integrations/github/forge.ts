@@ -1,10 +1,10 @@
 /** The `Forge` for GitHub and Enterprise Server. Every request goes through the user's `gh`, one at a time. */
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_PULL_REQUEST_ITEMS } from '../../base/limits/tasks.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import type { Mergeability } from '../../consensus/tasks/run/follow.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import type { Mergeability } from '#consensus/tasks/run/follow.ts';
 import type { Check, Comment, FailureReport, Forge, Poll, PullRequestState, Reply } from '../forge.ts';
 import { type GhRequest, ghErrorOf, runGh, tryGh } from '../import/gh.ts';
 import { permissionOf, type Repository, repositoryAt } from '../import/github.ts';

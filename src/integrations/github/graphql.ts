@@ -1,9 +1,9 @@
 /** Sends GraphQL requests with `gh api`. */
 import * as z from 'zod';
-import { externalError } from '../../base/errors/errors.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { plain } from '../../base/shell/plain-text.ts';
-import { shortened } from '../../base/values/text.ts';
+import { externalError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { shortened } from '#base/values/text.ts';
 
 /** The arguments of `gh` for a request on its standard input. */
 export function graphqlArguments(host: string): readonly string[] {

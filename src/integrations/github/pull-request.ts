@@ -1,16 +1,8 @@
-import { reworded, SwarmError } from '../../base/errors/errors.ts';
-import { counted } from '../../base/values/text.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
-import {
-  commitOf,
-  gitAt,
-  headRef,
-  isAncestor,
-  isMergedInto,
-  type RunPlace,
-  resultBranch,
-} from '../../work/git/place.ts';
+import { reworded, SwarmError } from '#base/errors/errors.ts';
+import { counted } from '#base/values/text.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { commitOf, gitAt, headRef, isAncestor, isMergedInto, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { findRepository, type Repository } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';

@@ -1,13 +1,13 @@
 /** Publishes the commits of a pull request. */
 
-import { externalError } from '../../base/errors/errors.ts';
-import { gitFolderOf, runGit } from '../../base/shell/git.ts';
-import { userVariables } from '../../base/shell/git-environment.ts';
-import { plainLines } from '../../base/shell/plain-text.ts';
-import { hasPrePushHook } from '../../work/git/git-hooks.ts';
-import { uploadLfsObjects } from '../../work/git/lfs.ts';
-import { gitAt, type RunPlace } from '../../work/git/place.ts';
-import { STEP_TIMEOUT_MS } from '../../work/worktree/steps/step.ts';
+import { externalError } from '#base/errors/errors.ts';
+import { gitFolderOf, runGit } from '#base/shell/git.ts';
+import { userVariables } from '#base/shell/git-environment.ts';
+import { plainLines } from '#base/shell/plain-text.ts';
+import { hasPrePushHook } from '#work/git/git-hooks.ts';
+import { uploadLfsObjects } from '#work/git/lfs.ts';
+import { gitAt, type RunPlace } from '#work/git/place.ts';
+import { STEP_TIMEOUT_MS } from '#work/worktree/steps/step.ts';
 
 interface Push {
   readonly remote: string;

@@ -1,7 +1,7 @@
 /** Finds the git remote of the repository that `gh` opens pull requests in. It needs neither `gh` nor the network. */
 
-import { lastValue } from '../../base/shell/git-settings.ts';
-import { type RunPlace, settingsAt } from '../../work/git/place.ts';
+import { lastValue } from '#base/shell/git-settings.ts';
+import { type RunPlace, settingsAt } from '#work/git/place.ts';
 
 /** The `OWNER/NAME` that ends a URL or an scp-like address. The host is ignored, because it may be an SSH alias. */
 export const HOSTED = /^(?!file:)[^/]+:(?:\/\/[^/]+\/(?:.*\/)?|\/)?([\w-]+)\/([\w.-]+?)(?:\.git)?\/?$/;

@@ -1,7 +1,7 @@
 /** Escapes the words of users, agents and tests for GitHub. Each result is one line. */
 
-import { plain } from '../../base/shell/plain-text.ts';
-import { shortened } from '../../base/values/text.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { shortened } from '#base/values/text.ts';
 
 /** In UTF-16 code units, before escaping. */
 const MAX_TEXT_CHARS = 500;

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { MAX_BEADS_LINE_CHARS, MAX_IMPORT_ITEMS } from '../../base/limits/imports.ts';
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { type Problem, quoted, whileFew } from '../../definitions/task-file/problems.ts';
+import { MAX_BEADS_LINE_CHARS, MAX_IMPORT_ITEMS } from '#base/limits/imports.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { type Problem, quoted, whileFew } from '#definitions/task-file/problems.ts';
 
 /** Other programs that write the format use null or the empty string for a missing value. */
 function textOr(fallback: string) {

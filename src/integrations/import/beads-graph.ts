@@ -1,8 +1,8 @@
-import { MAX_IMPORT_DEPTH } from '../../base/limits/imports.ts';
-import { MAX_DEPENDENCIES, MAX_TASKS_PER_SUBMISSION } from '../../base/limits/tasks.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { type Problem, quoted } from '../../definitions/task-file/problems.ts';
-import { namesText } from '../../views/evidence-text.ts';
+import { MAX_IMPORT_DEPTH } from '#base/limits/imports.ts';
+import { MAX_DEPENDENCIES, MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { type Problem, quoted } from '#definitions/task-file/problems.ts';
+import { namesText } from '#views/evidence-text.ts';
 import type { Dependency, Issue } from './beads-export.ts';
 import { componentsOf } from './components.ts';
 import type { Reason } from './source.ts';

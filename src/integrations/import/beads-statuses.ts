@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { quoted } from '../../definitions/task-file/problems.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { quoted } from '#definitions/task-file/problems.ts';
 import { repositoryRoot } from '../init/repository.ts';
 import { readSettings } from './tracker-settings.ts';
 

@@ -1,5 +1,5 @@
-import { MAX_TASKS_PER_SUBMISSION } from '../../base/limits/tasks.ts';
-import { type Problem, quoted } from '../../definitions/task-file/problems.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
+import { type Problem, quoted } from '#definitions/task-file/problems.ts';
 import { type Box, type Checklist, flatten, isClosed } from './checklist.ts';
 import { type Order, type OrderOptions, orderOf, predecessorsOf } from './checklist-order.ts';
 import { type Reference, referencesIn } from './checklist-references.ts';

@@ -1,6 +1,6 @@
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { clip } from '../../base/values/text.ts';
-import { type Problem, quoted } from '../../definitions/task-file/problems.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { clip } from '#base/values/text.ts';
+import { type Problem, quoted } from '#definitions/task-file/problems.ts';
 import { type Box, type Checklist, isClosed, type ReadOptions, readChecklist } from './checklist.ts';
 import { withHeadingTasks } from './checklist-headings.ts';
 import { hashOf, slugOf } from './source.ts';

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { isClosed } from './checklist.ts';
 import { readKeyed, titleOf } from './checklist-keys.ts';
 import { type Outline, outlineOf } from './markdown-blocks.ts';

@@ -1,4 +1,4 @@
-import { MAX_WORK_CHARS } from '../../base/limits/tasks.ts';
+import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
 import { idOf, TASK_ID } from './checklist-text.ts';
 
 /** A mention of another item, or of a range of items, in the text of an item. */

@@ -1,4 +1,4 @@
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import type { Checklist } from './checklist.ts';
 import { leadingId, plain } from './checklist-text.ts';
 

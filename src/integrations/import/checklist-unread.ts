@@ -1,6 +1,6 @@
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { clip } from '../../base/values/text.ts';
-import { quoted } from '../../definitions/task-file/problems.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { clip } from '#base/values/text.ts';
+import { quoted } from '#definitions/task-file/problems.ts';
 import { type Box, type Checklist, flatten, isClosed } from './checklist.ts';
 import { idOf, plain, TASK_ID } from './checklist-text.ts';
 import type { SkippedItem } from './source.ts';

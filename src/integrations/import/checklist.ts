@@ -3,8 +3,8 @@ import {
   MAX_CHECKLIST_INDENT,
   MAX_CHECKLIST_LINES,
   MAX_CHECKLIST_NESTING,
-} from '../../base/limits/imports.ts';
-import { type Problem, quoted } from '../../definitions/task-file/problems.ts';
+} from '#base/limits/imports.ts';
+import { type Problem, quoted } from '#definitions/task-file/problems.ts';
 import {
   BOX,
   BULLET,

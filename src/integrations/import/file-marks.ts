@@ -2,9 +2,9 @@
 import { closeSync, fstatSync, readFileSync, statSync, writeSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { externalError, ifCode, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { openSync, rmSync } from '../../base/shell/files.ts';
-import { writeWhole } from '../../swarm/data-dir/files.ts';
+import { externalError, ifCode, orElse, SwarmError } from '#base/errors/errors.ts';
+import { openSync, rmSync } from '#base/shell/files.ts';
+import { writeWhole } from '#swarm/data-dir/files.ts';
 import { checkSize, decode, type Marker, type SourceFile, type TextEdit } from './source.ts';
 import type { WriteBack } from './write-back.ts';
 

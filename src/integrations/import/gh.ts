@@ -1,10 +1,10 @@
 /** Runs `gh` under the retry policy, and turns its failures into errors that name the cause. */
-import { type ErrorKind, externalError, hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { isTransientStatus } from '../../base/errors/retry.ts';
-import { plainLines } from '../../base/shell/plain-text.ts';
-import { type Attempted, retryAfterMs, retrying } from '../../base/time/service-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { clip } from '../../base/values/text.ts';
+import { type ErrorKind, externalError, hasCode, SwarmError } from '#base/errors/errors.ts';
+import { isTransientStatus } from '#base/errors/retry.ts';
+import { plainLines } from '#base/shell/plain-text.ts';
+import { type Attempted, retryAfterMs, retrying } from '#base/time/service-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { clip } from '#base/values/text.ts';
 import type { Tool, ToolResult } from './tool.ts';
 
 export interface GhRequest {

@@ -1,8 +1,8 @@
 /** Turns GitHub issues into work items, and reports what is left out. */
 import * as z from 'zod';
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { clip } from '../../base/values/text.ts';
-import { namesText } from '../../views/evidence-text.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { clip } from '#base/values/text.ts';
+import { namesText } from '#views/evidence-text.ts';
 import { SUBTASKS_NOTE } from './checklist-items.ts';
 import { emptySource, type Item, type ParsedSource, type SkippedItem } from './source.ts';
 

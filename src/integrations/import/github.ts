@@ -1,8 +1,8 @@
 /** Reads issues from GitHub with `gh`. */
 import * as z from 'zod';
-import { externalError, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_TASKS_PER_SUBMISSION } from '../../base/limits/tasks.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
+import { externalError, SwarmError } from '#base/errors/errors.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
 import { ghErrorOf, runGh, tryGh } from './gh.ts';
 import { type Access, classifyIssues, type Issue, issueSchema } from './github-items.ts';
 import type { ParsedSource } from './source.ts';

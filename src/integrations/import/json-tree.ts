@@ -1,6 +1,6 @@
-import { MAX_IMPORT_JSON_DEPTH, MAX_IMPORT_JSON_VALUES } from '../../base/limits/imports.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import type { Problem } from '../../definitions/task-file/problems.ts';
+import { MAX_IMPORT_JSON_DEPTH, MAX_IMPORT_JSON_VALUES } from '#base/limits/imports.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import type { Problem } from '#definitions/task-file/problems.ts';
 
 // `JSON.parse` reports no positions. `jsonc-parser` builds whitespace and escapes one character at a time, and so needs
 // up to 35 times the size of the file in memory.

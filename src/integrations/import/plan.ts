@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { waitsForSubmission } from '../../consensus/tasks/task/submission-gate.ts';
-import { isFinished, type TaskDetail } from '../../consensus/tasks/task/task.ts';
-import { microsOf } from '../../consensus/tasks/task/usage.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { waitsForSubmission } from '#consensus/tasks/task/submission-gate.ts';
+import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
+import { microsOf } from '#consensus/tasks/task/usage.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import {
   type CheckKey,
   EXECUTION_KEYS,
@@ -16,7 +16,7 @@ import {
   SHARED_KEYS,
   type StepKey,
   type TaskKey,
-} from '../../definitions/task-file/fields.ts';
+} from '#definitions/task-file/fields.ts';
 import { ambiguousItems, type KnownTask, ownTasks, tasksFrom, workOf } from './own-tasks.ts';
 import { hashOf, type Item, idFrom, openKeys, type ParsedSource, type SkippedItem, sourceOf } from './source.ts';
 import { checkItems } from './validate.ts';

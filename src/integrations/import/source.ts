@@ -1,13 +1,13 @@
 import { createReadStream, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { isCode, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_TASKS_PER_SUBMISSION } from '../../base/limits/tasks.ts';
-import { sha256Of } from '../../base/shell/digest.ts';
-import { plain } from '../../base/shell/plain-text.ts';
-import { isId } from '../../base/values/ids.ts';
-import type { Priority } from '../../consensus/tasks/commands/command.ts';
-import { placesIn } from '../../definitions/agents/diagnostic.ts';
-import type { Problem } from '../../definitions/task-file/problems.ts';
+import { isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { isId } from '#base/values/ids.ts';
+import type { Priority } from '#consensus/tasks/commands/command.ts';
+import { placesIn } from '#definitions/agents/diagnostic.ts';
+import type { Problem } from '#definitions/task-file/problems.ts';
 
 /** The items of a source, grouped by state. */
 export interface ParsedSource {

@@ -1,10 +1,10 @@
 import { realpathSync, statSync } from 'node:fs';
 import { relative, resolve, sep } from 'node:path';
-import { ifMissing, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_CHECKLIST_BYTES, MAX_IMPORT_BYTES, MAX_TASK_MASTER_BYTES } from '../../base/limits/imports.ts';
-import type { RetryOptions } from '../../base/time/service-retry.ts';
-import { present } from '../../base/values/present.ts';
-import type { Problem } from '../../definitions/task-file/problems.ts';
+import { ifMissing, orElse, SwarmError } from '#base/errors/errors.ts';
+import { MAX_CHECKLIST_BYTES, MAX_IMPORT_BYTES, MAX_TASK_MASTER_BYTES } from '#base/limits/imports.ts';
+import type { RetryOptions } from '#base/time/service-retry.ts';
+import { present } from '#base/values/present.ts';
+import type { Problem } from '#definitions/task-file/problems.ts';
 import { repositoryRoot } from '../init/repository.ts';
 import { itemsOfBeads } from './beads.ts';
 import { customStatusesOf } from './beads-statuses.ts';

@@ -1,20 +1,20 @@
 import { Document, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml';
-import { invariant } from '../../base/errors/errors.ts';
-import { MAX_TASK_FILE_BYTES } from '../../base/limits/task-files.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
-import { withCommentGaps } from '../../definitions/task-file/cut-text.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { MAX_TASK_FILE_BYTES } from '#base/limits/task-files.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
+import { withCommentGaps } from '#definitions/task-file/cut-text.ts';
 import {
   FILE_KEYS,
   flagNeedsWorktrees,
   type KeyOptions,
   WORKTREE_KEYS,
   writeKeys,
-} from '../../definitions/task-file/fields.ts';
-import { quoted } from '../../definitions/task-file/problems.ts';
-import type { ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import { parseTaskFile } from '../../definitions/task-file/task-file.ts';
+} from '#definitions/task-file/fields.ts';
+import { quoted } from '#definitions/task-file/problems.ts';
+import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
 import { type ParsedSource, problemsError } from './source.ts';
 

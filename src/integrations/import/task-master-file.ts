@@ -1,7 +1,7 @@
-import { MAX_IMPORT_ITEMS } from '../../base/limits/imports.ts';
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { clip } from '../../base/values/text.ts';
-import { type Problem, quoted, suggestion, whileFew } from '../../definitions/task-file/problems.ts';
+import { MAX_IMPORT_ITEMS } from '#base/limits/imports.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { clip } from '#base/values/text.ts';
+import { type Problem, quoted, suggestion, whileFew } from '#definitions/task-file/problems.ts';
 import { type JsonNode, memberOf, parseJsonTree } from './json-tree.ts';
 
 // The layout of Task Master's `tasks.json`. See `readJSON` in `scripts/modules/utils.js` of

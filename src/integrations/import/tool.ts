@@ -1,6 +1,6 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { absolutePath, runProgram } from '../../base/shell/program.ts';
-import type { RetryOptions } from '../../base/time/service-retry.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { absolutePath, runProgram } from '#base/shell/program.ts';
+import type { RetryOptions } from '#base/time/service-retry.ts';
 
 export interface ToolResult {
   /** Undefined when the program is not installed. */

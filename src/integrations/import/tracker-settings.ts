@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
-import { isCode, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_TRACKER_SETTINGS_BYTES } from '../../base/limits/imports.ts';
+import { isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { MAX_TRACKER_SETTINGS_BYTES } from '#base/limits/imports.ts';
 import { decode } from './source.ts';
 
 /**

@@ -1,9 +1,9 @@
 /** The checks that the items of every source pass in every mode of an import, before anything is changed. */
 
-import { MAX_IMPORT_DEPENDENCIES } from '../../base/limits/imports.ts';
-import { MAX_DEPENDENCIES, MAX_LINE_CHARS, MAX_TASKS_PER_SUBMISSION, MAX_WORK_CHARS } from '../../base/limits/tasks.ts';
-import { type Cycle, type Graph, reportedCycles } from '../../consensus/tasks/task/cycles.ts';
-import { quoted } from '../../definitions/task-file/problems.ts';
+import { MAX_IMPORT_DEPENDENCIES } from '#base/limits/imports.ts';
+import { MAX_DEPENDENCIES, MAX_LINE_CHARS, MAX_TASKS_PER_SUBMISSION, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import { type Cycle, type Graph, reportedCycles } from '#consensus/tasks/task/cycles.ts';
+import { quoted } from '#definitions/task-file/problems.ts';
 import { excessMessage, type Item, type LocatedProblem, type ParsedSource, problemsError, sourceOf } from './source.ts';
 
 /**

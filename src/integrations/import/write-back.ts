@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { externalError, orElse, SwarmError } from '../../base/errors/errors.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
+import { externalError, orElse, SwarmError } from '#base/errors/errors.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { runGh } from './gh.ts';
 import { findRepository, queryRepository, type Repository } from './github.ts';
 import type { Tool } from './tool.ts';

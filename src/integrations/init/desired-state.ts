@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { PACKAGE_AGENTS, RELEASED_AGENTS } from '../../definitions/agents/places.ts';
+import { PACKAGE_AGENTS, RELEASED_AGENTS } from '#definitions/agents/places.ts';
 import { type Entry, matcherOf } from './entries.ts';
 import { isObject, type Json, JsonDocument } from './json-document.ts';
 import { MANIFEST_PATH } from './manifest.ts';

@@ -6,7 +6,7 @@ import {
   parseTree,
   printParseErrorCode,
 } from 'jsonc-parser';
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 
 /** The keys from the root to a value. The last element may be an array index. */
 export type JsonPath = readonly (string | number)[];

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { sha256Of } from '../../base/shell/digest.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import type { Json } from './json-document.ts';
 
 /** The record of what `init` wrote, relative to the repository root. It is committed with the other files. */

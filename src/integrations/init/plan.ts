@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { EDITED, type Entry, type Merge, mergeEntries, NOT_OWNED, removeEntries } from './entries.ts';
 import { JsonDocument } from './json-document.ts';
 import {

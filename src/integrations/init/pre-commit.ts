@@ -1,4 +1,4 @@
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 
 const BEGIN = '# >>> raft-manager';
 const END = '# <<< raft-manager';

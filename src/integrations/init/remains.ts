@@ -1,15 +1,15 @@
 /** Lists what swarms and runs have left of a project, which `init --undo` does not remove. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { ifSwarmError, orElse } from '../../base/errors/errors.ts';
-import { gitFolderOf, sharedFolder } from '../../base/shell/git.ts';
-import { shellWord } from '../../base/shell/processes.ts';
-import { trustFolder } from '../../base/state/user-folder.ts';
-import { counted } from '../../base/values/text.ts';
-import { hasLiveProcess, runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { hostOf } from '../../swarm/data-dir/run-folder.ts';
-import { openProject, placeOf } from '../../swarm/data-dir/state-folder.ts';
-import { keeperOf } from '../../swarm/hosting/background-swarm.ts';
+import { ifSwarmError, orElse } from '#base/errors/errors.ts';
+import { gitFolderOf, sharedFolder } from '#base/shell/git.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { trustFolder } from '#base/state/user-folder.ts';
+import { counted } from '#base/values/text.ts';
+import { hasLiveProcess, runFolders, standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { hostOf } from '#swarm/data-dir/run-folder.ts';
+import { openProject, placeOf } from '#swarm/data-dir/state-folder.ts';
+import { keeperOf } from '#swarm/hosting/background-swarm.ts';
 
 export interface Remainder {
   readonly kind: 'runs' | 'swarm' | 'worktrees' | 'branches' | 'state' | 'trust';
@@ -63,7 +63,7 @@ function processesOf(top: string, environment: NodeJS.ProcessEnv): readonly Rema
 }
 
 async function workOf(top: string): Promise<readonly Remainder[]> {
-  const { listWorktrees } = await import('../../work/worktree/cleanup/clean-up.ts');
+  const { listWorktrees } = await import('#work/worktree/cleanup/clean-up.ts');
   // There is no repository, or no git.
   const entries = (await listWorktrees(top).catch(ifSwarmError)) ?? [];
   const worktrees = entries.filter(({ path }) => path !== null).length;

@@ -9,12 +9,12 @@ import {
   statSync,
 } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { ifCode, ifSwarmError, isSystemError, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { isWithin, mkdirSync, refusedLink, rmdirSync, rmSync } from '../../base/shell/files.ts';
-import { type GitOptions, git } from '../../base/shell/git.ts';
-import { trustFolder } from '../../base/state/user-folder.ts';
-import { present } from '../../base/values/present.ts';
-import { writeWhole } from '../../swarm/data-dir/files.ts';
+import { ifCode, ifSwarmError, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
+import { isWithin, mkdirSync, refusedLink, rmdirSync, rmSync } from '#base/shell/files.ts';
+import { type GitOptions, git } from '#base/shell/git.ts';
+import { trustFolder } from '#base/state/user-folder.ts';
+import { present } from '#base/values/present.ts';
+import { writeWhole } from '#swarm/data-dir/files.ts';
 import { fingerprintOf } from './manifest.ts';
 import type { Change } from './plan.ts';
 

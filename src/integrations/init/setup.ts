@@ -1,7 +1,7 @@
 import { realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { orElse } from '../../base/errors/errors.ts';
-import { absolutePath, runProgram } from '../../base/shell/program.ts';
+import { orElse } from '#base/errors/errors.ts';
+import { absolutePath, runProgram } from '#base/shell/program.ts';
 import {
   desiredStateForClaudeCode,
   type Extent,

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { ifMissing, ifSwarmError, orElse } from '../../base/errors/errors.ts';
-import { rmSync, writeFileSync } from '../../base/shell/files.ts';
-import { git } from '../../base/shell/git.ts';
+import { ifMissing, ifSwarmError, orElse } from '#base/errors/errors.ts';
+import { rmSync, writeFileSync } from '#base/shell/files.ts';
+import { git } from '#base/shell/git.ts';
 
 /**
  * The paths that the next commit changes, relative to the repository root. A rename yields both paths. For a merge

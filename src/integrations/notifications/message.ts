@@ -1,10 +1,10 @@
-import { plain } from '../../base/shell/plain-text.ts';
-import { shortened } from '../../base/values/text.ts';
-import type { AccountHold } from '../../consensus/tasks/commands/command.ts';
-import { BASE_FAILS } from '../../consensus/tasks/queue/queue-record.ts';
-import type { FollowStatus } from '../../consensus/tasks/run/follow.ts';
-import type { RunState } from '../../consensus/tasks/run/run.ts';
-import { accountNames, holdWords } from '../../swarm/client/account-holds.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { shortened } from '#base/values/text.ts';
+import type { AccountHold } from '#consensus/tasks/commands/command.ts';
+import { BASE_FAILS } from '#consensus/tasks/queue/queue-record.ts';
+import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { RunState } from '#consensus/tasks/run/run.ts';
+import { accountNames, holdWords } from '#swarm/client/account-holds.ts';
 
 /** How the host of a run exited. `failed`: with an error, which is the summary. */
 export interface RunEnd {

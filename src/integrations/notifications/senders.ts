@@ -2,18 +2,18 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { externalError, SwarmError } from '../../base/errors/errors.ts';
-import { isConnectionError, isTransientStatus, kindOfStatus } from '../../base/errors/retry.ts';
-import { absolutePath, failureOf, runProgram } from '../../base/shell/program.ts';
-import { fetchWithProxy } from '../../base/shell/proxy.ts';
+import { externalError, SwarmError } from '#base/errors/errors.ts';
+import { isConnectionError, isTransientStatus, kindOfStatus } from '#base/errors/retry.ts';
+import { absolutePath, failureOf, runProgram } from '#base/shell/program.ts';
+import { fetchWithProxy } from '#base/shell/proxy.ts';
 import {
   type Attempted,
   type RetryOptions,
   requestFailureOf,
   retryAfterMs,
   retrying,
-} from '../../base/time/service-retry.ts';
-import { present } from '../../base/values/present.ts';
+} from '#base/time/service-retry.ts';
+import { present } from '#base/values/present.ts';
 import { forWebhook, type Message } from './message.ts';
 
 /** Delivers a message, or rejects with the cause. Only a webhook is retried. */

@@ -1,10 +1,10 @@
 /** Cancels a run from outside its host. */
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { hostOf, readRunOrder, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { hostOf, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import type { RunContext } from '../context.ts';
 import { archiveRun, releaseRun } from '../host/clean-up.ts';
 import { worktreesOf } from '../host/settings.ts';

@@ -1,10 +1,10 @@
 /** Executes a command on a task, whether or not its swarm is running. */
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { ResultValues, TaskCommand } from '../../consensus/tasks/commands/command.ts';
-import { hasEnded } from '../../consensus/tasks/run/run.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import type { TaskClient } from '../../swarm/client/run-view.ts';
-import { execute, recordOf } from '../../swarm/client/task-requests.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { ResultValues, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
+import { execute, recordOf } from '#swarm/client/task-requests.ts';
 import type { FoundTask } from '../project.ts';
 import type { Applied } from '../run.ts';
 import { checkApproval } from './own-work.ts';

@@ -1,30 +1,30 @@
 /** Connects the attempt of a claimant to its swarm, and to the settings of this machine. */
 
-import { ifCode, SwarmError } from '../../base/errors/errors.ts';
-import { locateProject, type SwarmFolder } from '../../base/state/state-layout.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskFence, TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
-import { type Environment, lackingVariable } from '../../definitions/hooks/environment.ts';
-import { recordOf } from '../../swarm/client/task-requests.ts';
-import { isJoined } from '../../swarm/data-dir/discovery.ts';
-import { executorOf, loadRoster, type Roster } from '../../swarm/data-dir/roster.ts';
-import type { Swarm } from '../../swarm/port.ts';
-import { savedCommentsUpTo } from '../../work/attempt/claim/claim-steps.ts';
-import { type Claimant, type ClaimLog, RemoteLease } from '../../work/attempt/claim/remote-lease.ts';
+import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import { locateProject, type SwarmFolder } from '#base/state/state-layout.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { type Environment, lackingVariable } from '#definitions/hooks/environment.ts';
+import { recordOf } from '#swarm/client/task-requests.ts';
+import { isJoined } from '#swarm/data-dir/discovery.ts';
+import { executorOf, loadRoster, type Roster } from '#swarm/data-dir/roster.ts';
+import type { Swarm } from '#swarm/port.ts';
+import { savedCommentsUpTo } from '#work/attempt/claim/claim-steps.ts';
+import { type Claimant, type ClaimLog, RemoteLease } from '#work/attempt/claim/remote-lease.ts';
 import {
   type Attempt,
   beginAttempt,
   type OpenedAttempt,
   openAttempt,
   type WorktreeTask,
-} from '../../work/attempt/open-attempt.ts';
-import type { AttemptHost } from '../../work/attempt/port.ts';
-import { confinementOf } from '../../work/executors/trust/task-confinement.ts';
-import { remoteQueueLog } from '../../work/merge-queue/queue-log.ts';
-import { findRepository } from '../../work/worktree/open/check.ts';
-import { requireConfinement } from '../../work/worktree/steps/confinement.ts';
+} from '#work/attempt/open-attempt.ts';
+import type { AttemptHost } from '#work/attempt/port.ts';
+import { confinementOf } from '#work/executors/trust/task-confinement.ts';
+import { remoteQueueLog } from '#work/merge-queue/queue-log.ts';
+import { findRepository } from '#work/worktree/open/check.ts';
+import { requireConfinement } from '#work/worktree/steps/confinement.ts';
 import { settingsOf } from '../host/settings.ts';
 
 export type ClaimSwarm = Pick<Swarm, 'execute' | 'query'>;

@@ -1,34 +1,34 @@
 /** What happens around a claim, for every surface: a task in a worktree gets it, and is verified and merged. */
 
-import { hasCode, invariant, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { plainLines } from '../../base/shell/plain-text.ts';
-import { tolerate } from '../../base/time/request-retry.ts';
-import { present } from '../../base/values/present.ts';
-import { clip } from '../../base/values/text.ts';
-import type { ResultValues, TaskFence } from '../../consensus/tasks/commands/command.ts';
-import { resultAt } from '../../consensus/tasks/commands/level.ts';
-import { type TaskDetail, WORKTREE_WORK } from '../../consensus/tasks/task/task.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { execute, recordOf } from '../../swarm/client/task-requests.ts';
-import { type ClaimResult, startClaim, submitClaim } from '../../work/attempt/claim/claim-steps.ts';
-import { withMarkers } from '../../work/attempt/claim/markers.ts';
-import { isHeld } from '../../work/attempt/claim/remote-lease.ts';
-import { followUpOf } from '../../work/attempt/comments.ts';
-import { joinedMessage } from '../../work/attempt/delivery/worktree-feedback.ts';
-import { AttemptDriver } from '../../work/attempt/driver.ts';
-import type { Attempt } from '../../work/attempt/open-attempt.ts';
+import { hasCode, invariant, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { plainLines } from '#base/shell/plain-text.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
+import type { ResultValues, TaskFence } from '#consensus/tasks/commands/command.ts';
+import { resultAt } from '#consensus/tasks/commands/level.ts';
+import { type TaskDetail, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { execute, recordOf } from '#swarm/client/task-requests.ts';
+import { type ClaimResult, startClaim, submitClaim } from '#work/attempt/claim/claim-steps.ts';
+import { withMarkers } from '#work/attempt/claim/markers.ts';
+import { isHeld } from '#work/attempt/claim/remote-lease.ts';
+import { followUpOf } from '#work/attempt/comments.ts';
+import { joinedMessage } from '#work/attempt/delivery/worktree-feedback.ts';
+import { AttemptDriver } from '#work/attempt/driver.ts';
+import type { Attempt } from '#work/attempt/open-attempt.ts';
 import {
   type AttemptOutcome,
   type Completed,
   completeCommand,
   type Failed,
   failCommand,
-} from '../../work/attempt/outcome.ts';
-import type { ExecutionResult } from '../../work/executors/port.ts';
-import { outputTail } from '../../work/merge-queue/output.ts';
-import { closeWorktree } from '../../work/worktree/cleanup/clean-up.ts';
-import { enterDirectory } from '../../work/worktree/open/directory.ts';
+} from '#work/attempt/outcome.ts';
+import type { ExecutionResult } from '#work/executors/port.ts';
+import { outputTail } from '#work/merge-queue/output.ts';
+import { closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
+import { enterDirectory } from '#work/worktree/open/directory.ts';
 import { type ClaimContext, type ClaimSwarm, type WorktreeClaim, withClaimAttempt } from './claim-worktree.ts';
 
 /** The git worktree in which a task must be done. */

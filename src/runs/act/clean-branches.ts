@@ -1,25 +1,15 @@
 /** Removes the worktrees and branches that the runs of a project no longer need. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { isSettled, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { findRun } from '../../swarm/client/run-scope.ts';
-import { commitOf, taskBranch } from '../../work/git/place.ts';
-import {
-  type RunArchives,
-  removeArchives,
-  runsWithArchives,
-  totalArchives,
-} from '../../work/worktree/cleanup/archive.ts';
-import {
-  type Cleaned,
-  type CleanOptions,
-  cleanWorktrees,
-  runsWithLeftovers,
-} from '../../work/worktree/cleanup/clean-up.ts';
-import { removeRemoteBranches, supersededBranches } from '../../work/worktree/cleanup/remote-branches.ts';
-import { hasLanded, USER_BRANCHES } from '../../work/worktree/result/landed.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { findRun } from '#swarm/client/run-scope.ts';
+import { commitOf, taskBranch } from '#work/git/place.ts';
+import { type RunArchives, removeArchives, runsWithArchives, totalArchives } from '#work/worktree/cleanup/archive.ts';
+import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } from '#work/worktree/cleanup/clean-up.ts';
+import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
+import { hasLanded, USER_BRANCHES } from '#work/worktree/result/landed.ts';
 import type { ReadContext } from '../context.ts';
 import { settingsOf } from '../host/settings.ts';
 import { Catalog } from '../read/catalog.ts';

@@ -1,19 +1,13 @@
 /** Applies a user's decision to a task, wherever its run is. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { parseCommand } from '../../consensus/tasks/commands/schema.ts';
-import { hasEnded } from '../../consensus/tasks/run/run.ts';
-import {
-  type Choice,
-  choicesOf,
-  commandFor,
-  type Decision,
-  waitsForPerson,
-} from '../../consensus/tasks/task/decision.ts';
-import { whyUngrantable } from '../../consensus/tasks/task/denial.ts';
-import type { TaskDetail, TaskJson } from '../../consensus/tasks/task/task.ts';
-import { visibleCommand } from '../../consensus/tasks/task/visible-command.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
+import { type Choice, choicesOf, commandFor, type Decision, waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
+import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import type { Review } from '../host/start.ts';
 import { sendDecisions } from '../host/start.ts';
 import type { FoundTask } from '../project.ts';

@@ -2,15 +2,15 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { extname, resolve, sep } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { RUN_LEVEL } from '../../consensus/tasks/run/run.ts';
-import type { ReviewSpec } from '../../consensus/tasks/task/evidence.ts';
-import { isPrompt } from '../../consensus/tasks/task/task.ts';
-import type { ExecutorName } from '../../definitions/agents/executor-name.ts';
-import { DEFAULT_AGENT } from '../../definitions/agents/places.ts';
-import { admitTasks } from '../../definitions/task-file/admit.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
+import { isPrompt } from '#consensus/tasks/task/task.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
+import { admitTasks } from '#definitions/task-file/admit.ts';
 import {
   type Fields,
   type KeyOf,
@@ -18,17 +18,17 @@ import {
   pickFields,
   taskDefaults,
   type Written,
-} from '../../definitions/task-file/fields.ts';
-import { inlineInput } from '../../definitions/task-file/inline-tasks.ts';
-import type { ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import type { PlanSource } from '../../definitions/task-file/source.ts';
-import { openTasks } from '../../definitions/task-file/source.ts';
-import { realPathOf, standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { executorOf, loadRoster } from '../../swarm/data-dir/roster.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
-import { BOOTSTRAP_DEFAULTS, workforceFrom } from '../../swarm/hosting/bootstrap.ts';
-import type { Swarm } from '../../swarm/port.ts';
-import { configuresAgent } from '../../work/executors/variables.ts';
+} from '#definitions/task-file/fields.ts';
+import { inlineInput } from '#definitions/task-file/inline-tasks.ts';
+import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import type { PlanSource } from '#definitions/task-file/source.ts';
+import { openTasks } from '#definitions/task-file/source.ts';
+import { realPathOf, standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { executorOf, loadRoster } from '#swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import { BOOTSTRAP_DEFAULTS, workforceFrom } from '#swarm/hosting/bootstrap.ts';
+import type { Swarm } from '#swarm/port.ts';
+import { configuresAgent } from '#work/executors/variables.ts';
 import type { RunContext } from '../context.ts';
 import type { PlanOptions } from '../host/plan.ts';
 import type { AttachmentContext, TaskWithAttachments } from '../submit/attachments.ts';

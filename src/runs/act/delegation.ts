@@ -1,13 +1,13 @@
 /** Starts and continues runs on behalf of a model, within the limits that the user has set. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import { isGoalOpen } from '../../consensus/tasks/goal/goal.ts';
-import { hasEnded, RUN_LEVEL, type RunJson } from '../../consensus/tasks/run/run.ts';
-import type { Decision } from '../../consensus/tasks/task/decision.ts';
-import { isPrompt, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { UsageLimits } from '../../consensus/tasks/task/usage.ts';
-import type { Overview, Swarm } from '../../swarm/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { hasEnded, RUN_LEVEL, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { Decision } from '#consensus/tasks/task/decision.ts';
+import { isPrompt, type TaskJson } from '#consensus/tasks/task/task.ts';
+import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { Overview, Swarm } from '#swarm/port.ts';
 import { reportFoundFiles } from '../config/agent-files.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import { checkGoalWithin, checkLandingWithin, checkRunWithin, checkTasksWithin } from '../config/restrictions.ts';

@@ -1,12 +1,12 @@
 /** Builds the task that follows up a finished one. */
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_WORK_CHARS } from '../../base/limits/tasks.ts';
-import { plain } from '../../base/shell/plain-text.ts';
-import { clip, withoutMiddle } from '../../base/values/text.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { isFinished, isPrompt, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { clip, withoutMiddle } from '#base/values/text.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { isFinished, isPrompt, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 
 /** Of the earlier prompt and result, each. It also bounds the prompt in a chain of follow-ups. */
 const MAX_QUOTED_CHARS = 16 * 1024;

@@ -1,16 +1,16 @@
 /** Continues the conversation of a finished task as a new task. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { TOP_DIRECTORY } from '../../consensus/tasks/task/directory.ts';
-import { DEFAULT_CHECKS } from '../../definitions/task-file/checks.ts';
-import { SHARED_KEYS, writeKeys } from '../../definitions/task-file/fields.ts';
-import { secretWarning } from '../../views/secrets.ts';
-import { commitOf, resultBranch } from '../../work/git/place.ts';
-import { findRepository } from '../../work/worktree/open/check.ts';
-import { fetchResult } from '../../work/worktree/result/result-branch.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
+import { DEFAULT_CHECKS } from '#definitions/task-file/checks.ts';
+import { SHARED_KEYS, writeKeys } from '#definitions/task-file/fields.ts';
+import { secretWarning } from '#views/secrets.ts';
+import { commitOf, resultBranch } from '#work/git/place.ts';
+import { findRepository } from '#work/worktree/open/check.ts';
+import { fetchResult } from '#work/worktree/result/result-branch.ts';
 import type { RunContext } from '../context.ts';
 import { isSharedResult } from '../host/worktree-plan.ts';
 import type { FoundTask, Project } from '../project.ts';

@@ -1,16 +1,16 @@
 /** Validates the revert of a task, and decides which run makes it. Nothing is changed, and no process is started. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { QUEUE_LEVEL } from '../../consensus/tasks/queue/queue-record.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { isPrompt, PROMPT_WORK, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { executorOf } from '../../swarm/data-dir/roster.ts';
-import { commitOf } from '../../work/git/place.ts';
-import { checkRepository } from '../../work/worktree/open/check.ts';
-import { findTaskCommit } from '../../work/worktree/result/revert.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { QUEUE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { isPrompt, PROMPT_WORK, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { executorOf } from '#swarm/data-dir/roster.ts';
+import { commitOf } from '#work/git/place.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
+import { findTaskCommit } from '#work/worktree/result/revert.ts';
 import type { RunContext } from '../context.ts';
 import type { PlannedRun } from '../host/plan.ts';
 import { planResume } from '../host/resume.ts';

@@ -1,13 +1,13 @@
 /** Builds the task that reverts a merged one, and finds the tasks that are related to that. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { sandboxSpecOf } from '../../consensus/tasks/task/sandbox.ts';
-import { isFinished, isPrompt, isSettled, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
-import { configuresAgent } from '../../work/executors/variables.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import { isFinished, isPrompt, isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { configuresAgent } from '#work/executors/variables.ts';
 
 /** Leaves room for the prefix and a number in an id of 64 characters. */
 const MAX_STEM_CHARS = 52;

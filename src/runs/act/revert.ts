@@ -1,10 +1,10 @@
 /** Adds the task that reverts a merged one, and waits for its merge. */
 
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { isSettled, type TaskDetail, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
-import { resultBranch } from '../../work/git/place.ts';
-import { resultMergeCommand } from '../../work/worktree/result/local-result.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { isSettled, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { resultBranch } from '#work/git/place.ts';
+import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
 import type { FoundTask, Project } from '../project.ts';
 import { taskAfter } from '../read/progress.ts';
 import type { Applied } from '../run.ts';

@@ -1,10 +1,10 @@
 /** Finds the tasks that need review, in all runs and in the running swarm, and applies decisions to them. */
-import { ifCode, SwarmError } from '../../base/errors/errors.ts';
-import { type Choice, type Decision, dependentsOf, waitsForPerson } from '../../consensus/tasks/task/decision.ts';
-import { isParkedFor } from '../../consensus/tasks/task/denial.ts';
-import type { TaskDetail, TaskJson } from '../../consensus/tasks/task/task.ts';
-import { isUp } from '../../swarm/data-dir/discovery.ts';
-import { findWork, type ShownWork } from '../../work/worktree/diff/task-work.ts';
+import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import { type Choice, type Decision, dependentsOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import { isParkedFor } from '#consensus/tasks/task/denial.ts';
+import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import { isUp } from '#swarm/data-dir/discovery.ts';
+import { findWork, type ShownWork } from '#work/worktree/diff/task-work.ts';
 import type { Project } from '../project.ts';
 import { ambiguousTaskAmong, bestMatches } from '../read/names.ts';
 import { repositoryOf } from '../read/task-patch.ts';

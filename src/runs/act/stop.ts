@@ -1,9 +1,9 @@
 /** Interrupts runs from outside their hosts, as Ctrl-C does, so that they can be resumed. */
-import { ifCode, ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { hostOf, keyOfRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import { stopBackgroundSwarm } from '../../swarm/hosting/background-swarm.ts';
+import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { runFolders, standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { hostOf, keyOfRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { stopBackgroundSwarm } from '#swarm/hosting/background-swarm.ts';
 import { stopHost } from '../host/stop-request.ts';
 import type { Project } from '../project.ts';
 import type { NamedRun } from '../run.ts';

@@ -3,10 +3,10 @@
  * file, so it imports no schemas.
  */
 import { randomUUID } from 'node:crypto';
-import { hasCode } from '../../base/errors/errors.ts';
-import type { SubmitCommand, TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import type { TaskClient } from '../../swarm/client/run-view.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
 
 export interface TaskListEntry {
   readonly title: string;

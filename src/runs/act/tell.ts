@@ -1,13 +1,13 @@
 /** Sends a user's message to the agent of a task, and says when the agent receives it. */
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_NOTE_CHARS } from '../../base/limits/tasks.ts';
-import type { CommandOf } from '../../consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../consensus/tasks/commands/schema.ts';
-import { STEERING_LEVEL } from '../../consensus/tasks/task/messages.ts';
-import type { MessageDelivery } from '../../consensus/tasks/task/note.ts';
-import { isFinished, isSettled, type TaskDetail } from '../../consensus/tasks/task/task.ts';
-import { withBareIds } from '../../swarm/client/run-view.ts';
-import { recordOf } from '../../swarm/client/task-requests.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import type { CommandOf } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
+import type { MessageDelivery } from '#consensus/tasks/task/note.ts';
+import { isFinished, isSettled, type TaskDetail } from '#consensus/tasks/task/task.ts';
+import { withBareIds } from '#swarm/client/run-view.ts';
+import { recordOf } from '#swarm/client/task-requests.ts';
 import type { Project, TaskLookup } from '../project.ts';
 import { fullIdInRun } from '../read/names.ts';
 import { applyToTask } from './change-task.ts';

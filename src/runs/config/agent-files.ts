@@ -1,19 +1,19 @@
 /** Tells the user which agent files are in use. */
 import { join, relative } from 'node:path';
-import { ifBadInput } from '../../base/errors/errors.ts';
-import { isPrompt } from '../../consensus/tasks/task/task.ts';
-import { loadAgentFile } from '../../definitions/agents/load.ts';
-import { PACKAGE_AGENTS, packagedName } from '../../definitions/agents/places.ts';
+import { ifBadInput } from '#base/errors/errors.ts';
+import { isPrompt } from '#consensus/tasks/task/task.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { PACKAGE_AGENTS, packagedName } from '#definitions/agents/places.ts';
 import {
   ADVISER_ROLES,
   type AgentSearch,
   findOwnAgents,
   packagedFile,
   WORKER_ROLES,
-} from '../../definitions/agents/roles.ts';
-import { loadRosterAgents } from '../../swarm/data-dir/node-agents.ts';
-import { readingWarnings } from '../../work/attempt/reviewer/agent.ts';
-import { holderOfRole } from '../../work/executors/trust/role-trust.ts';
+} from '#definitions/agents/roles.ts';
+import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
+import { readingWarnings } from '#work/attempt/reviewer/agent.ts';
+import { holderOfRole } from '#work/executors/trust/role-trust.ts';
 import type { RunContext } from '../context.ts';
 import type { PlannedRun } from '../host/plan.ts';
 

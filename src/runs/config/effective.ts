@@ -1,13 +1,13 @@
 /** The value of every setting that new work would get, and where it comes from. */
 
-import { ifBadInput } from '../../base/errors/errors.ts';
-import { ROLES } from '../../consensus/tasks/goal/goal.ts';
-import { admitTasks } from '../../definitions/task-file/admit.ts';
-import { overlay } from '../../definitions/task-file/checks.ts';
-import { KEYS, writeKeys } from '../../definitions/task-file/fields.ts';
-import { PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import { openTasks } from '../../definitions/task-file/source.ts';
-import { withoutSecret } from '../../views/secrets.ts';
+import { ifBadInput } from '#base/errors/errors.ts';
+import { ROLES } from '#consensus/tasks/goal/goal.ts';
+import { admitTasks } from '#definitions/task-file/admit.ts';
+import { overlay } from '#definitions/task-file/checks.ts';
+import { KEYS, writeKeys } from '#definitions/task-file/fields.ts';
+import { PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { openTasks } from '#definitions/task-file/source.ts';
+import { withoutSecret } from '#views/secrets.ts';
 import type { RunContext } from '../context.ts';
 import { detectClient } from '../planning/detect/client.ts';
 import { detectCommands } from '../planning/detect/commands.ts';

@@ -2,11 +2,11 @@
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { runBash } from '../../base/shell/bash.ts';
-import { findProgram } from '../../base/shell/parent-shell.ts';
-import { absolutePath } from '../../base/shell/program.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { programsIn } from '../../work/worktree/isolation/commands.ts';
+import { runBash } from '#base/shell/bash.ts';
+import { findProgram } from '#base/shell/parent-shell.ts';
+import { absolutePath } from '#base/shell/program.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { programsIn } from '#work/worktree/isolation/commands.ts';
 
 interface MissingProgram {
   readonly name: string;

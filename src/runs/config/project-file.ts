@@ -2,16 +2,16 @@
 
 import { existsSync, lstatSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { ifBadInput, SwarmError } from '../../base/errors/errors.ts';
-import { sha256Of } from '../../base/shell/digest.ts';
-import { shellWord } from '../../base/shell/processes.ts';
-import { workingTreesAround } from '../../base/state/state-layout.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
-import type { HookSource, TrustVerdict } from '../../definitions/hooks/trust.ts';
-import { EXECUTION_KEYS, pickFields } from '../../definitions/task-file/fields.ts';
-import type { ProjectContent } from '../../definitions/task-file/project-file.ts';
-import { PROJECT_FILE_NAME } from '../../definitions/task-file/project-keys.ts';
+import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { workingTreesAround } from '#base/state/state-layout.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
+import type { HookSource, TrustVerdict } from '#definitions/hooks/trust.ts';
+import { EXECUTION_KEYS, pickFields } from '#definitions/task-file/fields.ts';
+import type { ProjectContent } from '#definitions/task-file/project-file.ts';
+import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { isInsideTask } from '../act/own-work.ts';
 
 export interface ProjectFile extends ProjectContent, HookSource {
@@ -88,21 +88,21 @@ export async function readProjectFile(path: string): Promise<ProjectFile | undef
   if (!existsSync(path) || !statSync(path).isFile()) {
     throw new SwarmError('BAD_INPUT', `${path} does not exist or is not a regular file`);
   }
-  const { readTaskText } = await import('../../definitions/task-file/task-file.ts');
+  const { readTaskText } = await import('#definitions/task-file/task-file.ts');
   const text = await readTaskText(path);
   // Errors would quote the target, and the link would borrow its trust, which may have been given for another purpose.
   if (lstatSync(path).isSymbolicLink()) {
     if (/^\s*"?tasks"?:/m.test(text)) return undefined;
     throw new SwarmError('BAD_INPUT', `${path} is a symbolic link; replace it with a copy`);
   }
-  const content = (await import('../../definitions/task-file/project-file.ts')).parseProjectFile(path, text);
+  const content = (await import('#definitions/task-file/project-file.ts')).parseProjectFile(path, text);
   const source = { path, sha256: sha256Of(text) };
   return content && { ...content, ...source, trust: await trustOf(source) };
 }
 
 /** A decision in the main checkout holds for the same content in its linked worktrees. */
 async function trustOf({ path, sha256 }: HookSource): Promise<ProjectFile['trust']> {
-  const store = (await import('../../work/executors/trust/hook-policy.ts')).openTrustStore();
+  const store = (await import('#work/executors/trust/hook-policy.ts')).openTrustStore();
   const paths = [path, pathInMainCheckout(dirname(path))].filter((one) => existsSync(one));
   const verdicts = paths.map((one) => store.check({ path: one, sha256 }));
   const decision = verdicts.find((verdict) => verdict === 'allowed' || verdict === 'denied');
@@ -118,5 +118,5 @@ export async function allowProjectFile(source: HookSource, environment: Environm
   if (isInsideTask(environment)) {
     throw new SwarmError('OWN_WORK', `a task cannot allow ${PROJECT_FILE_NAME}; leave that to the user`);
   }
-  await (await import('../../work/executors/trust/hook-policy.ts')).openTrustStore().allow(source);
+  await (await import('#work/executors/trust/hook-policy.ts')).openTrustStore().allow(source);
 }

@@ -1,20 +1,20 @@
 /** Keeps a model from loosening what `raft-manager.yaml` sets. The user's own options may replace any key. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { ROLES, type RunGoal } from '../../consensus/tasks/goal/goal.ts';
-import { TOP_DIRECTORY } from '../../consensus/tasks/task/directory.ts';
-import { checkSpecOf, loosensSetupInputs } from '../../definitions/task-file/checks.ts';
-import { quoted } from '../../definitions/task-file/problems.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { ROLES, type RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
+import { checkSpecOf, loosensSetupInputs } from '#definitions/task-file/checks.ts';
+import { quoted } from '#definitions/task-file/problems.ts';
 import {
   PROJECT_FILE_NAME,
   PROJECT_KEYS,
   type ProjectKey,
   type ProjectKeys,
-} from '../../definitions/task-file/project-keys.ts';
-import { effectiveAgent, lostCriteria } from '../../definitions/task-file/run-goal.ts';
+} from '#definitions/task-file/project-keys.ts';
+import { effectiveAgent, lostCriteria } from '#definitions/task-file/run-goal.ts';
 import type { RunSettings } from '../host/settings.ts';
 
 type Rules = { readonly [Key in ProjectKey]?: boolean };

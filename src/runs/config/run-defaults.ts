@@ -1,8 +1,8 @@
 /** What a new run takes from `raft-manager.yaml`. */
-import { workingTreesAround } from '../../base/state/state-layout.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
-import { writeKeys } from '../../definitions/task-file/fields.ts';
-import { PROJECT_FILE_NAME, PROJECT_KEYS, type ProjectKeys } from '../../definitions/task-file/project-keys.ts';
+import { workingTreesAround } from '#base/state/state-layout.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
+import { writeKeys } from '#definitions/task-file/fields.ts';
+import { PROJECT_FILE_NAME, PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import type { RunContext } from '../context.ts';
 import { settingsOf } from '../host/settings.ts';
 import { Catalog } from '../read/catalog.ts';

@@ -1,15 +1,15 @@
 /** Runs the plan of `examples/demo` with scripted agents, and checks the result. */
 import { join } from 'node:path';
-import { ifCode, orElse } from '../../base/errors/errors.ts';
-import { mkdirSync, writeFileSync } from '../../base/shell/files.ts';
-import { runGit } from '../../base/shell/git.ts';
-import { shellWord } from '../../base/shell/processes.ts';
-import { runProgram } from '../../base/shell/program.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { loadAgentFile } from '../../definitions/agents/load.ts';
-import { BOOTSTRAP_DEFAULTS } from '../../swarm/hosting/bootstrap.ts';
-import { takeOverProject } from '../../swarm/hosting/take-over.ts';
-import { openTrustStore } from '../../work/executors/trust/hook-policy.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
+import { mkdirSync, writeFileSync } from '#base/shell/files.ts';
+import { runGit } from '#base/shell/git.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { runProgram } from '#base/shell/program.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
+import { takeOverProject } from '#swarm/hosting/take-over.ts';
+import { openTrustStore } from '#work/executors/trust/hook-policy.ts';
 import type { RunContext } from '../context.ts';
 import { UNATTENDED } from '../host/detach.ts';
 import type { RunEvent } from '../host/events.ts';

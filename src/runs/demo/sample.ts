@@ -2,10 +2,10 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { mkdirSync, mkdtemp, processFolder, symlink, writeFileSync } from '../../base/shell/files.ts';
-import { runGit } from '../../base/shell/git.ts';
-import { PACKAGE_AGENTS } from '../../definitions/agents/places.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { mkdirSync, mkdtemp, processFolder, symlink, writeFileSync } from '#base/shell/files.ts';
+import { runGit } from '#base/shell/git.ts';
+import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
 
 const SOURCE = join(dirname(PACKAGE_AGENTS), 'examples', 'demo');
 

@@ -1,8 +1,8 @@
 /** Finds the task that wrote a part of a pull request. */
 
-import type { Location } from '../../integrations/forge.ts';
-import { gitAt, type RunPlace } from '../../work/git/place.ts';
-import { readLog } from '../../work/worktree/task-start.ts';
+import type { Location } from '#integrations/forge.ts';
+import { gitAt, type RunPlace } from '#work/git/place.ts';
+import { readLog } from '#work/worktree/task-start.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 

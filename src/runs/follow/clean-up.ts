@@ -1,10 +1,10 @@
 /** What happens to the branches of a pull request that is no longer open. */
 
-import { ifSwarmError } from '../../base/errors/errors.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { PullRequestState } from '../../integrations/forge.ts';
-import { commitOf, isAncestor, type RunPlace } from '../../work/git/place.ts';
-import { fetchObjects, hasObjects, pushRefs } from '../../work/git/remote-refs.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { PullRequestState } from '#integrations/forge.ts';
+import { commitOf, isAncestor, type RunPlace } from '#work/git/place.ts';
+import { fetchObjects, hasObjects, pushRefs } from '#work/git/remote-refs.ts';
 import { cleanRuns } from '../act/clean-branches.ts';
 import { remainsLines } from '../act/remains.ts';
 import { fetchPullBase, fetchPullBranch, firstWithWork } from '../land/pull-branch.ts';

@@ -1,10 +1,10 @@
 /** Follows a pull request: polls it, records what it sees, and then acts on that. `policy.ts` has the decisions. */
 
-import { hasCode, hasKind, ifSwarmError, isTransient, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { sleep } from '../../base/time/service-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { FollowStatus } from '../../consensus/tasks/run/follow.ts';
-import type { PullRequestState } from '../../integrations/forge.ts';
+import { hasCode, hasKind, ifSwarmError, isTransient, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { sleep } from '#base/time/service-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { PullRequestState } from '#integrations/forge.ts';
 import { fetchPullBase, fetchPullBranch } from '../land/pull-branch.ts';
 import { hasLandedOnBase, removeBranches } from './clean-up.ts';
 import { NO_TRIES } from './journal.ts';

@@ -1,10 +1,10 @@
 /** What the follower of a pull request records in the log, so that a successor continues where it has stopped. */
 
 import * as z from 'zod/mini';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { addUsage, NO_USAGE, type Usage } from '../../consensus/tasks/task/usage.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 
 /** A comment, a failed check, or the conflict with the base, as it was sent to a task. */
 const item = z.object({

@@ -1,9 +1,9 @@
 /** The record of a followed pull request, for the process that holds the lock of its run. */
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_NOTE_CHARS } from '../../base/limits/tasks.ts';
-import { clip } from '../../base/values/text.ts';
-import type { FollowRecord, FollowStatus } from '../../consensus/tasks/run/follow.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { clip } from '#base/values/text.ts';
+import type { FollowRecord, FollowStatus } from '#consensus/tasks/run/follow.ts';
 import { withStore } from '../land/ended-store.ts';
 import type { NamedRun } from '../run.ts';
 import { encodeJournal, type Journal } from './journal.ts';

@@ -1,11 +1,11 @@
 /** Validates the settings with which a run follows its pull request. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { parseDuration } from '../../base/values/duration.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { parseDuration } from '#base/values/duration.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
 import type { RunSettings } from '../host/settings.ts';
 import type { WorktreeOptions } from '../host/worktree-plan.ts';
 

@@ -1,10 +1,10 @@
 /** What a task of a repair run means for the items that it was sent. Pure. */
 
-import { hasEnded, type RunState } from '../../consensus/tasks/run/run.ts';
-import { isSettled, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { Reply } from '../../integrations/forge.ts';
-import type { TranscriptEntry } from '../../swarm/data-dir/transcript-file.ts';
-import { hasSecret } from '../../views/secrets.ts';
+import { hasEnded, type RunState } from '#consensus/tasks/run/run.ts';
+import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Reply } from '#integrations/forge.ts';
+import type { TranscriptEntry } from '#swarm/data-dir/transcript-file.ts';
+import { hasSecret } from '#views/secrets.ts';
 import type { RoundItem } from './journal.ts';
 import { type AgentAnswer, answersIn } from './prompt.ts';
 

@@ -1,8 +1,8 @@
 /** Decides what a pull request needs, from one reading of it and the journal. Pure. */
 
-import type { CheckState, CommentState } from '../../consensus/tasks/run/follow.ts';
-import type { Author, Check, Comment, PullRequestState } from '../../integrations/forge.ts';
-import { asksNothing, botName } from '../../integrations/remarks.ts';
+import type { CheckState, CommentState } from '#consensus/tasks/run/follow.ts';
+import type { Author, Check, Comment, PullRequestState } from '#integrations/forge.ts';
+import { asksNothing, botName } from '#integrations/remarks.ts';
 import { countersOf, isStuck } from './counters.ts';
 import { CONFLICT_KEY, checkKey, type Journal } from './journal.ts';
 

@@ -1,15 +1,15 @@
 /** Decides when a pull request is read again. The followers of a project share one poll. */
 import { join } from 'node:path';
 import * as z from 'zod/mini';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { rmSync } from '../../base/shell/files.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { Forge } from '../../integrations/forge.ts';
-import { runFolders } from '../../swarm/data-dir/discovery.ts';
-import { readIfThere, writeWhole } from '../../swarm/data-dir/files.ts';
-import { hostOf } from '../../swarm/data-dir/run-folder.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { rmSync } from '#base/shell/files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { Forge } from '#integrations/forge.ts';
+import { runFolders } from '#swarm/data-dir/discovery.ts';
+import { readIfThere, writeWhole } from '#swarm/data-dir/files.ts';
+import { hostOf } from '#swarm/data-dir/run-folder.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 
 /** `poll.json` in the directory of a followed run: its part of the latest poll by any follower. Times are wall clock in ms. */
 const sharedPoll = z.object({

@@ -1,7 +1,7 @@
 /** The runs whose work is in one pull request. */
 
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { isPrompt } from '../../consensus/tasks/task/task.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { continuedRuns } from '../land/result-work.ts';
 import { mergedTasks } from '../land/run-store.ts';
 import { Project } from '../project.ts';

@@ -1,14 +1,14 @@
 /** Plans the run that repairs a pull request. Nothing is changed, and no process is started. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { CI_SOURCE, FEEDBACK_SOURCE } from '../../consensus/tasks/run/follow.ts';
-import { DEFAULT_CHECKS, WAIVER_KEYS, withChecks } from '../../definitions/task-file/checks.ts';
-import { pickFields } from '../../definitions/task-file/fields.ts';
-import type { Comment, FailureReport, Forge, Location, PullRequestState } from '../../integrations/forge.ts';
-import type { RunPlace } from '../../work/git/place.ts';
-import { isMergedInto } from '../../work/git/place.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { CI_SOURCE, FEEDBACK_SOURCE } from '#consensus/tasks/run/follow.ts';
+import { DEFAULT_CHECKS, WAIVER_KEYS, withChecks } from '#definitions/task-file/checks.ts';
+import { pickFields } from '#definitions/task-file/fields.ts';
+import type { Comment, FailureReport, Forge, Location, PullRequestState } from '#integrations/forge.ts';
+import type { RunPlace } from '#work/git/place.ts';
+import { isMergedInto } from '#work/git/place.ts';
 import type { PlannedRun } from '../host/plan.ts';
 import { settingsOf } from '../host/settings.ts';
 import { runName } from '../host/worktree-plan.ts';

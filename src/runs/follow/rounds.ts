@@ -1,12 +1,12 @@
 /** Takes the repair runs of a pull request from their start to their replies. Each step can be repeated after a crash. */
 import { isDeepStrictEqual } from 'node:util';
-import { ifCode, ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import { sleep } from '../../base/time/service-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { hasEnded, limitsOfRun } from '../../consensus/tasks/run/run.ts';
-import { exhaustion, limitsLeft, tokensOf, type UsageLimits } from '../../consensus/tasks/task/usage.ts';
-import type { Answer, Comment, Forge, PullRequestState, Reply } from '../../integrations/forge.ts';
-import { isAncestor, type RunPlace } from '../../work/git/place.ts';
+import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { sleep } from '#base/time/service-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { hasEnded, limitsOfRun } from '#consensus/tasks/run/run.ts';
+import { exhaustion, limitsLeft, tokensOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { Answer, Comment, Forge, PullRequestState, Reply } from '#integrations/forge.ts';
+import { isAncestor, type RunPlace } from '#work/git/place.ts';
 import { cancelRun } from '../act/cancel.ts';
 import { UNATTENDED } from '../host/detach.ts';
 import type { RunEvent } from '../host/events.ts';

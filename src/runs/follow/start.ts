@@ -1,17 +1,17 @@
 /** Starts to follow the pull request of a run in this process. */
 
-import { hasCode, ifSwarmError, invariant, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { rmSync } from '../../base/shell/files.ts';
-import { waitOutOutage } from '../../base/time/outage-wait.ts';
-import { type FollowStatus, isPullRequestOpen } from '../../consensus/tasks/run/follow.ts';
-import { hasEnded, limitsOfRun, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { hardBudgetError, limitsOf, type UsageLimits } from '../../consensus/tasks/task/usage.ts';
-import type { Forge } from '../../integrations/forge.ts';
-import { openGitHub } from '../../integrations/github/forge.ts';
-import { pushRemoteOf } from '../../integrations/github/pull-request.ts';
-import { toolNamed } from '../../integrations/import/tool.ts';
-import { openNotifier } from '../../integrations/notifications/notify.ts';
-import { hostLogOf, removeIfOnlyLock, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { hasCode, ifSwarmError, invariant, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { rmSync } from '#base/shell/files.ts';
+import { waitOutOutage } from '#base/time/outage-wait.ts';
+import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
+import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
+import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { Forge } from '#integrations/forge.ts';
+import { openGitHub } from '#integrations/github/forge.ts';
+import { pushRemoteOf } from '#integrations/github/pull-request.ts';
+import { toolNamed } from '#integrations/import/tool.ts';
+import { openNotifier } from '#integrations/notifications/notify.ts';
+import { hostLogOf, removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { checkOutsideRun } from '../act/own-work.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';

@@ -1,16 +1,16 @@
 /** Condenses a reading of a pull request into what the log keeps and the surfaces show. Pure. */
 
-import { MAX_FOLLOW_ITEMS, MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { plain } from '../../base/shell/plain-text.ts';
-import { shortened } from '../../base/values/text.ts';
+import { MAX_FOLLOW_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { shortened } from '#base/values/text.ts';
 import {
   CHECK_STATES,
   COMMENT_STATES,
   type FollowItem,
   type FollowItems,
   type FollowStatus,
-} from '../../consensus/tasks/run/follow.ts';
-import type { Comment, PullRequestState } from '../../integrations/forge.ts';
+} from '#consensus/tasks/run/follow.ts';
+import type { Comment, PullRequestState } from '#integrations/forge.ts';
 import type { Assessment } from './policy.ts';
 
 const MAX_NAME_CHARS = 200;

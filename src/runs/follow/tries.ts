@@ -1,5 +1,5 @@
 /** Counts the rounds without progress, separately for each item of a pull request. Pure. */
-import { counted } from '../../base/values/text.ts';
+import { counted } from '#base/values/text.ts';
 import { ALL_BOTS, countersOf, isStuck, ONE_BOT } from './counters.ts';
 import { CONFLICT_KEY, checkKey, type Tries } from './journal.ts';
 import type { Assessment, Facts, Work } from './policy.ts';

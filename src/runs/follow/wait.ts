@@ -1,9 +1,9 @@
 /** Waits for the follower of a pull request, wherever that runs. */
-import { invariant } from '../../base/errors/errors.ts';
-import { sleep } from '../../base/time/service-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { FollowStatus } from '../../consensus/tasks/run/follow.ts';
-import { hostOf, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { sleep } from '#base/time/service-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import { hostOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import type { RunContext } from '../context.ts';
 import { Project } from '../project.ts';
 

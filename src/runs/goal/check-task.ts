@@ -1,18 +1,18 @@
 /** The task with which a run checks its goal. */
 
-import { invariant } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { TOP_DIRECTORY } from '../../consensus/tasks/task/directory.ts';
-import { sandboxSpecOf } from '../../consensus/tasks/task/sandbox.ts';
-import { admitTasks } from '../../definitions/task-file/admit.ts';
-import { overlay } from '../../definitions/task-file/checks.ts';
-import { pickFields, STEP_KEYS, type TaskDefaults } from '../../definitions/task-file/fields.ts';
-import { inlineInput } from '../../definitions/task-file/inline-tasks.ts';
-import { inWorktrees } from '../../definitions/task-file/task-file.ts';
-import { tipOf } from '../../work/git/branches.ts';
-import { isAncestor } from '../../work/git/place.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
+import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import { admitTasks } from '#definitions/task-file/admit.ts';
+import { overlay } from '#definitions/task-file/checks.ts';
+import { pickFields, STEP_KEYS, type TaskDefaults } from '#definitions/task-file/fields.ts';
+import { inlineInput } from '#definitions/task-file/inline-tasks.ts';
+import { inWorktrees } from '#definitions/task-file/task-file.ts';
+import { tipOf } from '#work/git/branches.ts';
+import { isAncestor } from '#work/git/place.ts';
 import type { RunSettings } from '../host/settings.ts';
 
 const TITLE = 'Check the goal';

@@ -1,10 +1,10 @@
 /** The part of a run's host that has the goal checked. The log does the rest: see `tasks/goal/`. */
 import { isDeepStrictEqual } from 'node:util';
-import { ifCode } from '../../base/errors/errors.ts';
-import { dueCheck } from '../../consensus/tasks/goal/status.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { unusedId } from '../../consensus/tasks/task/task-id.ts';
-import type { TaskClient } from '../../swarm/client/run-view.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import { dueCheck } from '#consensus/tasks/goal/status.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { unusedId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { PlannedRun } from '../host/plan.ts';
 import { PATIENT } from '../host/start.ts';
 import type { RunStore } from '../land/run-store.ts';

@@ -1,6 +1,6 @@
 /** What the goal of a run means for its landing. */
-import { isGoalOpen } from '../../consensus/tasks/goal/goal.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { ReadContext } from '../context.ts';
 import type { Refusal } from '../land/landing-blocker.ts';
 import { continuedRuns } from '../land/result-work.ts';

@@ -1,10 +1,10 @@
 /** Brings a fix that the user has committed into a run whose base fails `verify`. */
 
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { canProgress } from '../../consensus/tasks/run/completion.ts';
-import { isAncestor } from '../../work/git/place.ts';
-import { openCheckout } from '../../work/worktree/open/merge-checkout.ts';
-import { updateResult } from '../../work/worktree/result/stack.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { canProgress } from '#consensus/tasks/run/completion.ts';
+import { isAncestor } from '#work/git/place.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { updateResult } from '#work/worktree/result/stack.ts';
 import type { RunContext } from '../context.ts';
 import type { HeldResult } from '../land/held-result.ts';
 import type { RunStore } from '../land/run-store.ts';

@@ -1,13 +1,13 @@
 /** What happens to the directory of a run when its host stops. */
 import { existsSync } from 'node:fs';
-import { messageOf } from '../../base/errors/errors.ts';
-import { MAX_ENDED_RUNS } from '../../base/limits/tasks.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { qualifiedId } from '../../consensus/tasks/task/task-id.ts';
-import type { TaskClient } from '../../swarm/client/run-view.ts';
-import { runFolders } from '../../swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import { messageOf } from '#base/errors/errors.ts';
+import { MAX_ENDED_RUNS } from '#base/limits/tasks.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
+import { runFolders } from '#swarm/data-dir/discovery.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import {
   clearRun,
   closeRun,
@@ -16,7 +16,7 @@ import {
   type RunArchive,
   removeRun,
   saveArchive,
-} from '../../swarm/data-dir/run-folder.ts';
+} from '#swarm/data-dir/run-folder.ts';
 import type { RunContext } from '../context.ts';
 
 /** Copies a run from its private log, if it has one, so that it can still be read without that log. */

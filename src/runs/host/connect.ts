@@ -1,10 +1,10 @@
 /** Connects to the log of a run in order to change it. */
-import { SwarmError } from '../../base/errors/errors.ts';
-import { type ClusterClient, withClient } from '../../swarm/client/client.ts';
-import { outlineOf } from '../../swarm/data-dir/discovery.ts';
-import { upgradeReleasedRun } from '../../swarm/data-dir/run-folder.ts';
-import { openHost } from '../../swarm/hosting/host.ts';
-import { withStartLock } from '../../swarm/hosting/start-lock.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { type ClusterClient, withClient } from '#swarm/client/client.ts';
+import { outlineOf } from '#swarm/data-dir/discovery.ts';
+import { upgradeReleasedRun } from '#swarm/data-dir/run-folder.ts';
+import { openHost } from '#swarm/hosting/host.ts';
+import { withStartLock } from '#swarm/hosting/start-lock.ts';
 import type { RunContext } from '../context.ts';
 import type { RunEntry } from '../read/catalog.ts';
 import { adoptionOf } from '../read/released-run.ts';

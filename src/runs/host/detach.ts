@@ -1,18 +1,18 @@
 /** Hosts a run in a process that outlives its caller. */
 
 import { closeSync } from 'node:fs';
-import { asSwarmError, type ErrorCode, type ErrorKind, SwarmError } from '../../base/errors/errors.ts';
-import { spawnOwn } from '../../base/shell/own-environment.ts';
-import { sendToParent } from '../../base/shell/parent-channel.ts';
-import { loadSpawn } from '../../base/shell/spawn.ts';
-import { present } from '../../base/values/present.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { Decision } from '../../consensus/tasks/task/decision.ts';
-import { hostLogOf, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
-import { describeExit, openLog } from '../../swarm/hosting/child.ts';
-import { RAFT_MANAGER } from '../../swarm/hosting/own-program.ts';
-import { withoutSession } from '../../work/executors/variables.ts';
+import { asSwarmError, type ErrorCode, type ErrorKind, SwarmError } from '#base/errors/errors.ts';
+import { spawnOwn } from '#base/shell/own-environment.ts';
+import { sendToParent } from '#base/shell/parent-channel.ts';
+import { loadSpawn } from '#base/shell/spawn.ts';
+import { present } from '#base/values/present.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { Decision } from '#consensus/tasks/task/decision.ts';
+import { hostLogOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
+import { describeExit, openLog } from '#swarm/hosting/child.ts';
+import { RAFT_MANAGER } from '#swarm/hosting/own-program.ts';
+import { withoutSession } from '#work/executors/variables.ts';
 import type { RunContext } from '../context.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { RunEvent } from './events.ts';

@@ -1,7 +1,7 @@
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { SupervisorEvent } from '../../swarm/hosting/supervisor.ts';
-import type { Notice, Overview } from '../../swarm/port.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';
+import type { Notice, Overview } from '#swarm/port.ts';
 
 /** Progress of a run, for the surface that started it. Texts may contain user input; the receiver escapes them. */
 export type RunEvent =

@@ -1,10 +1,10 @@
 /** The options of a run that its file can supply. An option that the user gives takes precedence. */
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
-import { FIXED_KEYS, type Fields, pickFields, type StartFields } from '../../definitions/task-file/fields.ts';
-import { isNotifyTarget, notifyVariableOf } from '../../definitions/task-file/notify-target.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
+import { FIXED_KEYS, type Fields, pickFields, type StartFields } from '#definitions/task-file/fields.ts';
+import { isNotifyTarget, notifyVariableOf } from '#definitions/task-file/notify-target.ts';
 import type { RunContext } from '../context.ts';
 
 /** The options for the workers and their budget. `worker` lists instances, so it replaces `agents`. */

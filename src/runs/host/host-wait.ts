@@ -1,6 +1,6 @@
 /** How the process that starts or lands a run waits out an outage. */
-import type { OutageWaitOptions } from '../../base/time/outage-wait.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import type { OutageWaitOptions } from '#base/time/outage-wait.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { RunListener } from './events.ts';
 
 /** A run that has ended has no host that could stop it, and a user waits for its landing. */

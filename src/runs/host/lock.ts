@@ -1,9 +1,9 @@
 /** The lock that makes a process the only one to host, land or follow a run. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { isCode, SwarmError } from '../../base/errors/errors.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { lockRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
+import { isCode, SwarmError } from '#base/errors/errors.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { lockRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import type { ReadContext } from '../context.ts';
 import { Catalog } from '../read/catalog.ts';
 import { stillRunning } from './resume.ts';

@@ -1,22 +1,22 @@
 /** Keeps the runs of a project when its log is replaced by another. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { mkdirSync, renameSync, rmSync } from '../../base/shell/files.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { loadRoster, newClusterId } from '../../swarm/data-dir/roster.ts';
-import { runFolderOf, saveArchive } from '../../swarm/data-dir/run-folder.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { mkdirSync, renameSync, rmSync } from '#base/shell/files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { loadRoster, newClusterId } from '#swarm/data-dir/roster.ts';
+import { runFolderOf, saveArchive } from '#swarm/data-dir/run-folder.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import {
   bootstrapFrom,
   findSurvivingData,
   initialStateFrom,
   type SurvivingData,
   withCommand,
-} from '../../swarm/data-dir/surviving-data.ts';
-import { findDetail } from '../../swarm/server/queries.ts';
+} from '#swarm/data-dir/surviving-data.ts';
+import { findDetail } from '#swarm/server/queries.ts';
 
 /**
  * Copies each run from the log of the project's stopped swarm into its own directory: as an archive and, if it is

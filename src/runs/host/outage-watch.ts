@@ -1,11 +1,11 @@
 /** Decides when an outage has lasted too long for a run to keep waiting. */
 
-import { isOutageReason, WAITING_FOR_AGENT } from '../../base/errors/reasons.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { durationText } from '../../base/values/duration.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { isActive } from '../../consensus/tasks/run/completion.ts';
-import { isSettled, type TaskJson } from '../../consensus/tasks/task/task.ts';
+import { isOutageReason, WAITING_FOR_AGENT } from '#base/errors/reasons.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { durationText } from '#base/values/duration.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { isActive } from '#consensus/tasks/run/completion.ts';
+import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { RunEvent } from './events.ts';
 
 interface OutageWatchOptions {

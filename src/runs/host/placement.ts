@@ -2,22 +2,22 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { ifCode, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { DEFAULT_LEASE_MS } from '../../base/limits/tasks.ts';
-import { members } from '../../base/protocol/state.ts';
-import { renameSync, rmSync } from '../../base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { RUN_LEVEL } from '../../consensus/tasks/run/run.ts';
-import { UNATTENDED_LEVEL } from '../../consensus/tasks/task/unattended-level.ts';
-import { withClient } from '../../swarm/client/client.ts';
-import { fetchClusterStatus } from '../../swarm/client/fetch-status.ts';
-import { votersDownElsewhere } from '../../swarm/client/status.ts';
-import { hasLiveNode, isJoined, joinedSwarmOf, outlineOf, standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
-import { isLeftDown, memberIdOf, standingOf } from '../../swarm/data-dir/identity.ts';
-import { isLoopback } from '../../swarm/data-dir/link-credentials.ts';
+import { ifCode, orElse, SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
+import { members } from '#base/protocol/state.ts';
+import { renameSync, rmSync } from '#base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import { withClient } from '#swarm/client/client.ts';
+import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
+import { votersDownElsewhere } from '#swarm/client/status.ts';
+import { hasLiveNode, isJoined, joinedSwarmOf, outlineOf, standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { saveRetention } from '#swarm/data-dir/etcd-retention.ts';
+import { isLeftDown, memberIdOf, standingOf } from '#swarm/data-dir/identity.ts';
+import { isLoopback } from '#swarm/data-dir/link-credentials.ts';
 import {
   createSwarmFolder,
   draftSwarm,
@@ -25,14 +25,14 @@ import {
   newClusterId,
   type Roster,
   updateRoster,
-} from '../../swarm/data-dir/roster.ts';
-import { runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import { isSecured } from '../../swarm/data-dir/security-folder.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
-import { supervisorOf } from '../../swarm/hosting/launch.ts';
-import { isImplicit, isInUse, markImplicit, reshapeSwarm } from '../../swarm/hosting/reshape.ts';
-import { hasGuests } from '../../swarm/hosting/run-helper.ts';
-import { finishReplacement } from '../../swarm/hosting/take-over.ts';
+} from '#swarm/data-dir/roster.ts';
+import { runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { isSecured } from '#swarm/data-dir/security-folder.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import { supervisorOf } from '#swarm/hosting/launch.ts';
+import { isImplicit, isInUse, markImplicit, reshapeSwarm } from '#swarm/hosting/reshape.ts';
+import { hasGuests } from '#swarm/hosting/run-helper.ts';
+import { finishReplacement } from '#swarm/hosting/take-over.ts';
 import type { RunContext } from '../context.ts';
 import { settledLevel } from '../unattended-keys.ts';
 import type { PlannedRun } from './plan.ts';
@@ -201,7 +201,7 @@ async function whyNotStartAlone(project: ProjectFolder, roster: Roster): Promise
   const names = roster.nodes.map(({ id }) => id as NodeId);
   // The instances of a supervisor that has just died, or a swarm that never started.
   if (hasLiveNode(folder) || !names.some((name) => existsSync(folder.wal(name)))) return undefined;
-  const { findSurvivingData, hasMajority, readStoppedSwarm } = await import('../../swarm/data-dir/surviving-data.ts');
+  const { findSurvivingData, hasMajority, readStoppedSwarm } = await import('#swarm/data-dir/surviving-data.ts');
   const data = await findSurvivingData({ ...project, joined: '' });
   if (!hasMajority(data)) return "the project's swarm is stopped and needs voters that run elsewhere";
   if (names.some((name) => isFormerMember(folder, name, members(data.configuration)))) return LEFT_DOWN;
@@ -231,7 +231,7 @@ async function createPrivateSwarm(
   for (const name of names) renameSync(join(draft.root, name), join(folder.root, name));
   saveRetention(folder, retentionMs);
   if (isExposed(settings.roster)) {
-    const { shareAuthority } = await import('../../siblings/security-manager/init-authority.ts');
+    const { shareAuthority } = await import('#siblings/security-manager/init-authority.ts');
     shareAuthority(project, folder);
   }
   renameSync(draft.roster, folder.roster);

@@ -1,31 +1,26 @@
 /** Validates a new run. Nothing is changed, and no process is started. */
 
 import { join, resolve } from 'node:path';
-import { DEFAULT_INSTANCES } from '../../base/limits/local.ts';
-import { workingTreesAround } from '../../base/state/state-layout.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { RunGoal } from '../../consensus/tasks/goal/goal.ts';
-import type { ReviewSpec } from '../../consensus/tasks/task/evidence.ts';
-import { admitTasks, type TaskFile } from '../../definitions/task-file/admit.ts';
-import { FIXED_KEYS, pickFields, taskDefaults } from '../../definitions/task-file/fields.ts';
-import { keysForExecutor } from '../../definitions/task-file/project-keys.ts';
-import { openTasks, type PlanSource } from '../../definitions/task-file/source.ts';
-import { checkCapabilities, checkVariables, checkWork } from '../../definitions/task-file/task-file.ts';
-import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
-import { loadNodeAgents } from '../../swarm/data-dir/node-agents.ts';
-import type { Roster } from '../../swarm/data-dir/roster.ts';
-import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
-import { stepsIn } from '../../swarm/hosting/agent-commands.ts';
-import {
-  type BootstrapOptions,
-  planFromOptions,
-  workerExecutors,
-  workforceFrom,
-} from '../../swarm/hosting/bootstrap.ts';
-import { secretWarning } from '../../views/secrets.ts';
-import { loadCoders } from '../../work/executors/trust/role-trust.ts';
+import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
+import { workingTreesAround } from '#base/state/state-layout.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
+import { admitTasks, type TaskFile } from '#definitions/task-file/admit.ts';
+import { FIXED_KEYS, pickFields, taskDefaults } from '#definitions/task-file/fields.ts';
+import { keysForExecutor } from '#definitions/task-file/project-keys.ts';
+import { openTasks, type PlanSource } from '#definitions/task-file/source.ts';
+import { checkCapabilities, checkVariables, checkWork } from '#definitions/task-file/task-file.ts';
+import { chooseRetention } from '#swarm/data-dir/etcd-retention.ts';
+import { loadNodeAgents } from '#swarm/data-dir/node-agents.ts';
+import type { Roster } from '#swarm/data-dir/roster.ts';
+import { newRunKey } from '#swarm/data-dir/run-folder.ts';
+import { stepsIn } from '#swarm/hosting/agent-commands.ts';
+import { type BootstrapOptions, planFromOptions, workerExecutors, workforceFrom } from '#swarm/hosting/bootstrap.ts';
+import { secretWarning } from '#views/secrets.ts';
+import { loadCoders } from '#work/executors/trust/role-trust.ts';
 import { projectKeysForRun, sourcesText } from '../config/run-defaults.ts';
 import type { RunContext } from '../context.ts';
 import { followSettings } from '../follow/options.ts';
@@ -158,7 +153,7 @@ async function withWorkers(file: TaskFile, given: PlanOptions, context: RunConte
 }
 
 async function hasAuthority({ project }: RunContext): Promise<boolean> {
-  const { authorityOf } = await import('../../siblings/security-manager/init-authority.ts');
+  const { authorityOf } = await import('#siblings/security-manager/init-authority.ts');
   return authorityOf(project) !== undefined;
 }
 

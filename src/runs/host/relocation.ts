@@ -4,10 +4,10 @@
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { isWithin } from '../../base/shell/files.ts';
-import { git, gitFolderOf, isGitFolder, sharedFolder } from '../../base/shell/git.ts';
-import { workingTreesAround } from '../../base/state/state-layout.ts';
-import { gitFolder } from '../../work/git/place.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { git, gitFolderOf, isGitFolder, sharedFolder } from '#base/shell/git.ts';
+import { workingTreesAround } from '#base/state/state-layout.ts';
+import { gitFolder } from '#work/git/place.ts';
 
 /** The directory that has the project's state directory: when the run stored its paths, and now. */
 export interface Move {

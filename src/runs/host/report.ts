@@ -1,25 +1,19 @@
 /** The outcome of a run, in the forms that all surfaces share. */
 import { join } from 'node:path';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { elapsed } from '../../base/values/duration.ts';
-import { present } from '../../base/values/present.ts';
-import { openConcerns } from '../../consensus/tasks/goal/concerns.ts';
-import { isActive } from '../../consensus/tasks/run/completion.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import {
-  countsText,
-  noTasks,
-  type StateCounts,
-  type TaskJson,
-  type TaskState,
-} from '../../consensus/tasks/task/task.ts';
-import { addUsage, NO_USAGE, type Usage } from '../../consensus/tasks/task/usage.ts';
-import { writeWhole } from '../../swarm/data-dir/files.ts';
-import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
-import { costUsdOf } from '../../views/cost-rows.ts';
-import { goalHeadline } from '../../views/goal-report.ts';
-import { stateAndPhase } from '../../views/queue-text.ts';
-import { isWorkDone } from '../../views/run-result.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { elapsed } from '#base/values/duration.ts';
+import { present } from '#base/values/present.ts';
+import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import { isActive } from '#consensus/tasks/run/completion.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '#consensus/tasks/task/task.ts';
+import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { writeWhole } from '#swarm/data-dir/files.ts';
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { costUsdOf } from '#views/cost-rows.ts';
+import { goalHeadline } from '#views/goal-report.ts';
+import { stateAndPhase } from '#views/queue-text.ts';
+import { isWorkDone } from '#views/run-result.ts';
 import type { Landing } from '../land/landing.ts';
 
 /** A run that has stopped, whether or not its tasks are completed. */
@@ -151,7 +145,7 @@ const MAX_PATCH_CHARS = 10_000_000;
 
 /** Reads the diffs of the merged tasks. */
 export async function readPatches(worktrees: RunWorktrees, tasks: readonly TaskJson[]): Promise<RunChanges> {
-  const { readPatch } = await import('../../work/worktree/diff/task-work.ts');
+  const { readPatch } = await import('#work/worktree/diff/task-work.ts');
   const patches = new Map<string, string>();
   let omitted = 0;
   let remaining = MAX_PATCH_CHARS;

@@ -3,30 +3,30 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod/mini';
-import { ifSwarmError, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { DEFAULT_OUTAGE_LIMIT_MS } from '../../base/errors/outage.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { type ProjectPlace, workingTreesAround } from '../../base/state/state-layout.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import type { AgentChoice } from '../../consensus/tasks/goal/goal.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
+import { ifSwarmError, orElse, SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_OUTAGE_LIMIT_MS } from '#base/errors/outage.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { type ProjectPlace, workingTreesAround } from '#base/state/state-layout.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import {
   FIXED_KEYS,
   KEYS,
   type MergeOptions,
   type StartFields,
   type TaskDefaults,
-} from '../../definitions/task-file/fields.ts';
-import type { Keys } from '../../definitions/task-file/key.ts';
-import { FILE_ONLY, REVIEWER, SHARED } from '../../definitions/task-file/keys.ts';
-import { PROJECT_KEYS, type ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import type { Form } from '../../definitions/task-file/value-types.ts';
-import { realPathOf } from '../../swarm/data-dir/discovery.ts';
-import { changePaths, fromStored, parseRoster, type Roster, toStored } from '../../swarm/data-dir/roster.ts';
-import { type RunWorktrees, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import { possibleRoots } from '../../work/worktree/open/directory-names.ts';
-import { defaultRoot } from '../../work/worktree/open/worktree-root.ts';
+} from '#definitions/task-file/fields.ts';
+import type { Keys } from '#definitions/task-file/key.ts';
+import { FILE_ONLY, REVIEWER, SHARED } from '#definitions/task-file/keys.ts';
+import { PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import type { Form } from '#definitions/task-file/value-types.ts';
+import { realPathOf } from '#swarm/data-dir/discovery.ts';
+import { changePaths, fromStored, parseRoster, type Roster, toStored } from '#swarm/data-dir/roster.ts';
+import { type RunWorktrees, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { possibleRoots } from '#work/worktree/open/directory-names.ts';
+import { defaultRoot } from '#work/worktree/open/worktree-root.ts';
 import { existingPath, findCheckout, followMove, isCopy, isOfOriginal, type Move, movedPath } from './relocation.ts';
 
 /** Without the bounds of the reader, so that the values of every release stay valid. */

@@ -1,15 +1,15 @@
 /** What the host of a run does about the other machines of its swarm. */
 
-import { ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { every, systemClock } from '../../base/time/clock.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import type { RunFence } from '../../consensus/tasks/commands/command.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { hostLeaseMs } from '../../consensus/tasks/run/sharing.ts';
-import { type ClientIdentity, withClient } from '../../swarm/client/client.ts';
-import type { TaskClient } from '../../swarm/client/run-view.ts';
-import { isSecured } from '../../swarm/data-dir/security-folder.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { every, systemClock } from '#base/time/clock.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { RunFence } from '#consensus/tasks/commands/command.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { hostLeaseMs } from '#consensus/tasks/run/sharing.ts';
+import { type ClientIdentity, withClient } from '#swarm/client/client.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
+import { isSecured } from '#swarm/data-dir/security-folder.ts';
 import type { RunStore } from '../land/run-store.ts';
 import type { RunMonitor } from './monitor.ts';
 
@@ -40,17 +40,14 @@ export function fencedStore(store: RunStore, { fence }: RunFence): RunStore {
 }
 
 /** Only a shared run is stopped through the log; for others that means that their workers have gone. */
-export function isHaltedElsewhere(
-  { sharing, state }: RunJson,
-  monitor: Pick<RunMonitor, 'isStoppedByOther'>,
-): boolean {
+export function isHaltedElsewhere({ sharing, state }: RunJson, monitor: Pick<RunMonitor, 'isStoppedByOther'>): boolean {
   return state === 'cancelled' || (sharing !== undefined && monitor.isStoppedByOther);
 }
 
 /** As `forgetRunWorkers`, for a run that has ended. Does nothing in a swarm without TLS. */
 export async function forgetWorkers(folder: SwarmFolder, runKey: string, identity: ClientIdentity): Promise<void> {
   if (!isSecured(folder)) return;
-  const { forgetRunWorkers } = await import('../../siblings/security-manager/run-workers.ts');
+  const { forgetRunWorkers } = await import('#siblings/security-manager/run-workers.ts');
   const asker = { folder, name: 'crew' as NodeId, version: identity.version };
   await withClient({ ...identity, folder }, (client) => forgetRunWorkers(client, asker, runKey));
 }

@@ -1,19 +1,19 @@
 /** Decides which machines work for a run. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { machineName } from '../../base/shell/machine-name.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { Sharing } from '../../consensus/tasks/run/sharing.ts';
-import { UNATTENDED_LEVEL } from '../../consensus/tasks/task/unattended-level.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
-import type { TaskClient } from '../../swarm/client/run-view.ts';
-import { joinedSwarmOf } from '../../swarm/data-dir/discovery.ts';
-import { executorOf, loadRoster, type Roster } from '../../swarm/data-dir/roster.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
-import type { BootstrapOptions } from '../../swarm/hosting/bootstrap.ts';
-import type { Overview } from '../../swarm/port.ts';
-import { agentsByMachine } from '../../views/machines.ts';
-import { checkExecutor, createWorkforce, type Workforce } from '../../work/executors/registry.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { machineName } from '#base/shell/machine-name.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { Sharing } from '#consensus/tasks/run/sharing.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
+import { joinedSwarmOf } from '#swarm/data-dir/discovery.ts';
+import { executorOf, loadRoster, type Roster } from '#swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import type { BootstrapOptions } from '#swarm/hosting/bootstrap.ts';
+import type { Overview } from '#swarm/port.ts';
+import { agentsByMachine } from '#views/machines.ts';
+import { checkExecutor, createWorkforce, type Workforce } from '#work/executors/registry.ts';
 import type { RunContext } from '../context.ts';
 import { settledLevel } from '../unattended-keys.ts';
 import type { RunSettings } from './settings.ts';

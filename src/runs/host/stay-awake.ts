@@ -1,5 +1,5 @@
 /** Applies `keepAwake` to the process that hosts a run or follows its pull request. */
-import { keepAwake } from '../../base/shell/keep-awake.ts';
+import { keepAwake } from '#base/shell/keep-awake.ts';
 import type { RunContext } from '../context.ts';
 import type { RunSettings } from './settings.ts';
 

@@ -5,11 +5,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifCode, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { rmSync, writeFileSync } from '../../base/shell/files.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { hostOf } from '../../swarm/data-dir/run-folder.ts';
+import { ifCode, orElse, SwarmError } from '#base/errors/errors.ts';
+import { rmSync, writeFileSync } from '#base/shell/files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { hostOf } from '#swarm/data-dir/run-folder.ts';
 
 const POLL_MS: Millis = 200;
 const TIMEOUT_MS: Millis = 60_000;

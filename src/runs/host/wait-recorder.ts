@@ -1,7 +1,7 @@
 /** Writes to a run's timeline what its host learns from the log, which keeps no times of phases. */
-import { isOutageReason } from '../../base/errors/reasons.ts';
-import { type Activity, openTimeline } from '../../base/state/timeline.ts';
-import { isSettled, type TaskJson } from '../../consensus/tasks/task/task.ts';
+import { isOutageReason } from '#base/errors/reasons.ts';
+import { type Activity, openTimeline } from '#base/state/timeline.ts';
+import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { RunEvent, RunListener } from './events.ts';
 
 /** Call when the log has the run's start. A wait that outlasts the host stays open. */

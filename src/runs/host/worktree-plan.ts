@@ -1,8 +1,8 @@
 /** Assigns branches to tasks that run in worktrees, before they are submitted. */
 
 import { basename, extname } from 'node:path';
-import { present } from '../../base/values/present.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
 import {
   flagNeedsWorktrees,
   type KeyOptions,
@@ -10,15 +10,15 @@ import {
   mergeOptionsOf,
   WORKTREE_KEYS,
   writeKeys,
-} from '../../definitions/task-file/fields.ts';
-import { toolNamed } from '../../integrations/import/tool.ts';
-import { realPathOf } from '../../swarm/data-dir/discovery.ts';
-import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
-import { checkBranchName, currentBranch, tipOf } from '../../work/git/branches.ts';
-import { hasPrePushHook } from '../../work/git/git-hooks.ts';
-import { commitOf, resultBranch } from '../../work/git/place.ts';
-import { checkRemote } from '../../work/git/remote-refs.ts';
-import { checkRepository } from '../../work/worktree/open/check.ts';
+} from '#definitions/task-file/fields.ts';
+import { toolNamed } from '#integrations/import/tool.ts';
+import { realPathOf } from '#swarm/data-dir/discovery.ts';
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
+import { hasPrePushHook } from '#work/git/git-hooks.ts';
+import { commitOf, resultBranch } from '#work/git/place.ts';
+import { checkRemote } from '#work/git/remote-refs.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
 import { reviewBase } from '../land/landing-base.ts';
 import { checkTasksIn } from '../submit/task-checks.ts';
 import { directoryOf } from '../submit/task-directories.ts';
@@ -77,7 +77,7 @@ export async function planWorktrees(
     'merging' | 'worktrees'
   >
 > {
-  const { inWorktrees, needsWorktrees } = await import('../../definitions/task-file/task-file.ts');
+  const { inWorktrees, needsWorktrees } = await import('#definitions/task-file/task-file.ts');
   if (!needsWorktrees(file)) {
     checkNoWorktrees(options);
     return { taskFile: file };
@@ -144,7 +144,7 @@ export async function findPullRequestTarget(
   repository: string,
   into: string | undefined,
 ): Promise<NonNullable<RunWorktrees['pullRequest']>> {
-  const { planPullRequest } = await import('../../integrations/github/pull-request.ts');
+  const { planPullRequest } = await import('#integrations/github/pull-request.ts');
   return planPullRequest(toolNamed('gh', repository), repository, into);
 }
 

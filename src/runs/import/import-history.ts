@@ -1,9 +1,9 @@
 /** Each run has its own tasks, so an import can repeat work that another run has done or is doing. */
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { isFinished, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { namesText } from '../../views/evidence-text.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { namesText } from '#views/evidence-text.ts';
 import { effectiveRevertOf } from '../act/revert-task.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { SubmitContext } from '../submit/submit-target.ts';

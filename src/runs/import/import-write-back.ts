@@ -1,12 +1,12 @@
 /** Decides when the items of completed tasks are marked as done at their source. */
 
-import { canProgress } from '../../consensus/tasks/run/completion.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { type FollowResult, ItemMarking } from '../../integrations/import/marking.ts';
-import type { ParsedSource } from '../../integrations/import/source.ts';
-import type { Source } from '../../integrations/import/sources.ts';
+import { canProgress } from '#consensus/tasks/run/completion.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { type FollowResult, ItemMarking } from '#integrations/import/marking.ts';
+import type { ParsedSource } from '#integrations/import/source.ts';
+import type { Source } from '#integrations/import/sources.ts';
 import { effectiveRevertOf } from '../act/revert-task.ts';
 import type { RunContext } from '../context.ts';
 import { worktreesOf } from '../host/settings.ts';

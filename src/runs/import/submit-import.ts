@@ -1,13 +1,13 @@
 /** Imports the items of a source into the default run or a run. */
 
 import { dirname } from 'node:path';
-import { hasCode, ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import { hasEnded } from '../../consensus/tasks/run/run.ts';
-import { TOP_DIRECTORY, worktreeSpec } from '../../consensus/tasks/task/directory.ts';
-import { isFinished, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
-import { checkSpecOf, overlay, replaceKeys, withChecks, worktreeStepsOf } from '../../definitions/task-file/checks.ts';
+import { hasCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
+import { TOP_DIRECTORY, worktreeSpec } from '#consensus/tasks/task/directory.ts';
+import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { checkSpecOf, overlay, replaceKeys, withChecks, worktreeStepsOf } from '#definitions/task-file/checks.ts';
 import {
   CHECK_KEYS,
   EXECUTION_KEYS,
@@ -16,22 +16,22 @@ import {
   STEP_KEYS,
   type TaskDefaults,
   taskDefaults,
-} from '../../definitions/task-file/fields.ts';
-import type { ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import { applyImport, planForSwarm, pruneTasks } from '../../integrations/import/apply.ts';
+} from '#definitions/task-file/fields.ts';
+import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { applyImport, planForSwarm, pruneTasks } from '#integrations/import/apply.ts';
 import {
   type FileImport,
   type ImportResult,
   importToFile,
   sharedCheckoutWarning,
-} from '../../integrations/import/import-work.ts';
-import type { FollowResult } from '../../integrations/import/marking.ts';
-import { tasksFrom } from '../../integrations/import/own-tasks.ts';
-import { importedFieldsOf, type Placement, planImport } from '../../integrations/import/plan.ts';
-import type { Source } from '../../integrations/import/sources.ts';
-import type { WorkspaceChoice } from '../../integrations/import/task-file.ts';
-import { secretWarning } from '../../views/secrets.ts';
-import { resultBranch } from '../../work/git/place.ts';
+} from '#integrations/import/import-work.ts';
+import type { FollowResult } from '#integrations/import/marking.ts';
+import { tasksFrom } from '#integrations/import/own-tasks.ts';
+import { importedFieldsOf, type Placement, planImport } from '#integrations/import/plan.ts';
+import type { Source } from '#integrations/import/sources.ts';
+import type { WorkspaceChoice } from '#integrations/import/task-file.ts';
+import { secretWarning } from '#views/secrets.ts';
+import { resultBranch } from '#work/git/place.ts';
 import type { RunContext } from '../context.ts';
 import { checkNoWorktrees } from '../host/worktree-plan.ts';
 import { Project } from '../project.ts';

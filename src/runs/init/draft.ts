@@ -1,13 +1,13 @@
 /** Writes a first `raft-manager.yaml`. It is not allowed yet, so it can hold a proposal until the user decides. */
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { rmSync, writeFileSync } from '../../base/shell/files.ts';
-import { present } from '../../base/values/present.ts';
-import type { Usage } from '../../consensus/tasks/task/usage.ts';
-import { type Environment, lackingVariable } from '../../definitions/hooks/environment.ts';
-import { parseProjectFile } from '../../definitions/task-file/project-file.ts';
-import { PROJECT_FILE_NAME } from '../../definitions/task-file/project-keys.ts';
-import { checkRepository, findRepository } from '../../work/worktree/open/check.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { rmSync, writeFileSync } from '#base/shell/files.ts';
+import { present } from '#base/values/present.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
+import { type Environment, lackingVariable } from '#definitions/hooks/environment.ts';
+import { parseProjectFile } from '#definitions/task-file/project-file.ts';
+import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import { checkRepository, findRepository } from '#work/worktree/open/check.ts';
 import { isInsideTask } from '../act/own-work.ts';
 import {
   findProjectFile,

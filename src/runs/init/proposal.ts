@@ -1,14 +1,14 @@
 /** Asks the planner for the checks of a project. Nothing that it proposes runs here. */
 import * as z from 'zod';
-import { asData, asPath } from '../../base/values/text.ts';
-import type { Usage } from '../../consensus/tasks/task/usage.ts';
-import type { ExecutorName } from '../../definitions/agents/executor-name.ts';
-import type { ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import { findAnswer } from '../../work/attempt/goal/planner-answer.ts';
-import type { ExecutionResult } from '../../work/executors/port.ts';
-import type { CheckedRepository } from '../../work/worktree/open/check.ts';
-import { withPlanningCheckout } from '../../work/worktree/open/planning-checkout.ts';
-import { STEP_TIMEOUT_MS } from '../../work/worktree/steps/step.ts';
+import { asData, asPath } from '#base/values/text.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { findAnswer } from '#work/attempt/goal/planner-answer.ts';
+import type { ExecutionResult } from '#work/executors/port.ts';
+import type { CheckedRepository } from '#work/worktree/open/check.ts';
+import { withPlanningCheckout } from '#work/worktree/open/planning-checkout.ts';
+import { STEP_TIMEOUT_MS } from '#work/worktree/steps/step.ts';
 import type { RunContext } from '../context.ts';
 import { checkLocalSettings, removeClientFiles } from '../planning/client-files.ts';
 import type { Choice } from '../planning/detect/choice.ts';

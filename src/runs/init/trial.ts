@@ -1,15 +1,15 @@
 /** Tries the commands of a project file, as a run checks its base. */
 
-import { invariant, SwarmError } from '../../base/errors/errors.ts';
-import { networkErrorIn } from '../../base/shell/network-errors.ts';
-import { OutputTail } from '../../base/shell/output.ts';
-import { lackingVariable } from '../../definitions/hooks/environment.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
-import { PROJECT_FILE_NAME, type ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import { inWorktrees, parseTaskFile } from '../../definitions/task-file/task-file.ts';
-import { firstLine, verifyHeading } from '../../work/merge-queue/output.ts';
-import { checkRepository } from '../../work/worktree/open/check.ts';
-import { withDisposablePlace } from '../../work/worktree/open/planning-checkout.ts';
+import { invariant, SwarmError } from '#base/errors/errors.ts';
+import { networkErrorIn } from '#base/shell/network-errors.ts';
+import { OutputTail } from '#base/shell/output.ts';
+import { lackingVariable } from '#definitions/hooks/environment.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
+import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { firstLine, verifyHeading } from '#work/merge-queue/output.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
+import { withDisposablePlace } from '#work/worktree/open/planning-checkout.ts';
 import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
 import { verifyOnce } from '../land/verify-commit.ts';

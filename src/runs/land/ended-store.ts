@@ -1,4 +1,4 @@
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { archiveLog } from '../read/archive-log.ts';
 import type { NamedRun } from '../run.ts';
 import { logStore, type RunStore, storeOf } from './run-store.ts';

@@ -1,20 +1,20 @@
 /** The result of a run while this process holds its merge queue. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, ifSwarmError, invariant, SwarmError } from '../../base/errors/errors.ts';
-import { type Outage, outageOfError } from '../../base/errors/outage.ts';
-import { MAX_NOTE_CHARS } from '../../base/limits/tasks.ts';
-import { OutageWait } from '../../base/time/outage-wait.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { clip } from '../../base/values/text.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { QueueRecord } from '../../consensus/tasks/queue/queue-record.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
-import { lackingVariable } from '../../definitions/hooks/environment.ts';
-import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
-import { tipOf } from '../../work/git/branches.ts';
-import { headRef, type RunPlace, resultBranch } from '../../work/git/place.ts';
-import { lineOf } from '../../work/merge-queue/output.ts';
+import { hasCode, ifSwarmError, invariant, SwarmError } from '#base/errors/errors.ts';
+import { type Outage, outageOfError } from '#base/errors/outage.ts';
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { OutageWait } from '#base/time/outage-wait.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { lackingVariable } from '#definitions/hooks/environment.ts';
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { tipOf } from '#work/git/branches.ts';
+import { headRef, type RunPlace, resultBranch } from '#work/git/place.ts';
+import { lineOf } from '#work/merge-queue/output.ts';
 import {
   dropStaging,
   fetchCommits,
@@ -22,8 +22,8 @@ import {
   followHead,
   pinCandidate,
   readResultTip,
-} from '../../work/worktree/result/result-branch.ts';
-import { type BranchEdit, findBranchEdit } from '../../work/worktree/result/result-edit.ts';
+} from '#work/worktree/result/result-branch.ts';
+import { type BranchEdit, findBranchEdit } from '#work/worktree/result/result-edit.ts';
 import type { RunListener } from '../host/events.ts';
 import { hostWaitOptions } from '../host/host-wait.ts';
 import type { HeadChange, HeldQueue } from '../read/run-log.ts';

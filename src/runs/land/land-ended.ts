@@ -1,17 +1,17 @@
 /** Lands a run that has ended, from outside its host. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { shellWord } from '../../base/shell/processes.ts';
-import { present } from '../../base/values/present.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { qualifiedId } from '../../consensus/tasks/task/task-id.ts';
-import { type RunWorktrees, removeIfOnlyLock, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import { setupLines } from '../../views/run-result.ts';
-import { checkBranchName, currentBranch, hasCommits, tipOf } from '../../work/git/branches.ts';
-import { commitOf, headRef, resultBranch } from '../../work/git/place.ts';
-import { hasTaskCommits } from '../../work/worktree/result/base-commits.ts';
-import { hasLandedIn } from '../../work/worktree/result/later-base.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { present } from '#base/values/present.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import { type RunWorktrees, removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { setupLines } from '#views/run-result.ts';
+import { checkBranchName, currentBranch, hasCommits, tipOf } from '#work/git/branches.ts';
+import { commitOf, headRef, resultBranch } from '#work/git/place.ts';
+import { hasTaskCommits } from '#work/worktree/result/base-commits.ts';
+import { hasLandedIn } from '#work/worktree/result/later-base.ts';
 import { checkOutsideRun } from '../act/own-work.ts';
 import type { RunContext } from '../context.ts';
 import type { RunListener } from '../host/events.ts';

@@ -1,9 +1,9 @@
 /** Which commit a landing has delivered, and what the log knows about the verification of exactly that commit. */
 
-import { present } from '../../base/values/present.ts';
-import type { Verification } from '../../consensus/tasks/task/evidence.ts';
-import { hasCommits, tipOf } from '../../work/git/branches.ts';
-import { gitAt } from '../../work/git/place.ts';
+import { present } from '#base/values/present.ts';
+import type { Verification } from '#consensus/tasks/task/evidence.ts';
+import { hasCommits, tipOf } from '#work/git/branches.ts';
+import { gitAt } from '#work/git/place.ts';
 import { settingsOf } from '../host/settings.ts';
 import type { Project } from '../project.ts';
 

@@ -1,17 +1,17 @@
 /** Decides what becomes of the commits that a run builds on and its target lacks. */
 
-import { ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import { shellWord } from '../../base/shell/processes.ts';
-import { present } from '../../base/values/present.ts';
-import { baseRemoteOf } from '../../integrations/github/remotes.ts';
-import type { BaseApproval, RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
-import { switchCommand, tipOf } from '../../work/git/branches.ts';
-import { commitOf, isAncestor, type RunPlace, resultBranch } from '../../work/git/place.ts';
-import { fetchObjects, hasObjects, listRemote } from '../../work/git/remote-refs.ts';
-import { type Division, lackedText } from '../../work/worktree/result/base-commits.ts';
-import { USER_BRANCHES } from '../../work/worktree/result/landed.ts';
-import { readCheckout } from '../../work/worktree/result/later-base.ts';
-import { readLog } from '../../work/worktree/task-start.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { present } from '#base/values/present.ts';
+import { baseRemoteOf } from '#integrations/github/remotes.ts';
+import type { BaseApproval, RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { switchCommand, tipOf } from '#work/git/branches.ts';
+import { commitOf, isAncestor, type RunPlace, resultBranch } from '#work/git/place.ts';
+import { fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
+import { type Division, lackedText } from '#work/worktree/result/base-commits.ts';
+import { USER_BRANCHES } from '#work/worktree/result/landed.ts';
+import { readCheckout } from '#work/worktree/result/later-base.ts';
+import { readLog } from '#work/worktree/task-start.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;

@@ -1,5 +1,5 @@
 /** The reasons why a result does not land. */
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 
 /** A reason not to land that no agent can remove. `advice` has one choice per line. */
 export interface Refusal {

@@ -1,13 +1,13 @@
 /** The run in which an agent reconciles the result of an ended run with new commits on its target. */
 
-import { hasCode } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import { hasEnded, limitsOfRun, type RunJson } from '../../consensus/tasks/run/run.ts';
-import type { RunRecord } from '../../consensus/tasks/run/run-record.ts';
-import { limitsLeft } from '../../consensus/tasks/task/usage.ts';
-import { newClusterId } from '../../swarm/data-dir/roster.ts';
-import { newRunKey } from '../../swarm/data-dir/run-folder.ts';
-import { findBranchEdit } from '../../work/worktree/result/result-edit.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
+import { limitsLeft } from '#consensus/tasks/task/usage.ts';
+import { newClusterId } from '#swarm/data-dir/roster.ts';
+import { newRunKey } from '#swarm/data-dir/run-folder.ts';
+import { findBranchEdit } from '#work/worktree/result/result-edit.ts';
 import type { RunContext } from '../context.ts';
 import { UNATTENDED } from '../host/detach.ts';
 import type { RunEvent, RunListener } from '../host/events.ts';

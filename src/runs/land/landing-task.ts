@@ -1,14 +1,14 @@
 /** The task with which an agent reconciles the result of a run with new commits on its target. */
 
-import { plain } from '../../base/shell/plain-text.ts';
-import { asBlock } from '../../base/values/quote.ts';
-import { asPath, firstItems } from '../../base/values/text.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { LANDING_SOURCE } from '../../consensus/tasks/goal/goal.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { unusedId } from '../../consensus/tasks/task/task-id.ts';
-import { lockFilesLast } from '../../work/worktree/conflicts/lock-tools.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { asBlock } from '#base/values/quote.ts';
+import { asPath, firstItems } from '#base/values/text.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { unusedId } from '#consensus/tasks/task/task-id.ts';
+import { lockFilesLast } from '#work/worktree/conflicts/lock-tools.ts';
 import type { RunContext } from '../context.ts';
 import { settingsOf } from '../host/settings.ts';
 import type { Mismatch } from './landing-blocker.ts';

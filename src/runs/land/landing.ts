@@ -1,30 +1,30 @@
 /** Delivers the result of a run: into a local branch, or as a pull request. */
 
-import { hasCode, ifSwarmError, isTransient, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { machineName } from '../../base/shell/machine-name.ts';
-import { plain } from '../../base/shell/plain-text.ts';
-import { waitOutOutage } from '../../base/time/outage-wait.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { validNotices } from '../../consensus/tasks/queue/queue-record.ts';
-import { isFinal } from '../../consensus/tasks/run/completion.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { RunResult } from '../../consensus/tasks/run/run-result.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { Addition, PullRequest, PullRequestPlan } from '../../integrations/github/pull-request.ts';
-import { type Tool, toolNamed } from '../../integrations/import/tool.ts';
-import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
-import { archiveText } from '../../views/archived-files.ts';
-import { setupLines } from '../../views/run-result.ts';
-import { currentBranch, mergeCommand, tipOf } from '../../work/git/branches.ts';
-import { resultBranch, taskBranch } from '../../work/git/place.ts';
-import { listArchives, type TaskArchive } from '../../work/worktree/cleanup/archive.ts';
-import { type Cleaned, cleanWorktrees } from '../../work/worktree/cleanup/clean-up.ts';
-import { removeRemoteBranches, supersededBranches } from '../../work/worktree/cleanup/remote-branches.ts';
-import { divideResult, lackedText } from '../../work/worktree/result/base-commits.ts';
-import { resultMergeCommand } from '../../work/worktree/result/local-result.ts';
-import { reportSharedState } from '../../work/worktree/shared-state/guard.ts';
-import type { LogEntry } from '../../work/worktree/task-start.ts';
+import { hasCode, ifSwarmError, isTransient, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { machineName } from '#base/shell/machine-name.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { waitOutOutage } from '#base/time/outage-wait.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { validNotices } from '#consensus/tasks/queue/queue-record.ts';
+import { isFinal } from '#consensus/tasks/run/completion.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunResult } from '#consensus/tasks/run/run-result.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Addition, PullRequest, PullRequestPlan } from '#integrations/github/pull-request.ts';
+import { type Tool, toolNamed } from '#integrations/import/tool.ts';
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { archiveText } from '#views/archived-files.ts';
+import { setupLines } from '#views/run-result.ts';
+import { currentBranch, mergeCommand, tipOf } from '#work/git/branches.ts';
+import { resultBranch, taskBranch } from '#work/git/place.ts';
+import { listArchives, type TaskArchive } from '#work/worktree/cleanup/archive.ts';
+import { type Cleaned, cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
+import { divideResult, lackedText } from '#work/worktree/result/base-commits.ts';
+import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
+import { reportSharedState } from '#work/worktree/shared-state/guard.ts';
+import type { LogEntry } from '#work/worktree/task-start.ts';
 import { remainsLines } from '../act/remains.ts';
 import type { RunContext } from '../context.ts';
 import { goalRefusal, goalWarnings } from '../goal/landing-check.ts';
@@ -337,7 +337,7 @@ export class Lander {
     if (baseCommits.length > 0) this.#notices.add(`the result includes ${lackedText(baseCommits, plan.base)}`);
     const { follow, goal } = await store.run();
     const work = { baseCommits, goal, isFollowed: follow !== undefined, place, plan, prePush, signal, tasks, verify };
-    const { openPullRequest } = await import('../../integrations/github/pull-request.ts');
+    const { openPullRequest } = await import('#integrations/github/pull-request.ts');
     return this.#publish((gh) => openPullRequest(gh, work));
   }
 
@@ -351,7 +351,7 @@ export class Lander {
       return undefined;
     });
     const failure = await this.#failure('update the pull request', outcome);
-    const { addToPullRequest } = await import('../../integrations/github/pull-request.ts');
+    const { addToPullRequest } = await import('#integrations/github/pull-request.ts');
     return failure ?? this.#publish((gh) => addToPullRequest(gh, addition as Addition));
   }
 

@@ -1,9 +1,9 @@
 /** The branch of an open pull request, to which a later run adds its commits. */
 
-import { commitOf, type RunPlace } from '../../work/git/place.ts';
-import { updateRefs } from '../../work/git/refs.ts';
-import { fetchObjects, hasObjects, listRemote } from '../../work/git/remote-refs.ts';
-import { hasLandedIn } from '../../work/worktree/result/later-base.ts';
+import { commitOf, type RunPlace } from '#work/git/place.ts';
+import { updateRefs } from '#work/git/refs.ts';
+import { fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
+import { hasLandedIn } from '#work/worktree/result/later-base.ts';
 import { fetchBase, type NamedCommit } from './landing-base.ts';
 
 /**

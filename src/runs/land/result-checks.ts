@@ -1,11 +1,11 @@
 /** Verifies a candidate for the head with every check of the run. The caller holds the merge queue. */
 
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { commitOf, privatePrefix } from '../../work/git/place.ts';
-import { updateRefs } from '../../work/git/refs.ts';
-import { divideResult } from '../../work/worktree/result/base-commits.ts';
-import { transplant } from '../../work/worktree/result/transplant.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { commitOf, privatePrefix } from '#work/git/place.ts';
+import { updateRefs } from '#work/git/refs.ts';
+import { divideResult } from '#work/worktree/result/base-commits.ts';
+import { transplant } from '#work/worktree/result/transplant.ts';
 import type { HeldResult } from './held-result.ts';
 import type { ResultWork } from './result-work.ts';
 

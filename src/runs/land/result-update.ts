@@ -1,11 +1,11 @@
 /** Brings the result of a run up to date with its target, and moves the target. The caller holds the merge queue. */
 
-import { invariant } from '../../base/errors/errors.ts';
-import { shellWord } from '../../base/shell/processes.ts';
-import { advanceBranch, currentBranch, mergeCommand, tipOf } from '../../work/git/branches.ts';
-import { operationOn } from '../../work/git/operation.ts';
-import { isAncestor, isMergedInto, resultBranch } from '../../work/git/place.ts';
-import { divideResult, lackedText } from '../../work/worktree/result/base-commits.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { advanceBranch, currentBranch, mergeCommand, tipOf } from '#work/git/branches.ts';
+import { operationOn } from '#work/git/operation.ts';
+import { isAncestor, isMergedInto, resultBranch } from '#work/git/place.ts';
+import { divideResult, lackedText } from '#work/worktree/result/base-commits.ts';
 import type { HeldResult } from './held-result.ts';
 import { hasDiscarded, localBranch, type NamedCommit } from './landing-base.ts';
 import { type Blocker, isMismatch, mismatchText, type Refusal } from './landing-blocker.ts';

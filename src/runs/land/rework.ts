@@ -1,14 +1,14 @@
 /** What a task inherits that changes the merged work of others: to reconcile it with a target, or to repair a pull request. */
 
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { sandboxSpecOf } from '../../consensus/tasks/task/sandbox.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
-import { withRunChecks } from '../../definitions/task-file/checks.ts';
-import type { TaskDefaults } from '../../definitions/task-file/fields.ts';
-import { executorOf } from '../../swarm/data-dir/roster.ts';
-import { createWorkforce } from '../../work/executors/registry.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { withRunChecks } from '#definitions/task-file/checks.ts';
+import type { TaskDefaults } from '#definitions/task-file/fields.ts';
+import { executorOf } from '#swarm/data-dir/roster.ts';
+import { createWorkforce } from '#work/executors/registry.ts';
 import type { RunContext } from '../context.ts';
 import { settingsOf } from '../host/settings.ts';
 

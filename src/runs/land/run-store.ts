@@ -1,12 +1,12 @@
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { QueueRecord } from '../../consensus/tasks/queue/queue-record.ts';
-import type { FollowRecord } from '../../consensus/tasks/run/follow.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { RunResult } from '../../consensus/tasks/run/run-result.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { qualifiedId } from '../../consensus/tasks/task/task-id.ts';
-import { findRun } from '../../swarm/client/run-scope.ts';
-import { type TaskClient, withBareIds } from '../../swarm/client/run-view.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
+import type { FollowRecord } from '#consensus/tasks/run/follow.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunResult } from '#consensus/tasks/run/run-result.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import { findRun } from '#swarm/client/run-scope.ts';
+import { type TaskClient, withBareIds } from '#swarm/client/run-view.ts';
 import { PATIENT } from '../host/start.ts';
 import { type HeldQueue, liveLog, type RunLog } from '../read/run-log.ts';
 

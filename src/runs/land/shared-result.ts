@@ -1,12 +1,12 @@
 /** Prepares a clone for landing a run that other machines have worked on. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { otherMachine } from '../../base/shell/machine-name.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { commitOf, gitAt, isInAny } from '../../work/git/place.ts';
-import { listRemote } from '../../work/git/remote-refs.ts';
-import { adoptResult } from '../../work/worktree/result/local-result.ts';
-import { fetchCommits } from '../../work/worktree/result/result-branch.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { otherMachine } from '#base/shell/machine-name.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { commitOf, gitAt, isInAny } from '#work/git/place.ts';
+import { listRemote } from '#work/git/remote-refs.ts';
+import { adoptResult } from '#work/worktree/result/local-result.ts';
+import { fetchCommits } from '#work/worktree/result/result-branch.ts';
 import type { ReadContext } from '../context.ts';
 import { settingsOf } from '../host/settings.ts';
 

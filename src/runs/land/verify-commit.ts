@@ -1,12 +1,12 @@
 /** Verifies one commit in a clean checkout, as the merge queue does. */
 
-import { invariant, SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { sandboxSpecOf } from '../../consensus/tasks/task/sandbox.ts';
-import type { RunPlace } from '../../work/git/place.ts';
-import { GitWorkspace } from '../../work/merge-queue/git-workspace.ts';
-import type { CheckOutcome, WaitListener } from '../../work/merge-queue/port.ts';
+import { invariant, SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import type { RunPlace } from '#work/git/place.ts';
+import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
+import type { CheckOutcome, WaitListener } from '#work/merge-queue/port.ts';
 
 /** `flaky`: how the first of two runs failed. */
 export type Verdict =

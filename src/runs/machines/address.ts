@@ -3,10 +3,10 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { isCode, isSystemError, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { Roster } from '../../swarm/data-dir/roster.ts';
-import { advertisedAt } from '../../swarm/hosting/plan-swarm.ts';
+import { isCode, isSystemError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { Roster } from '#swarm/data-dir/roster.ts';
+import { advertisedAt } from '#swarm/hosting/plan-swarm.ts';
 
 /** Each option has the name of its command-line flag. */
 export interface AddressOptions {

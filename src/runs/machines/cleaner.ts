@@ -1,21 +1,21 @@
 /** Removes what shared runs have left in the clone of a member. The host of a run can only clean its own. */
 import { join } from 'node:path';
-import { ifBadInput, isTransient } from '../../base/errors/errors.ts';
-import { stateAround } from '../../base/state/user-folder.ts';
-import { pause } from '../../base/time/clock.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
-import { hasEnded } from '../../consensus/tasks/run/run.ts';
-import type { RunRecord } from '../../consensus/tasks/run/run-record.ts';
-import { toJson } from '../../consensus/tasks/task/task.ts';
-import { clearRun, closeRun, hostOf, readRunOrder, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import type { InstancePlugin, PluginHost } from '../../swarm/server/instance-plugin.ts';
-import type { AttemptOptions } from '../../work/attempt/worker/attempt-options.ts';
-import { resultPlaceOf } from '../../work/attempt/worker/queue-workspace.ts';
-import { cleanWorktrees, runsWithLeftovers } from '../../work/worktree/cleanup/clean-up.ts';
-import { removeRemoteBranches, supersededBranches } from '../../work/worktree/cleanup/remote-branches.ts';
-import { adoptResult } from '../../work/worktree/result/local-result.ts';
+import { ifBadInput, isTransient } from '#base/errors/errors.ts';
+import { stateAround } from '#base/state/user-folder.ts';
+import { pause } from '#base/time/clock.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
+import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
+import { toJson } from '#consensus/tasks/task/task.ts';
+import { clearRun, closeRun, hostOf, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
+import type { AttemptOptions } from '#work/attempt/worker/attempt-options.ts';
+import { resultPlaceOf } from '#work/attempt/worker/queue-workspace.ts';
+import { cleanWorktrees, runsWithLeftovers } from '#work/worktree/cleanup/clean-up.ts';
+import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
+import { adoptResult } from '#work/worktree/result/local-result.ts';
 
 const FIRST_PAUSE_MS: Millis = 500;
 const MAX_PAUSE_MS: Millis = 300_000;

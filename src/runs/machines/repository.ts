@@ -1,10 +1,10 @@
 /** Checks that two clones can share branches through a remote. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { gitAt, isInAny, type RunPlace, settingsAt } from '../../work/git/place.ts';
-import { checkPush, checkRemote, fetchObjects, hasObjects, listRemote } from '../../work/git/remote-refs.ts';
-import { checkRepository } from '../../work/worktree/open/check.ts';
-import { fetchCommits } from '../../work/worktree/result/result-branch.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { gitAt, isInAny, type RunPlace, settingsAt } from '#work/git/place.ts';
+import { checkPush, checkRemote, fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
+import { fetchCommits } from '#work/worktree/result/result-branch.ts';
 
 /** What an invitation says about the repository. */
 export interface SharedRemote {

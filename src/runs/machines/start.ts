@@ -1,12 +1,12 @@
 /** Starts and stops the background swarm of a machine that invites or joins. */
-import { ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import { withClient } from '../../swarm/client/client.ts';
-import { hasLiveNode, runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { hostOf } from '../../swarm/data-dir/run-folder.ts';
-import { stopBackgroundSwarm, unmarkTemporary } from '../../swarm/hosting/background-swarm.ts';
-import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '../../swarm/hosting/bootstrap.ts';
-import { detachKeeper } from '../../swarm/hosting/detach.ts';
-import { prepareAndStart } from '../../swarm/hosting/prepare-start.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { withClient } from '#swarm/client/client.ts';
+import { hasLiveNode, runFolders, standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { hostOf } from '#swarm/data-dir/run-folder.ts';
+import { stopBackgroundSwarm, unmarkTemporary } from '#swarm/hosting/background-swarm.ts';
+import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '#swarm/hosting/bootstrap.ts';
+import { detachKeeper } from '#swarm/hosting/detach.ts';
+import { prepareAndStart } from '#swarm/hosting/prepare-start.ts';
 import type { RunContext } from '../context.ts';
 import type { WorkerOptions } from './workers.ts';
 

@@ -1,9 +1,9 @@
 /** Lets the quorum manager spread the voters over the machines. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifSwarmError } from '../../base/errors/errors.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { quorumManager } from '../../siblings/quorum-manager/client.ts';
-import type { Swarm } from '../../swarm/port.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { quorumManager } from '#siblings/quorum-manager/client.ts';
+import type { Swarm } from '#swarm/port.ts';
 
 export interface Tolerance {
   /** The failure domains of the members that can vote; by default, their host names. */

@@ -1,11 +1,11 @@
 /** Chooses the agents that a machine contributes to a swarm. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, workerExecutors } from '../../swarm/hosting/bootstrap.ts';
-import { loginAdvice } from '../../work/executors/agent-cli/login-status.ts';
-import { checkExecutor, createExecutor } from '../../work/executors/registry.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, workerExecutors } from '#swarm/hosting/bootstrap.ts';
+import { loginAdvice } from '#work/executors/agent-cli/login-status.ts';
+import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
 import type { RunContext } from '../context.ts';
 import { detectClient } from '../planning/detect/client.ts';
 import { executorOf, noClient } from '../planning/executor-choice.ts';

@@ -1,7 +1,7 @@
 /** Reads the answer to a goal: a plan that says what success is, questions, or why there is no plan. */
 import * as z from 'zod';
-import { present } from '../../base/values/present.ts';
-import { quoted } from '../../definitions/task-file/problems.ts';
+import { present } from '#base/values/present.ts';
+import { quoted } from '#definitions/task-file/problems.ts';
 import {
   ANSWER_VALUES,
   type AnsweredTask,
@@ -11,9 +11,9 @@ import {
   readAnswer,
   TOO_LONG,
   tasksSchema,
-} from '../../work/attempt/goal/planner-answer.ts';
-import { objectSchema } from '../../work/executors/agent-result.ts';
-import type { ExecutionResult, JsonSchema } from '../../work/executors/port.ts';
+} from '#work/attempt/goal/planner-answer.ts';
+import { objectSchema } from '#work/executors/agent-result.ts';
+import type { ExecutionResult, JsonSchema } from '#work/executors/port.ts';
 import type { GoalSummary } from './goal-plan.ts';
 import { MAX_QUESTIONS } from './messages.ts';
 import type { CheckedAnswer } from './planner.ts';

@@ -1,10 +1,10 @@
 /** Keeps a repository's hooks, plugins and MCP servers from running in the planner's client. */
 import { lstat, readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { rm, writeFile } from '../../base/shell/files.ts';
-import { directoriesUpTo, readSettingsFile } from '../../work/executors/agent-cli/settings-files.ts';
-import { gitIn, type Worktree } from '../../work/git/place.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { rm, writeFile } from '#base/shell/files.ts';
+import { directoriesUpTo, readSettingsFile } from '#work/executors/agent-cli/settings-files.ts';
+import { gitIn, type Worktree } from '#work/git/place.ts';
 
 /**
  * What can make a client run a program. Codex is missing because it loads `.codex` only in a project that the user has

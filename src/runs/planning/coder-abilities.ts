@@ -1,13 +1,13 @@
 /** Tells the planner what the agents of its tasks may do. */
 
-import { asData } from '../../base/values/text.ts';
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
-import type { TaskDefaults } from '../../definitions/task-file/fields.ts';
-import { hasShell } from '../../work/executors/denials.ts';
-import { confinesUnderAuto } from '../../work/executors/port.ts';
-import { loadCoders } from '../../work/executors/trust/role-trust.ts';
-import { decideUnasked, sandboxModeOf } from '../../work/executors/trust/sandbox-trust.ts';
-import { sandboxProblem } from '../../work/sandbox/availability.ts';
+import { asData } from '#base/values/text.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import type { TaskDefaults } from '#definitions/task-file/fields.ts';
+import { hasShell } from '#work/executors/denials.ts';
+import { confinesUnderAuto } from '#work/executors/port.ts';
+import { loadCoders } from '#work/executors/trust/role-trust.ts';
+import { decideUnasked, sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
+import { sandboxProblem } from '#work/sandbox/availability.ts';
 import type { RunContext } from '../context.ts';
 
 interface Coders extends Pick<RunContext, 'cwd' | 'environment'> {

@@ -1,10 +1,10 @@
 /** Chooses the executor of a plan when the user names none. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { isPrompt } from '../../consensus/tasks/task/task.ts';
-import { type ExecutorName, isExecutorName } from '../../definitions/agents/executor-name.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
-import { type BootstrapOptions, workforceFrom } from '../../swarm/hosting/bootstrap.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { isPrompt } from '#consensus/tasks/task/task.ts';
+import { type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
+import { type BootstrapOptions, workforceFrom } from '#swarm/hosting/bootstrap.ts';
 import type { RunContext } from '../context.ts';
 import type { Choice } from './detect/choice.ts';
 

@@ -1,9 +1,9 @@
 /** What the planner is told. */
 
-import { present } from '../../base/values/present.ts';
-import { asBlock } from '../../base/values/quote.ts';
-import { asData, asPath } from '../../base/values/text.ts';
-import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS } from '../../work/attempt/goal/planner-answer.ts';
+import { present } from '#base/values/present.ts';
+import { asBlock } from '#base/values/quote.ts';
+import { asData, asPath } from '#base/values/text.ts';
+import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS } from '#work/attempt/goal/planner-answer.ts';
 import type { GoalSummary } from './goal-plan.ts';
 import type { PlannedTask } from './planned-task.ts';
 

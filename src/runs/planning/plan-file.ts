@@ -2,14 +2,14 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { type Document, isMap, isNode, isSeq, type Node, Pair, Scalar, YAMLMap, YAMLSeq } from 'yaml';
-import { invariant } from '../../base/errors/errors.ts';
-import { plain } from '../../base/shell/plain-text.ts';
-import { shellWord } from '../../base/shell/processes.ts';
-import { present } from '../../base/values/present.ts';
-import { withCommentGaps } from '../../definitions/task-file/cut-text.ts';
-import { keysOf, writeKeys } from '../../definitions/task-file/fields.ts';
-import { PROJECT_FILE_NAME, type ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import type { AnsweredTask } from '../../work/attempt/goal/planner-answer.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { present } from '#base/values/present.ts';
+import { withCommentGaps } from '#definitions/task-file/cut-text.ts';
+import { keysOf, writeKeys } from '#definitions/task-file/fields.ts';
+import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
 import type { Choice } from './detect/choice.ts';
 import type { GoalRequest, PlanningKeys } from './goal-plan.ts';
 import type { PlannedTask } from './planned-task.ts';

@@ -1,9 +1,9 @@
 /** Confines the planner of a strict plan. */
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
-import { sandboxModeOf } from '../../work/executors/trust/sandbox-trust.ts';
-import { taskPolicy } from '../../work/executors/trust/task-confinement.ts';
-import { type Confinement, requireConfinement } from '../../work/worktree/steps/confinement.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
+import { sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
+import { taskPolicy } from '#work/executors/trust/task-confinement.ts';
+import { type Confinement, requireConfinement } from '#work/worktree/steps/confinement.ts';
 import type { RunContext } from '../context.ts';
 
 interface Planned extends Pick<RunContext, 'environment' | 'project'> {

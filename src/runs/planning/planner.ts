@@ -1,22 +1,22 @@
 /** The conversation with a planner, until it gives a valid answer. */
 
-import { invariant, SwarmError } from '../../base/errors/errors.ts';
-import { withoutWorkerSteps } from '../../base/errors/reasons.ts';
-import { plain } from '../../base/shell/plain-text.ts';
-import { momentOf } from '../../base/time/local-time.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { withoutMiddle } from '../../base/values/text.ts';
-import { addUsage, NO_USAGE, type Usage } from '../../consensus/tasks/task/usage.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
-import { type ConsultedAgent, consultationOf } from '../../work/attempt/reviewer/consultation.ts';
-import { outlastingOutages } from '../../work/executors/model-outage.ts';
-import type { Execution, ExecutionResult, SavedTurn } from '../../work/executors/port.ts';
-import type { Worktree } from '../../work/git/place.ts';
-import { planningMark } from '../../work/worktree/open/planning-checkout.ts';
-import { guardSharedState } from '../../work/worktree/shared-state/guard.ts';
-import { type Confinement, guardSubmodules } from '../../work/worktree/steps/confinement.ts';
-import { taskEnvironment } from '../../work/worktree/steps/task-environment.ts';
+import { invariant, SwarmError } from '#base/errors/errors.ts';
+import { withoutWorkerSteps } from '#base/errors/reasons.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { momentOf } from '#base/time/local-time.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { withoutMiddle } from '#base/values/text.ts';
+import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
+import { type ConsultedAgent, consultationOf } from '#work/attempt/reviewer/consultation.ts';
+import { outlastingOutages } from '#work/executors/model-outage.ts';
+import type { Execution, ExecutionResult, SavedTurn } from '#work/executors/port.ts';
+import type { Worktree } from '#work/git/place.ts';
+import { planningMark } from '#work/worktree/open/planning-checkout.ts';
+import { guardSharedState } from '#work/worktree/shared-state/guard.ts';
+import { type Confinement, guardSubmodules } from '#work/worktree/steps/confinement.ts';
+import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
 import type { PlanningEvent } from './goal-plan.ts';
 import { rejectionMessage } from './messages.ts';
 

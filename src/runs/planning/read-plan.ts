@@ -1,10 +1,10 @@
 /** Validates the text of a plan, and describes it. */
 
-import { present } from '../../base/values/present.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
-import { PROJECT_FILE_NAME, type ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import { parseTaskFile } from '../../definitions/task-file/task-file.ts';
-import { ownModelOf, searchFor } from '../../work/executors/trust/named-agents.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
+import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { ownModelOf, searchFor } from '#work/executors/trust/named-agents.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
 import { stagesOf } from '../host/plan.ts';

@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, existsSync, lstatSync, type Stats, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { isCode, isSystemError, SwarmError } from '../../base/errors/errors.ts';
-import { chmodSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from '../../base/shell/files.ts';
-import { withSchemaComment } from '../../swarm/data-dir/schema-comment.ts';
+import { isCode, isSystemError, SwarmError } from '#base/errors/errors.ts';
+import { chmodSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from '#base/shell/files.ts';
+import { withSchemaComment } from '#swarm/data-dir/schema-comment.ts';
 import type { RunContext } from '../context.ts';
 import type { SavedPlan, SaveOptions } from './goal-plan.ts';
 

@@ -2,10 +2,10 @@
 import { createReadStream } from 'node:fs';
 import { resolve } from 'node:path';
 import { addAbortSignal } from 'node:stream';
-import { isCode, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_GOAL_CHARS } from '../../base/limits/tasks.ts';
-import { clip, shortened } from '../../base/values/text.ts';
-import { decode } from '../../integrations/import/source.ts';
+import { isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { MAX_GOAL_CHARS } from '#base/limits/tasks.ts';
+import { clip, shortened } from '#base/values/text.ts';
+import { decode } from '#integrations/import/source.ts';
 import type { GoalRequest } from './goal-plan.ts';
 import type { Reply } from './messages.ts';
 

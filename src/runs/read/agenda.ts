@@ -1,9 +1,9 @@
 /** What is going on in a project, and what waits for the user. */
 
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { waitsForPerson } from '../../consensus/tasks/task/decision.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { isUp } from '../../swarm/data-dir/discovery.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { isUp } from '#swarm/data-dir/discovery.ts';
 import type { Project } from '../project.ts';
 
 export interface Agenda {

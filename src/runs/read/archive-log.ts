@@ -1,11 +1,11 @@
-import { MAX_QUEUE_NOTICES } from '../../base/limits/tasks.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { present } from '../../base/values/present.ts';
-import { type QueueRecord, validNotices } from '../../consensus/tasks/queue/queue-record.ts';
-import { followJson, resultJson } from '../../consensus/tasks/run/run.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { NO_USAGE } from '../../consensus/tasks/task/usage.ts';
-import { type RunArchive, readArchive, saveArchive } from '../../swarm/data-dir/run-folder.ts';
+import { MAX_QUEUE_NOTICES } from '#base/limits/tasks.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { present } from '#base/values/present.ts';
+import { type QueueRecord, validNotices } from '#consensus/tasks/queue/queue-record.ts';
+import { followJson, resultJson } from '#consensus/tasks/run/run.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { type RunArchive, readArchive, saveArchive } from '#swarm/data-dir/run-folder.ts';
 import type { HeadChange, RunLog } from './run-log.ts';
 
 /** Undefined if the directory has no archive. A caller that writes holds the lock of the run, which stands in for the fence. */

@@ -1,13 +1,13 @@
 /** Reads all logs of a project: that of its swarm, and those of runs with a private swarm. */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { ifCode, SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { findRun } from '../../swarm/client/run-scope.ts';
-import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '../../swarm/data-dir/discovery.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { findRun } from '#swarm/client/run-scope.ts';
+import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '#swarm/data-dir/discovery.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import type { ReadContext } from '../context.ts';
 import { SwarmLog } from './log-reader.ts';
 

@@ -1,16 +1,16 @@
 /** Reads what the runs and swarms of a project have used, from their logs and from the cost files that outlive those. */
 import { existsSync } from 'node:fs';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { type Spending, spendingOfSwarm } from '../../consensus/tasks/run/spending.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { swarmFolders } from '../../swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import { saveRunCosts, storedRunCosts } from '../../swarm/data-dir/run-costs.ts';
-import { keyOfRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import type { SwarmCosts } from '../../views/cost-rows.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { type Spending, spendingOfSwarm } from '#consensus/tasks/run/spending.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { swarmFolders } from '#swarm/data-dir/discovery.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { saveRunCosts, storedRunCosts } from '#swarm/data-dir/run-costs.ts';
+import { keyOfRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import type { SwarmCosts } from '#views/cost-rows.ts';
 import type { ReadContext } from '../context.ts';
 import type { NamedRun } from '../run.ts';
 import { archiveLog } from './archive-log.ts';

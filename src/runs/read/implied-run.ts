@@ -1,7 +1,7 @@
 /** Which run a command means if the user names none. */
-import { SwarmError } from '../../base/errors/errors.ts';
-import { awaitsLanding, hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { runListText } from '../../swarm/client/run-scope.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { runListText } from '#swarm/client/run-scope.ts';
 
 /** Deleting is not among them: it destroys transcripts, so it always takes a name. */
 export type RunPurpose = 'cancel' | 'follow' | 'land' | 'stop' | 'watch';

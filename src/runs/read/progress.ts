@@ -1,8 +1,8 @@
 /** Turns the changes of a run into events that report each state once. */
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { Notice } from '../../swarm/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Notice } from '#swarm/port.ts';
 import type { NamedRun, Run } from '../run.ts';
 import type { RunChange } from './watch.ts';
 

@@ -1,8 +1,8 @@
 /** Shortens the absolute paths in what an agent has said or done. */
 
-import { escapeRegExp } from '../../base/values/text.ts';
-import { refName } from '../../work/git/place.ts';
-import { directoryName, MERGE_DIRECTORY_PATTERN, possibleRoots } from '../../work/worktree/open/directory-names.ts';
+import { escapeRegExp } from '#base/values/text.ts';
+import { refName } from '#work/git/place.ts';
+import { directoryName, MERGE_DIRECTORY_PATTERN, possibleRoots } from '#work/worktree/open/directory-names.ts';
 
 export interface TaskPlace {
   /** The bare id. */

@@ -1,14 +1,14 @@
 /** Unfinished runs of releases before log level 6. Their tasks are in a private log that has no run record. */
-import { invariant } from '../../base/errors/errors.ts';
-import type { ProjectPlace, SwarmFolder } from '../../base/state/state-layout.ts';
-import { logIndex, TERM_ZERO } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { encodeEnvelope } from '../../consensus/tasks/commands/codec.ts';
-import type { CommandOf, TaskCommand } from '../../consensus/tasks/commands/command.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
-import { RUN_LEVEL } from '../../consensus/tasks/run/run.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import { keyOfRun, readReleasedRun } from '../../swarm/data-dir/run-folder.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { ProjectPlace, SwarmFolder } from '#base/state/state-layout.ts';
+import { logIndex, TERM_ZERO } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { CommandOf, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { keyOfRun, readReleasedRun } from '#swarm/data-dir/run-folder.ts';
 import { encodeSettings } from '../host/settings.ts';
 
 /** The command that gives such a run its record; undefined for any other directory. */

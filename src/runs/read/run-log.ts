@@ -1,18 +1,18 @@
-import { present } from '../../base/values/present.ts';
-import type { TaskCommand, TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { QueueCommandFields, QueueFence } from '../../consensus/tasks/commands/queue-command.ts';
-import type { QueueRecord } from '../../consensus/tasks/queue/queue-record.ts';
-import type { FollowRecord } from '../../consensus/tasks/run/follow.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { RunResult } from '../../consensus/tasks/run/run-result.ts';
-import type { TaskDetail, TaskJson } from '../../consensus/tasks/task/task.ts';
-import { UNATTENDED_LEVEL } from '../../consensus/tasks/task/unattended-level.ts';
-import type { Usage } from '../../consensus/tasks/task/usage.ts';
-import { queryRuns } from '../../swarm/client/run-scope.ts';
-import type { TaskClient } from '../../swarm/client/run-view.ts';
-import type { ExecuteOptions } from '../../swarm/port.ts';
-import { withQueue } from '../../work/merge-queue/hold.ts';
-import { remoteQueueLog } from '../../work/merge-queue/queue-log.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { QueueCommandFields, QueueFence } from '#consensus/tasks/commands/queue-command.ts';
+import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
+import type { FollowRecord } from '#consensus/tasks/run/follow.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunResult } from '#consensus/tasks/run/run-result.ts';
+import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
+import { queryRuns } from '#swarm/client/run-scope.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
+import type { ExecuteOptions } from '#swarm/port.ts';
+import { withQueue } from '#work/merge-queue/hold.ts';
+import { remoteQueueLog } from '#work/merge-queue/queue-log.ts';
 
 type Fields<Kind extends keyof QueueCommandFields> = Omit<QueueCommandFields[Kind], keyof QueueFence>;
 

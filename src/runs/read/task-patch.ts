@@ -1,10 +1,10 @@
 /** Finds the changes of a task in the repository of its run. */
-import { ifBadInput, SwarmError } from '../../base/errors/errors.ts';
-import { otherMachine } from '../../base/shell/machine-name.ts';
-import { HELD_BACK } from '../../consensus/tasks/task/decision.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import { type Patch, readPatch } from '../../work/worktree/diff/task-work.ts';
-import { findRepository } from '../../work/worktree/open/check.ts';
+import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
+import { otherMachine } from '#base/shell/machine-name.ts';
+import { HELD_BACK } from '#consensus/tasks/task/decision.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { type Patch, readPatch } from '#work/worktree/diff/task-work.ts';
+import { findRepository } from '#work/worktree/open/check.ts';
 import { settingsOf } from '../host/settings.ts';
 import type { FoundTask } from '../project.ts';
 import type { Run } from '../run.ts';

@@ -1,6 +1,6 @@
 /** Titles for tasks that have only an id and a prompt. */
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import { promptSummary } from '../../work/worktree/commit/commit-message.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { promptSummary } from '#work/worktree/commit/commit-message.ts';
 
 /** How many tasks are read concurrently. */
 const BATCH = 32;

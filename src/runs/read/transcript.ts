@@ -1,10 +1,10 @@
 /** Reads the transcript of a task. No swarm needs to be running. */
 
-import { ifSwarmError } from '../../base/errors/errors.ts';
-import type { AttemptJson, TaskDetail, TaskJson, TaskState } from '../../consensus/tasks/task/task.ts';
-import { readTranscriptFile, type TranscriptEntry } from '../../swarm/data-dir/transcript-file.ts';
-import { historyName, TranscriptFolder } from '../../swarm/data-dir/transcript-folder.ts';
-import { hasFailedVerification, lastVerifyOutput } from '../../views/failed-verification.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import type { AttemptJson, TaskDetail, TaskJson, TaskState } from '#consensus/tasks/task/task.ts';
+import { readTranscriptFile, type TranscriptEntry } from '#swarm/data-dir/transcript-file.ts';
+import { historyName, TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
+import { hasFailedVerification, lastVerifyOutput } from '#views/failed-verification.ts';
 import type { FoundTask } from '../project.ts';
 
 export interface AttemptTranscript extends AttemptJson {

@@ -1,13 +1,13 @@
 /** Follows the log. Notices carry the changes; a host that dies and a swarm that stops send none, so those are polled. */
 import { EventEmitter, on } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifSwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { type ClientIdentity, ClusterClient, DEFAULT_TIMEOUT_MS, expectRunning } from '../../swarm/client/client.ts';
-import { hostOf, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
-import type { Notice } from '../../swarm/port.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { type ClientIdentity, ClusterClient, DEFAULT_TIMEOUT_MS, expectRunning } from '#swarm/client/client.ts';
+import { hostOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import type { Notice } from '#swarm/port.ts';
 import type { ReadContext } from '../context.ts';
 import type { SwarmLog } from './log-reader.ts';
 

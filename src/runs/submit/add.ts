@@ -1,22 +1,22 @@
 /** Validates tasks against the run that receives them, places them and submits them: the body of `Run.add`. */
 
 import { randomUUID } from 'node:crypto';
-import { present } from '../../base/values/present.ts';
-import type { SubmitCommand, TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../consensus/tasks/commands/schema.ts';
-import { TOP_DIRECTORY, worktreeSpec } from '../../consensus/tasks/task/directory.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import { qualifiedId } from '../../consensus/tasks/task/task-id.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
-import { admitTasks, type Besides, type TaskFile, type TaskInput } from '../../definitions/task-file/admit.ts';
-import { withRunChecks, worktreeStepsOf } from '../../definitions/task-file/checks.ts';
-import { type KeyOptions, mergeOptionsOf, START_KEYS, taskDefaults } from '../../definitions/task-file/fields.ts';
-import type { InlineTask } from '../../definitions/task-file/inline-tasks.ts';
-import type { ProjectKeys } from '../../definitions/task-file/project-keys.ts';
-import { openTasks, type PlanSource } from '../../definitions/task-file/source.ts';
-import { isLarge, keyOf } from '../../swarm/client/large-submission.ts';
-import { recordOf } from '../../swarm/client/task-requests.ts';
-import { secretWarning } from '../../views/secrets.ts';
+import { present } from '#base/values/present.ts';
+import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { TOP_DIRECTORY, worktreeSpec } from '#consensus/tasks/task/directory.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { admitTasks, type Besides, type TaskFile, type TaskInput } from '#definitions/task-file/admit.ts';
+import { withRunChecks, worktreeStepsOf } from '#definitions/task-file/checks.ts';
+import { type KeyOptions, mergeOptionsOf, START_KEYS, taskDefaults } from '#definitions/task-file/fields.ts';
+import type { InlineTask } from '#definitions/task-file/inline-tasks.ts';
+import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { openTasks, type PlanSource } from '#definitions/task-file/source.ts';
+import { isLarge, keyOf } from '#swarm/client/large-submission.ts';
+import { recordOf } from '#swarm/client/task-requests.ts';
+import { secretWarning } from '#views/secrets.ts';
 import { checkTasksWithin } from '../config/restrictions.ts';
 import { checkNoWorktrees } from '../host/worktree-plan.ts';
 import {

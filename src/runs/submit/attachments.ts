@@ -2,16 +2,16 @@
 
 import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { ifBadInput, isCode, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_ATTACHMENT_BYTES } from '../../base/limits/tasks.ts';
-import { asBlock, BLOCK_NOTICE } from '../../base/values/quote.ts';
-import { asData } from '../../base/values/text.ts';
-import type { InlineTask } from '../../definitions/task-file/inline-tasks.ts';
-import { decode } from '../../integrations/import/source.ts';
-import { tokensIn } from '../../work/checks/held/tokens.ts';
-import { readUserSecrets } from '../../work/checks/held/user-secrets.ts';
-import { Workspace } from '../../work/executors/anthropic-api/tools/workspace.ts';
-import { findRepository } from '../../work/worktree/open/check.ts';
+import { ifBadInput, isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { MAX_ATTACHMENT_BYTES } from '#base/limits/tasks.ts';
+import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
+import { asData } from '#base/values/text.ts';
+import type { InlineTask } from '#definitions/task-file/inline-tasks.ts';
+import { decode } from '#integrations/import/source.ts';
+import { tokensIn } from '#work/checks/held/tokens.ts';
+import { readUserSecrets } from '#work/checks/held/user-secrets.ts';
+import { Workspace } from '#work/executors/anthropic-api/tools/workspace.ts';
+import { findRepository } from '#work/worktree/open/check.ts';
 import type { RunContext } from '../context.ts';
 import { type ReadRuleSources, readRestrictions } from './read-restrictions.ts';
 

@@ -1,9 +1,9 @@
 /** Tells the user, before tasks start, that an executor cannot enforce the budget of their run. */
 
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { ExecutorName } from '../../definitions/agents/executor-name.ts';
-import type { Executor } from '../../work/executors/port.ts';
-import { createExecutor } from '../../work/executors/registry.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import type { Executor } from '#work/executors/port.ts';
+import { createExecutor } from '#work/executors/registry.ts';
 
 /** One warning for each executor that does not report the usage that the budget limits. */
 export async function budgetWarnings(

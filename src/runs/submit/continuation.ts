@@ -1,18 +1,18 @@
 /** Plans a run with one task that continues the result of an ended run. Only that result may be fetched, and no process is started. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { SubmitCommand, TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../consensus/tasks/commands/schema.ts';
-import { isGoalOpen } from '../../consensus/tasks/goal/goal.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { lackingVariable } from '../../definitions/hooks/environment.ts';
-import { newClusterId } from '../../swarm/data-dir/roster.ts';
-import { newRunKey, type RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
-import { commitOf, type RunPlace, resultBranch, resultTip } from '../../work/git/place.ts';
-import { checkRepository } from '../../work/worktree/open/check.ts';
-import { usableRoot } from '../../work/worktree/open/worktree-root.ts';
-import { hasLandedIn } from '../../work/worktree/result/later-base.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { lackingVariable } from '#definitions/hooks/environment.ts';
+import { newClusterId } from '#swarm/data-dir/roster.ts';
+import { newRunKey, type RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { commitOf, type RunPlace, resultBranch, resultTip } from '#work/git/place.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
+import { usableRoot } from '#work/worktree/open/worktree-root.ts';
+import { hasLandedIn } from '#work/worktree/result/later-base.ts';
 import type { RunContext } from '../context.ts';
 import type { PlannedRun } from '../host/plan.ts';
 import { type RunSettings, settingsOf } from '../host/settings.ts';

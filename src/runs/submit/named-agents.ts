@@ -1,19 +1,14 @@
 /** Checks before tasks start that this machine has the agents that they name, and says what of their files is not used. */
 import { existsSync } from 'node:fs';
-import { reworded, SwarmError } from '../../base/errors/errors.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
-import type { AgentSearch } from '../../definitions/agents/roles.ts';
-import { MAX_TOLD, quoted } from '../../definitions/task-file/problems.ts';
-import { loadRosterAgents } from '../../swarm/data-dir/node-agents.ts';
-import { loadRoster, type Roster } from '../../swarm/data-dir/roster.ts';
-import { withheldFrom } from '../../work/executors/narrowing.ts';
-import {
-  findNamedAgents,
-  type NamedAgents,
-  type Placement,
-  searchFor,
-} from '../../work/executors/trust/named-agents.ts';
+import { reworded, SwarmError } from '#base/errors/errors.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import type { AgentSearch } from '#definitions/agents/roles.ts';
+import { MAX_TOLD, quoted } from '#definitions/task-file/problems.ts';
+import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
+import { loadRoster, type Roster } from '#swarm/data-dir/roster.ts';
+import { withheldFrom } from '#work/executors/narrowing.ts';
+import { findNamedAgents, type NamedAgents, type Placement, searchFor } from '#work/executors/trust/named-agents.ts';
 import { settingsOf } from '../host/settings.ts';
 import { workersHere } from '../host/sharing.ts';
 import type { SubmitContext, Target } from './submit-target.ts';

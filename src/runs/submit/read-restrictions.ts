@@ -1,17 +1,17 @@
 /** Which files the user keeps from models. The MCP server reads outside the client, which cannot apply its rules there. */
 
 import { dirname, join, relative, resolve } from 'node:path';
-import { loadAgentFile } from '../../definitions/agents/load.ts';
-import { findOwnAgents, WORKER_ROLES } from '../../definitions/agents/roles.ts';
-import { isSecretPath } from '../../work/checks/held/user-secrets.ts';
-import { restrictionsSchema } from '../../work/executors/agent-cli/claude-code/checkout-settings.ts';
-import { readSettingsLayers } from '../../work/executors/agent-cli/claude-code/settings.ts';
-import { homeOf, projectDirectories, readSettingsText } from '../../work/executors/agent-cli/settings-files.ts';
-import { matchesDenyPattern } from '../../work/executors/anthropic-api/tools/permissions.ts';
-import { patternOf, toolOf } from '../../work/executors/restrictions.ts';
-import { holderOfRole } from '../../work/executors/trust/role-trust.ts';
-import { credentialPaths } from '../../work/sandbox/credentials.ts';
-import { canonical } from '../../work/sandbox/paths.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { findOwnAgents, WORKER_ROLES } from '#definitions/agents/roles.ts';
+import { isSecretPath } from '#work/checks/held/user-secrets.ts';
+import { restrictionsSchema } from '#work/executors/agent-cli/claude-code/checkout-settings.ts';
+import { readSettingsLayers } from '#work/executors/agent-cli/claude-code/settings.ts';
+import { homeOf, projectDirectories, readSettingsText } from '#work/executors/agent-cli/settings-files.ts';
+import { matchesDenyPattern } from '#work/executors/anthropic-api/tools/permissions.ts';
+import { patternOf, toolOf } from '#work/executors/restrictions.ts';
+import { holderOfRole } from '#work/executors/trust/role-trust.ts';
+import { credentialPaths } from '#work/sandbox/credentials.ts';
+import { canonical } from '#work/sandbox/paths.ts';
 import type { RunContext } from '../context.ts';
 
 export interface ReadRuleSources extends Pick<RunContext, 'cwd' | 'environment'> {

@@ -1,16 +1,16 @@
 /** Finds out before any agent starts whether the reviewers, tester and planner of a run are available. */
 
-import { hasCode, reworded, SwarmError } from '../../base/errors/errors.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { RunGoal, TaskRole } from '../../consensus/tasks/goal/goal.ts';
-import { isPrompt } from '../../consensus/tasks/task/task.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
-import type { TaskFile } from '../../definitions/task-file/admit.ts';
-import { loadRosterAgents } from '../../swarm/data-dir/node-agents.ts';
-import { executorOf } from '../../swarm/data-dir/roster.ts';
-import { whyTesterCannotExecute } from '../../work/attempt/goal/tester-ability.ts';
-import { loadRoleAgent } from '../../work/attempt/reviewer/agent.ts';
-import { checkReviewers, chooseAgent } from '../../work/attempt/reviewer/choice.ts';
+import { hasCode, reworded, SwarmError } from '#base/errors/errors.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { RunGoal, TaskRole } from '#consensus/tasks/goal/goal.ts';
+import { isPrompt } from '#consensus/tasks/task/task.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
+import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
+import { executorOf } from '#swarm/data-dir/roster.ts';
+import { whyTesterCannotExecute } from '#work/attempt/goal/tester-ability.ts';
+import { loadRoleAgent } from '#work/attempt/reviewer/agent.ts';
+import { checkReviewers, chooseAgent } from '#work/attempt/reviewer/choice.ts';
 import type { RunSettings } from '../host/settings.ts';
 
 /** @throws SwarmError BAD_INPUT if the agent file or the executor of a task's reviewer cannot be used on this machine. */

@@ -1,17 +1,17 @@
 /** Tells the user, before tasks start, where their sandbox will differ from what was asked for. */
 
-import { ifSwarmError } from '../../base/errors/errors.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { isPrompt } from '../../consensus/tasks/task/task.ts';
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
-import { loadNodeAgents } from '../../swarm/data-dir/node-agents.ts';
-import { executorOf, type Roster } from '../../swarm/data-dir/roster.ts';
-import { confinesUnderAuto } from '../../work/executors/port.ts';
-import { decideUnasked, sandboxModeOf, taskHosts } from '../../work/executors/trust/sandbox-trust.ts';
-import { isSandboxDisabled, sandboxProblem } from '../../work/sandbox/availability.ts';
-import { pathProblem } from '../../work/sandbox/confine.ts';
-import { unique } from '../../work/sandbox/paths.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { isPrompt } from '#consensus/tasks/task/task.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
+import { loadNodeAgents } from '#swarm/data-dir/node-agents.ts';
+import { executorOf, type Roster } from '#swarm/data-dir/roster.ts';
+import { confinesUnderAuto } from '#work/executors/port.ts';
+import { decideUnasked, sandboxModeOf, taskHosts } from '#work/executors/trust/sandbox-trust.ts';
+import { isSandboxDisabled, sandboxProblem } from '#work/sandbox/availability.ts';
+import { pathProblem } from '#work/sandbox/confine.ts';
+import { unique } from '#work/sandbox/paths.ts';
 
 /** Each warning is returned once, however many tasks and instances it concerns. */
 export async function sandboxWarnings(

@@ -1,11 +1,11 @@
 /** Checks before any agent or command starts that tasks with `sandbox: strict` can be confined. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { whyMixed } from '../../consensus/tasks/run/strict-results.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
-import { hasCommitHook } from '../../work/git/git-hooks.ts';
-import { requireConfinement } from '../../work/worktree/steps/confinement.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { whyMixed } from '#consensus/tasks/run/strict-results.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
+import { hasCommitHook } from '#work/git/git-hooks.ts';
+import { requireConfinement } from '#work/worktree/steps/confinement.ts';
 
 interface Machine {
   readonly environment: Environment;

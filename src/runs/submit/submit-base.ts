@@ -1,14 +1,14 @@
 /** Chooses the commit from which a task starts when it is added to an existing result. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { ifGitRefuses } from '../../base/shell/git.ts';
-import { present } from '../../base/values/present.ts';
-import type { QueueView } from '../../consensus/tasks/queue/queue-view.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { isFinished } from '../../consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
-import { type MergeOptions, mergeOptionsOf } from '../../definitions/task-file/fields.ts';
-import { commitOf, isAncestor, mergeBase, type RunPlace, resultBranch, taskBranch } from '../../work/git/place.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { ifGitRefuses } from '#base/shell/git.ts';
+import { present } from '#base/values/present.ts';
+import type { QueueView } from '#consensus/tasks/queue/queue-view.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { isFinished } from '#consensus/tasks/task/task.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { type MergeOptions, mergeOptionsOf } from '#definitions/task-file/fields.ts';
+import { commitOf, isAncestor, mergeBase, type RunPlace, resultBranch, taskBranch } from '#work/git/place.ts';
 import {
   hasLandedIn,
   type Origin,
@@ -19,7 +19,7 @@ import {
   readResultTips,
   recordOrigin,
   restartResult,
-} from '../../work/worktree/result/later-base.ts';
+} from '#work/worktree/result/later-base.ts';
 import type { RunSettings } from '../host/settings.ts';
 import { baseWarnings } from '../land/manual-merge.ts';
 import type { Target } from './submit-target.ts';

@@ -2,26 +2,26 @@
 
 import { sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { RUN_LEVEL } from '../../consensus/tasks/run/run.ts';
-import { type SandboxSpec, sandboxSpecOf } from '../../consensus/tasks/task/sandbox.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import { type SandboxSpec, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import {
   type CheckSpec,
   checkSpecOf,
   loosensSetupInputs,
   replaceKeys,
   WAIVER_KEYS,
-} from '../../definitions/task-file/checks.ts';
-import type { TaskDefaults } from '../../definitions/task-file/fields.ts';
-import { CHECK_KEYS, pickFields, SHARED_KEYS } from '../../definitions/task-file/fields.ts';
+} from '#definitions/task-file/checks.ts';
+import type { TaskDefaults } from '#definitions/task-file/fields.ts';
+import { CHECK_KEYS, pickFields, SHARED_KEYS } from '#definitions/task-file/fields.ts';
 import {
   enabledKeysText,
   PROJECT_FILE_NAME,
   type ProjectKeys,
   skippedCheckWarnings,
-} from '../../definitions/task-file/project-keys.ts';
-import { WORK_VARIABLE } from '../../work/executors/port.ts';
+} from '#definitions/task-file/project-keys.ts';
+import { WORK_VARIABLE } from '#work/executors/port.ts';
 import { isInsideTask } from '../act/own-work.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import { settingsOf } from '../host/settings.ts';

@@ -1,19 +1,19 @@
 /** Explains why submitted tasks will not start, and what to do about it. */
 import { join } from 'node:path';
-import { ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import { shellWord } from '../../base/shell/processes.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { worksFor } from '../../consensus/tasks/run/sharing.ts';
-import { isPrompt, needsOf, PROMPT_WORK, WORKTREE_WORK } from '../../consensus/tasks/task/task.ts';
-import { qualifiedId } from '../../consensus/tasks/task/task-id.ts';
-import { PACKAGE_AGENTS } from '../../definitions/agents/places.ts';
-import { loneRunOf } from '../../swarm/data-dir/discovery.ts';
-import { executorOf, loadRoster, type Roster } from '../../swarm/data-dir/roster.ts';
-import { placeOf } from '../../swarm/data-dir/state-folder.ts';
-import { supervisorOf } from '../../swarm/hosting/launch.ts';
-import type { Overview } from '../../swarm/port.ts';
-import { secretWarning } from '../../views/secrets.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { worksFor } from '#consensus/tasks/run/sharing.ts';
+import { isPrompt, needsOf, PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
+import { loneRunOf } from '#swarm/data-dir/discovery.ts';
+import { executorOf, loadRoster, type Roster } from '#swarm/data-dir/roster.ts';
+import { placeOf } from '#swarm/data-dir/state-folder.ts';
+import { supervisorOf } from '#swarm/hosting/launch.ts';
+import type { Overview } from '#swarm/port.ts';
+import { secretWarning } from '#views/secrets.ts';
 import { settingsOf } from '../host/settings.ts';
 import { checkReviews } from './review-preflight.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
@@ -146,7 +146,7 @@ function abilityOf(need: string): string {
 /** What the instances of a roster will register. One whose agent file cannot be read does not start. */
 async function workersOf(roster: Roster): Promise<readonly Worker[]> {
   if (roster.nodes.length === 0) return [];
-  const { loadNodeAgents } = await import('../../swarm/data-dir/node-agents.ts');
+  const { loadNodeAgents } = await import('#swarm/data-dir/node-agents.ts');
   const workers = roster.nodes.map(async (node) => {
     const definition = (await loadNodeAgents(roster, node).catch(ifSwarmError))?.own;
     const prompts = executorOf(roster, node) === 'command' ? [] : [PROMPT_WORK];
@@ -194,7 +194,7 @@ const AGENT_CLIENTS = ['claude-code', 'codex', 'gemini', 'opencode', 'claude'] a
 
 /** The first executor for prompts that can start here. Without any, `up` says how to install this one. */
 async function installedExecutor(environment: NodeJS.ProcessEnv): Promise<string> {
-  const { createExecutor } = await import('../../work/executors/registry.ts');
+  const { createExecutor } = await import('#work/executors/registry.ts');
   for (const name of AGENT_CLIENTS) {
     if ((await (await createExecutor(name)).preflight?.(environment)) === undefined) return name;
   }

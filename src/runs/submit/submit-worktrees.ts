@@ -1,22 +1,22 @@
 /** Chooses the branches of submitted tasks that work in worktrees. */
 
 import { existsSync } from 'node:fs';
-import { ifBadInput, SwarmError } from '../../base/errors/errors.ts';
-import { workingTreesAround } from '../../base/state/state-layout.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { QUEUE_LEVEL } from '../../consensus/tasks/queue/queue-record.ts';
-import type { SandboxMode } from '../../consensus/tasks/task/sandbox.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
-import type { MergeOptions, TaskDefaults } from '../../definitions/task-file/fields.ts';
-import type { UnplacedTask } from '../../definitions/task-file/read-task.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import { currentBranch, moveTakenResult } from '../../work/git/branches.ts';
-import { commitOf } from '../../work/git/place.ts';
-import { checkRepository, findRepository } from '../../work/worktree/open/check.ts';
-import { recordOrigin } from '../../work/worktree/result/later-base.ts';
-import { resultMergeCommand } from '../../work/worktree/result/local-result.ts';
-import { fetchRun, pushResult } from '../../work/worktree/result/remote.ts';
+import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
+import { workingTreesAround } from '#base/state/state-layout.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { QUEUE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
+import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { MergeOptions, TaskDefaults } from '#definitions/task-file/fields.ts';
+import type { UnplacedTask } from '#definitions/task-file/read-task.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { currentBranch, moveTakenResult } from '#work/git/branches.ts';
+import { commitOf } from '#work/git/place.ts';
+import { checkRepository, findRepository } from '#work/worktree/open/check.ts';
+import { recordOrigin } from '#work/worktree/result/later-base.ts';
+import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
+import { fetchRun, pushResult } from '#work/worktree/result/remote.ts';
 import { settingsOf } from '../host/settings.ts';
 import { isSharedResult, runName, SINGLE_TASKS, STRICT_TASKS, unusedRunName } from '../host/worktree-plan.ts';
 import { checkResult } from '../land/manual-merge.ts';

@@ -1,7 +1,7 @@
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import { splitTaskId } from '../../consensus/tasks/task/task-id.ts';
-import { openTasks } from '../../definitions/task-file/source.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { openTasks } from '#definitions/task-file/source.ts';
 import type { Project } from '../project.ts';
 import type { Run } from '../run.ts';
 import { type AddRequest, checkWithoutLog, isInline, type Submission } from './add.ts';

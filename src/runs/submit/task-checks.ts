@@ -1,11 +1,11 @@
 /** Checks before any agent starts that new tasks can work in their worktrees. */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
-import { packageOfHooks } from '../../work/git/hook-programs.ts';
-import { isolationWarnings, whyNotIsolated } from '../../work/worktree/isolation/commands.ts';
-import { checkoutsOf } from '../../work/worktree/isolation/other-checkouts.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
+import { packageOfHooks } from '#work/git/hook-programs.ts';
+import { isolationWarnings, whyNotIsolated } from '#work/worktree/isolation/commands.ts';
+import { checkoutsOf } from '#work/worktree/isolation/other-checkouts.ts';
 import { checkDirectories } from './task-directories.ts';
 
 /**

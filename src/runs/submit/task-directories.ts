@@ -1,14 +1,14 @@
 /** Chooses and checks the directories in which new tasks work. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { workingTreesAround } from '../../base/state/state-layout.ts';
-import { asData } from '../../base/values/text.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { isDirectoryPath } from '../../consensus/tasks/task/directory.ts';
-import { pathFrom, realPathOf } from '../../swarm/data-dir/discovery.ts';
-import { resultTip } from '../../work/git/place.ts';
-import { checkDirectory } from '../../work/worktree/open/directory.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { workingTreesAround } from '#base/state/state-layout.ts';
+import { asData } from '#base/values/text.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { isDirectoryPath } from '#consensus/tasks/task/directory.ts';
+import { pathFrom, realPathOf } from '#swarm/data-dir/discovery.ts';
+import { resultTip } from '#work/git/place.ts';
+import { checkDirectory } from '#work/worktree/open/directory.ts';
 
 const REMEDY = 'To work at the top of the repository, start there, or add "directory: /" to the task file';
 

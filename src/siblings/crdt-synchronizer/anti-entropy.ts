@@ -1,7 +1,7 @@
 import { decodeStateVector } from 'yjs';
-import { type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_CRDT_FRAME_BYTES } from '../../base/limits/documents.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import { type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { MAX_CRDT_FRAME_BYTES } from '#base/limits/documents.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import type { Presence } from './blackboard.ts';
 import type { SharedDocument } from './document.ts';
 import type { DocumentStore } from './document-store.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { MAX_BLACKBOARD_NOTES } from '../../base/limits/documents.ts';
-import { MAX_INSTANCES, MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../base/limits/tasks.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import { MAX_BLACKBOARD_NOTES } from '#base/limits/documents.ts';
+import { MAX_INSTANCES, MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import type { DocumentStore } from './document-store.ts';
 import type { BlackboardJson, ClientRequest, Json, NoteJson, Operation } from './operation.ts';
 import { MAX_WORKING, type PresenceJson } from './peers.ts';

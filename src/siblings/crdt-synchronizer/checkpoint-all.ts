@@ -1,5 +1,5 @@
-import { ifCode } from '../../base/errors/errors.ts';
-import type { ClusterClient } from '../../swarm/client/client.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
 import { crdt } from './client.ts';
 
 /** Writes all shared documents to the log, so that the next snapshot contains them. Returns their names. */

@@ -1,8 +1,8 @@
-import { retry } from '../../base/time/request-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import type { ClusterClient } from '../../swarm/client/client.ts';
-import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
+import { retry } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
+import { pack, REQUEST, unpack } from '#swarm/client/wire.ts';
 import type {
   BlackboardJson,
   ChangedJson,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
-import { invariant, SwarmError } from '../../base/errors/errors.ts';
+import { invariant, SwarmError } from '#base/errors/errors.ts';
 import {
   MAX_CRDT_CHECKPOINT_BYTES,
   MAX_CRDT_DOCUMENT_BYTES,
@@ -8,11 +8,11 @@ import {
   MAX_CRDT_MERGED_BYTES,
   MAX_CRDT_MERGED_DOCUMENTS,
   MAX_CRDT_WATCHERS,
-} from '../../base/limits/documents.ts';
-import { BUSY_RETRY_AFTER_MS } from '../../base/limits/log.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { soundJson } from '../../swarm/data-dir/checked-json.ts';
+} from '#base/limits/documents.ts';
+import { BUSY_RETRY_AFTER_MS } from '#base/limits/log.ts';
+import type { Clock } from '#base/time/clock.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { soundJson } from '#swarm/data-dir/checked-json.ts';
 import { type Origin, type Reading, SharedDocument } from './document.ts';
 import { DATA_TYPES, type Operation, parsePath, typeMadeBy } from './operation.ts';
 import type { NamedUpdate, Refusal } from './peers.ts';

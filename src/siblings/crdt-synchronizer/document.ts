@@ -9,8 +9,8 @@ import {
   getState,
   type Map as SharedMap,
 } from 'yjs';
-import { messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_CRDT_FIELDS } from '../../base/limits/documents.ts';
+import { messageOf, SwarmError } from '#base/errors/errors.ts';
+import { MAX_CRDT_FIELDS } from '#base/limits/documents.ts';
 import { badInput, DATA_TYPES, type DataType, type Json, type Operation, typeMadeBy } from './operation.ts';
 import { applyOperation, checkSupported, LEAF_TYPES, type Writer } from './replicated-types.ts';
 import { checkUpdate } from './update-format.ts';

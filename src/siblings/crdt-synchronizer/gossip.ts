@@ -1,7 +1,7 @@
 import { encodeStateVector, mergeUpdates } from 'yjs';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_CRDT_FRAME_BYTES } from '../../base/limits/documents.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_CRDT_FRAME_BYTES } from '#base/limits/documents.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import { AntiEntropy, CausalStability, type MergeDone } from './anti-entropy.ts';
 import type { Presence } from './blackboard.ts';
 import type { DocumentStore } from './document-store.ts';

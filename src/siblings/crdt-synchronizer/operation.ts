@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { checked } from '../../base/errors/checked.ts';
-import { SwarmError } from '../../base/errors/errors.ts';
+import { checked } from '#base/errors/checked.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import {
   MAX_CRDT_DEPTH,
   MAX_CRDT_NAME_CHARS,
@@ -8,9 +8,9 @@ import {
   MAX_CRDT_TEXT_CHARS,
   MAX_CRDT_VALUE_CHARS,
   MAX_CRDT_VALUE_DEPTH,
-} from '../../base/limits/documents.ts';
-import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../base/limits/tasks.ts';
-import { isId } from '../../base/values/ids.ts';
+} from '#base/limits/documents.ts';
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { isId } from '#base/values/ids.ts';
 import type { PresenceJson } from './peers.ts';
 
 /** By precedence: if two instances give one path different types at the same time, the type listed first is read. */

@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { checked } from '../../base/errors/checked.ts';
-import { type ErrorCode, type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_CRDT_MERGED_DOCUMENTS } from '../../base/limits/documents.ts';
-import { MAX_INSTANCES } from '../../base/limits/tasks.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { ID_PATTERN, type Millis, type NodeId } from '../../base/values/ids.ts';
-import { pack, unpack } from '../../swarm/client/wire.ts';
+import { checked } from '#base/errors/checked.ts';
+import { type ErrorCode, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { MAX_CRDT_MERGED_DOCUMENTS } from '#base/limits/documents.ts';
+import { MAX_INSTANCES } from '#base/limits/tasks.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { ID_PATTERN, type Millis, type NodeId } from '#base/values/ids.ts';
+import { pack, unpack } from '#swarm/client/wire.ts';
 import { isStateVector } from './update-format.ts';
 
 /** Maximum number of tasks in one instance's presence. */

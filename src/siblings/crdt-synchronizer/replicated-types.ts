@@ -1,6 +1,6 @@
 import type { Doc, Array as SharedArray, Map as SharedMap, Text as SharedText } from 'yjs';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_CRDT_ELEMENTS, MAX_CRDT_TEXT_CHARS } from '../../base/limits/documents.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_CRDT_ELEMENTS, MAX_CRDT_TEXT_CHARS } from '#base/limits/documents.ts';
 import { badInput, DATA_TYPES, type DataType, type Json, type Operation } from './operation.ts';
 
 /**

@@ -1,9 +1,9 @@
-import { ifCode, orElse, reworded, SwarmError } from '../../base/errors/errors.ts';
-import { type Configuration, haveMajority, members } from '../../base/protocol/state.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { wallTimeOf } from '../../base/time/clock.ts';
-import { settled } from '../../base/time/request-retry.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import { ifCode, orElse, reworded, SwarmError } from '#base/errors/errors.ts';
+import { type Configuration, haveMajority, members } from '#base/protocol/state.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { wallTimeOf } from '#base/time/clock.ts';
+import { settled } from '#base/time/request-retry.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import type { MergeDone } from './anti-entropy.ts';
 import { noteOperations, type OwnStatus, Presence, progressOperations, readBlackboard } from './blackboard.ts';
 import { type CheckpointRecord, checkpointOf, DocumentStore, stateIn, Watchers } from './document-store.ts';

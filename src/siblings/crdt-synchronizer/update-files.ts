@@ -1,8 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { isCode, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { checkFormat, isNewerFormat } from '../../base/protocol/stored-format.ts';
+import { isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { checkFormat, isNewerFormat } from '#base/protocol/stored-format.ts';
 
 /** One incarnation of an instance: the name under which it writes. */
 export interface WriterId {

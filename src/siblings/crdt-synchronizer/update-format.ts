@@ -1,6 +1,6 @@
 import { decodeUpdate } from 'yjs';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_CRDT_VALUE_DEPTH } from '../../base/limits/documents.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_CRDT_VALUE_DEPTH } from '#base/limits/documents.ts';
 
 /**
  * Validates an update without decoding it. Yjs allocates as many structs as an update claims to have before it reads

@@ -1,7 +1,7 @@
 import { type FileHandle, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { mkdir, open, rename, syncFolder, unlink } from '../../base/shell/files.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { mkdir, open, rename, syncFolder, unlink } from '#base/shell/files.ts';
 import {
   diskError,
   encodeRecord,

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod';
-import type { Millis } from '../../base/values/ids.ts';
-import type { Swarm } from '../../swarm/port.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { Swarm } from '#swarm/port.ts';
 import { type LoadResult, type Pace, sendLoad } from './load.ts';
 import { type Distribution, medianOf, Times } from './measure.ts';
 import type { Measurements, NodeMeasurement, Phase } from './requests.ts';

@@ -1,8 +1,8 @@
-import { retry } from '../../base/time/request-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { REQUEST, unpack } from '../../swarm/client/wire.ts';
-import type { Swarm } from '../../swarm/port.ts';
+import { retry } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { REQUEST, unpack } from '#swarm/client/wire.ts';
+import type { Swarm } from '#swarm/port.ts';
 import type { BenchOptions, BenchRun } from './bench.ts';
 import { encodeRequest, type Measurements, type Request } from './requests.ts';
 import type { WhySlow } from './why-slow.ts';

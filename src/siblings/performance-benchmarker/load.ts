@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { Times } from './measure.ts';
 
 export type Pace =

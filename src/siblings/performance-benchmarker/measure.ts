@@ -1,10 +1,10 @@
 import { hostname } from 'node:os';
 import { build, decodeFromCompressedBase64, encodeIntoCompressedBase64, type Histogram } from 'hdr-histogram-js';
-import { pause } from '../../base/time/clock.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { CommandPhases } from '../../consensus/node/phases.ts';
-import { isInQueue } from '../../consensus/tasks/queue/queue-record.ts';
-import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
+import { pause } from '#base/time/clock.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { CommandPhases } from '#consensus/node/phases.ts';
+import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
+import type { PluginHost } from '#swarm/server/instance-plugin.ts';
 import type { NodeMeasurement, Phase } from './requests.ts';
 
 /** Times in ms. */

@@ -1,9 +1,9 @@
 /** What tasks wait for in and around their merge queue. */
-import { listText } from '../../base/values/text.ts';
-import { isInQueue } from '../../consensus/tasks/queue/queue-record.ts';
-import type { QueueView } from '../../consensus/tasks/queue/queue-view.ts';
-import { leaseOf, type TaskRecord } from '../../consensus/tasks/task/task.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
+import { listText } from '#base/values/text.ts';
+import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
+import type { QueueView } from '#consensus/tasks/queue/queue-view.ts';
+import { leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 
 export interface MergeWait {
   readonly cause: 'merge' | 'instance' | 'delay';

@@ -1,12 +1,12 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { haveMajority, members } from '../../base/protocol/state.ts';
-import { wallTimeOf } from '../../base/time/clock.ts';
-import { tolerate } from '../../base/time/request-retry.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import { unknownTask } from '../../consensus/tasks/machine/change.ts';
-import { ambiguousTask } from '../../consensus/tasks/task/task-lookup.ts';
-import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
-import { askMember, type PluginFactory, type PluginHost } from '../../swarm/server/instance-plugin.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { haveMajority, members } from '#base/protocol/state.ts';
+import { wallTimeOf } from '#base/time/clock.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import { unknownTask } from '#consensus/tasks/machine/change.ts';
+import { ambiguousTask } from '#consensus/tasks/task/task-lookup.ts';
+import { pack, REQUEST, unpack } from '#swarm/client/wire.ts';
+import { askMember, type PluginFactory, type PluginHost } from '#swarm/server/instance-plugin.ts';
 import {
   decodeRequest,
   encodeRequest,

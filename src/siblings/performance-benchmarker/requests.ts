@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { checked } from '../../base/errors/checked.ts';
-import type { CommandPhases } from '../../consensus/node/phases.ts';
-import { pack, unpack } from '../../swarm/client/wire.ts';
+import { checked } from '#base/errors/checked.ts';
+import type { CommandPhases } from '#consensus/node/phases.ts';
+import { pack, unpack } from '#swarm/client/wire.ts';
 
 /** Longer measurements take several requests. */
 const MAX_MEASURE_MS = 60_000;

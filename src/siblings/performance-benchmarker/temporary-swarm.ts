@@ -1,22 +1,22 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { DEFAULT_LEASE_MS } from '../../base/limits/tasks.ts';
-import { rmSync } from '../../base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { loadAgentFile } from '../../definitions/agents/load.ts';
-import { PACKAGE_AGENTS } from '../../definitions/agents/places.ts';
-import { type ClientOptions, ClusterClient } from '../../swarm/client/client.ts';
-import { fetchClusterStatus } from '../../swarm/client/fetch-status.ts';
-import type { ClusterStatus } from '../../swarm/client/status.ts';
-import { hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { createSwarmFolder } from '../../swarm/data-dir/roster.ts';
-import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
-import { launchSwarm } from '../../swarm/hosting/launch.ts';
-import { planSwarm } from '../../swarm/hosting/plan-swarm.ts';
-import { takeOverProject } from '../../swarm/hosting/take-over.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
+import { rmSync } from '#base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
+import { type ClientOptions, ClusterClient } from '#swarm/client/client.ts';
+import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import { hasLiveNode, standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { createSwarmFolder } from '#swarm/data-dir/roster.ts';
+import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
+import { launchSwarm } from '#swarm/hosting/launch.ts';
+import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
+import { takeOverProject } from '#swarm/hosting/take-over.ts';
 
 export interface TemporarySwarmOptions {
   readonly dir: string | undefined;

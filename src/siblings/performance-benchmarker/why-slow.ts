@@ -1,9 +1,9 @@
-import { durationText } from '../../base/values/duration.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { isInQueue } from '../../consensus/tasks/queue/queue-record.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { worksFor } from '../../consensus/tasks/run/sharing.ts';
-import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from '../../consensus/tasks/task/task.ts';
+import { durationText } from '#base/values/duration.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { worksFor } from '#consensus/tasks/run/sharing.ts';
+import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from '#consensus/tasks/task/task.ts';
 import { type MergeWait, MergeWaits } from './merge-waits.ts';
 import { type SlowPart, type SwarmFacts, slowParts } from './slow-parts.ts';
 

@@ -1,7 +1,7 @@
-import { type Configuration, isJoint } from '../../base/protocol/state.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import type { NodeStatus } from '../../consensus/node/port.ts';
-import type { MembershipChange } from '../../swarm/members/membership.ts';
+import { type Configuration, isJoint } from '#base/protocol/state.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
+import type { MembershipChange } from '#swarm/members/membership.ts';
 import {
   isHealthy,
   isSameSet,

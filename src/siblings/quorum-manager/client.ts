@@ -1,8 +1,8 @@
-import { hasCode, reworded, SwarmError } from '../../base/errors/errors.ts';
-import { isRefusedForNow, isRetriable, retry } from '../../base/time/request-retry.ts';
-import { isId, type Millis, type NodeId } from '../../base/values/ids.ts';
-import { REQUEST, unpack } from '../../swarm/client/wire.ts';
-import type { Swarm } from '../../swarm/port.ts';
+import { hasCode, reworded, SwarmError } from '#base/errors/errors.ts';
+import { isRefusedForNow, isRetriable, retry } from '#base/time/request-retry.ts';
+import { isId, type Millis, type NodeId } from '#base/values/ids.ts';
+import { REQUEST, unpack } from '#swarm/client/wire.ts';
+import type { Swarm } from '#swarm/port.ts';
 import { MAX_WEIGHT, MIN_WEIGHT } from './policy.ts';
 import {
   type ApplyResult,

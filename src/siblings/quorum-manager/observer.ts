@@ -1,6 +1,6 @@
-import { members, type Standing } from '../../base/protocol/state.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import type { NodeStatus, PeerStatus } from '../../consensus/node/port.ts';
+import { members, type Standing } from '#base/protocol/state.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { NodeStatus, PeerStatus } from '#consensus/node/port.ts';
 import { PhiAccrual, SUSPECT_PHI } from './phi-accrual.ts';
 
 /** What the leader knows about one member. */

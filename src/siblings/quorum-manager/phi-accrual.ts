@@ -1,4 +1,4 @@
-import type { Millis } from '../../base/values/ids.ts';
+import type { Millis } from '#base/values/ids.ts';
 
 /** A member with this φ or more counts as unreachable: one false positive in a hundred million heartbeats. */
 export const SUSPECT_PHI = 8;

@@ -1,6 +1,6 @@
-import type { Configuration } from '../../base/protocol/state.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import type { MembershipChange } from '../../swarm/members/membership.ts';
+import type { Configuration } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { MembershipChange } from '#swarm/members/membership.ts';
 import { isHealthy, isPresumedDead, type Observation, votersIn } from './observer.ts';
 import { SUSPECT_PHI } from './phi-accrual.ts';
 import type { Policy } from './policy.ts';

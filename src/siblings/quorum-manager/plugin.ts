@@ -1,15 +1,10 @@
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { isJoint, members } from '../../base/protocol/state.ts';
-import { bootTimeOf, wallTimeOf } from '../../base/time/clock.ts';
-import { tolerate } from '../../base/time/request-retry.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import { REQUEST, unpack } from '../../swarm/client/wire.ts';
-import {
-  askMember,
-  type InstancePlugin,
-  type PluginFactory,
-  type PluginHost,
-} from '../../swarm/server/instance-plugin.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { isJoint, members } from '#base/protocol/state.ts';
+import { bootTimeOf, wallTimeOf } from '#base/time/clock.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import { REQUEST, unpack } from '#swarm/client/wire.ts';
+import { askMember, type InstancePlugin, type PluginFactory, type PluginHost } from '#swarm/server/instance-plugin.ts';
 import { Autopilot, type AutopilotAction } from './autopilot.ts';
 import type { MemberFacts } from './observer.ts';
 import { appendAdjustment, isQuorumRecord, rankShiftOf, readDomain, readPolicy, readWeight } from './policy.ts';

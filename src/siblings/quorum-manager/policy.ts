@@ -1,13 +1,13 @@
 import * as z from 'zod';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_VOTERS } from '../../base/limits/tasks.ts';
-import type { Configuration } from '../../base/protocol/state.ts';
-import { tolerate } from '../../base/time/request-retry.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import type { RecordWrite } from '../../consensus/tasks/commands/command.ts';
-import type { StoredRecord } from '../../consensus/tasks/machine/state.ts';
-import { soundJson } from '../../swarm/data-dir/checked-json.ts';
-import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_VOTERS } from '#base/limits/tasks.ts';
+import type { Configuration } from '#base/protocol/state.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
+import type { StoredRecord } from '#consensus/tasks/machine/state.ts';
+import { soundJson } from '#swarm/data-dir/checked-json.ts';
+import type { PluginHost } from '#swarm/server/instance-plugin.ts';
 
 export const STRATEGIES = ['network', 'performance', 'fault-tolerance', 'hybrid'] as const;
 

@@ -1,8 +1,8 @@
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { members } from '../../base/protocol/state.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import { pack, REQUEST } from '../../swarm/client/wire.ts';
-import { askMember, type PluginHost } from '../../swarm/server/instance-plugin.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { members } from '#base/protocol/state.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import { pack, REQUEST } from '#swarm/client/wire.ts';
+import { askMember, type PluginHost } from '#swarm/server/instance-plugin.ts';
 import { applyPlan } from './apply-plan.ts';
 import { type Autopilot, TRIAL_MS } from './autopilot.ts';
 import type { Observation } from './observer.ts';

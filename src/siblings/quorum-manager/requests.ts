@@ -1,10 +1,10 @@
 import { hostname } from 'node:os';
 import * as z from 'zod';
-import { checked } from '../../base/errors/checked.ts';
-import { MAX_INSTANCES } from '../../base/limits/tasks.ts';
-import { isId, type NodeId } from '../../base/values/ids.ts';
-import { pack, unpack } from '../../swarm/client/wire.ts';
-import type { MembershipChange } from '../../swarm/members/membership.ts';
+import { checked } from '#base/errors/checked.ts';
+import { MAX_INSTANCES } from '#base/limits/tasks.ts';
+import { isId, type NodeId } from '#base/values/ids.ts';
+import { pack, unpack } from '#swarm/client/wire.ts';
+import type { MembershipChange } from '#swarm/members/membership.ts';
 import { type Adjustment, MAX_WEIGHT, MIN_WEIGHT, type Policy, STRATEGIES } from './policy.ts';
 
 /** Requests to the quorum manager, over the links of instances and clients. */

@@ -1,6 +1,6 @@
-import { majority } from '../../base/protocol/state.ts';
-import { durationText } from '../../base/values/duration.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import { majority } from '#base/protocol/state.ts';
+import { durationText } from '#base/values/duration.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import { isHealthy, isPresumedDead, type Observation, votersIn } from './observer.ts';
 import type { Policy, Strategy } from './policy.ts';
 

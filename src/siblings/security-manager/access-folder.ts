@@ -1,10 +1,10 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { mkdirSync } from '../../base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import type { ClusterStatus } from '../../swarm/client/status.ts';
-import { loadRoster, updateRoster, updateToken } from '../../swarm/data-dir/roster.ts';
-import { isSecured, readBundle, writeBundle, writeKeyPair } from '../../swarm/data-dir/security-folder.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { mkdirSync } from '#base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import { loadRoster, updateRoster, updateToken } from '#swarm/data-dir/roster.ts';
+import { isSecured, readBundle, writeBundle, writeKeyPair } from '#swarm/data-dir/security-folder.ts';
 import { newSecret } from './authorization.ts';
 
 export interface ClientAccess {

@@ -1,12 +1,12 @@
 import * as z from 'zod';
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_AUDIT_BATCH, MAX_AUDIT_RECORDS } from '../../base/limits/security.ts';
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { sha256Of } from '../../base/shell/digest.ts';
-import type { RecordWrite } from '../../consensus/tasks/commands/command.ts';
-import { soundJson } from '../../swarm/data-dir/checked-json.ts';
-import type { Swarm } from '../../swarm/port.ts';
-import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { MAX_AUDIT_BATCH, MAX_AUDIT_RECORDS } from '#base/limits/security.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
+import { soundJson } from '#swarm/data-dir/checked-json.ts';
+import type { Swarm } from '#swarm/port.ts';
+import type { PluginHost } from '#swarm/server/instance-plugin.ts';
 import type { RawRecord } from './records.ts';
 
 /** Namespace of the audit log among the records of the log. */

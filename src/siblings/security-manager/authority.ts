@@ -9,16 +9,16 @@ import {
 } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { DEFAULT_CERTIFICATE_DAYS } from '../../base/limits/security.ts';
-import { sha256Of } from '../../base/shell/digest.ts';
-import { renameSync, rmSync } from '../../base/shell/files.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { type CertifiedIdentity, identityUri } from '../../consensus/transport/port.ts';
-import { readIfThere, writeWhole } from '../../swarm/data-dir/files.ts';
-import { certificatesIn } from '../../swarm/data-dir/link-credentials.ts';
-import { readBundle, readPrivate, writeBundle } from '../../swarm/data-dir/security-folder.ts';
+import { messageOf, SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_CERTIFICATE_DAYS } from '#base/limits/security.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { renameSync, rmSync } from '#base/shell/files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { type CertifiedIdentity, identityUri } from '#consensus/transport/port.ts';
+import { readIfThere, writeWhole } from '#swarm/data-dir/files.ts';
+import { certificatesIn } from '#swarm/data-dir/link-credentials.ts';
+import { readBundle, readPrivate, writeBundle } from '#swarm/data-dir/security-folder.ts';
 
 /** The certificate authority of a swarm: its key decides who is a member. */
 export interface Authority {

@@ -1,10 +1,10 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import * as z from 'zod';
-import { type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { sha256Of } from '../../base/shell/digest.ts';
-import { type Claim, certifiedIdentity, type LinkRole } from '../../consensus/transport/port.ts';
-import { soundJson } from '../../swarm/data-dir/checked-json.ts';
-import { distrustOf, type Trust } from '../../swarm/data-dir/link-credentials.ts';
+import { type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { type Claim, certifiedIdentity, type LinkRole } from '#consensus/transport/port.ts';
+import { soundJson } from '#swarm/data-dir/checked-json.ts';
+import { distrustOf, type Trust } from '#swarm/data-dir/link-credentials.ts';
 import type { SecurityRecords } from './records.ts';
 
 export interface AuthorizationInputs {

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { findSwarm, hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import { isSecured, preparedSecurity } from '../../swarm/data-dir/security-folder.ts';
-import { type ProjectFolder, prepareStateFolder, type Where } from '../../swarm/data-dir/state-folder.ts';
-import { isImplicit } from '../../swarm/hosting/reshape.ts';
-import { takeOverProject } from '../../swarm/hosting/take-over.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { findSwarm, hasLiveNode, standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { isSecured, preparedSecurity } from '#swarm/data-dir/security-folder.ts';
+import { type ProjectFolder, prepareStateFolder, type Where } from '#swarm/data-dir/state-folder.ts';
+import { isImplicit } from '#swarm/hosting/reshape.ts';
+import { takeOverProject } from '#swarm/hosting/take-over.ts';
 import { copyAuthority, DAY_MS, fingerprintOf, hasAuthorityKey, installAuthority } from './authority.ts';
 
 /** The directory of the project that has the key of a certificate authority, whether or not its swarm exists yet. */

@@ -1,10 +1,10 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
-import type { LinkCredentials, LinkSecurity } from '../../consensus/transport/port.ts';
-import { REQUEST } from '../../swarm/client/wire.ts';
-import { checkExposure, credentialsWith } from '../../swarm/data-dir/link-credentials.ts';
-import { loadRoster, loadToken, type Roster } from '../../swarm/data-dir/roster.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { LinkCredentials, LinkSecurity } from '#consensus/transport/port.ts';
+import { REQUEST } from '#swarm/client/wire.ts';
+import { checkExposure, credentialsWith } from '#swarm/data-dir/link-credentials.ts';
+import { loadRoster, loadToken, type Roster } from '#swarm/data-dir/roster.ts';
 import {
   checkSecurityFolder,
   isSecured,
@@ -12,8 +12,8 @@ import {
   readBundle,
   readRevoked,
   writeRevoked,
-} from '../../swarm/data-dir/security-folder.ts';
-import type { InstancePlugin, PluginHost } from '../../swarm/server/instance-plugin.ts';
+} from '#swarm/data-dir/security-folder.ts';
+import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
 import { authorize } from './authorization.ts';
 import {
   certificateAtStart,

@@ -1,15 +1,15 @@
 import { randomBytes } from 'node:crypto';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { isId, type Millis } from '../../base/values/ids.ts';
-import type { RecordWrite } from '../../consensus/tasks/commands/command.ts';
-import { ClusterClient } from '../../swarm/client/client.ts';
-import { findSwarm } from '../../swarm/data-dir/discovery.ts';
-import { certificatesIn } from '../../swarm/data-dir/link-credentials.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import { isSecured, type KeyPair, readBundle } from '../../swarm/data-dir/security-folder.ts';
-import { openProject } from '../../swarm/data-dir/state-folder.ts';
-import type { Swarm } from '../../swarm/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { isId, type Millis } from '#base/values/ids.ts';
+import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { findSwarm } from '#swarm/data-dir/discovery.ts';
+import { certificatesIn } from '#swarm/data-dir/link-credentials.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { isSecured, type KeyPair, readBundle } from '#swarm/data-dir/security-folder.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
+import type { Swarm } from '#swarm/port.ts';
 import { type AuditEvent, recordOperatorAction } from './audit-log.ts';
 import {
   DAY_MS,

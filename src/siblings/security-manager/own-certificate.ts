@@ -1,15 +1,15 @@
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import type { RecordWrite } from '../../consensus/tasks/commands/command.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
-import { certifiedIdentity, type LinkReport } from '../../consensus/transport/port.ts';
-import { withClient } from '../../swarm/client/client.ts';
-import type { TaskClient } from '../../swarm/client/run-view.ts';
-import { certificatesIn, type Trust, validKeyPair, whyDistrusted } from '../../swarm/data-dir/link-credentials.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { certifiedIdentity, type LinkReport } from '#consensus/transport/port.ts';
+import { withClient } from '#swarm/client/client.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
+import { certificatesIn, type Trust, validKeyPair, whyDistrusted } from '#swarm/data-dir/link-credentials.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import {
   isSecured,
   type KeyPair,
@@ -20,7 +20,7 @@ import {
   settlePendingKey,
   writeKeyPair,
   writeRevoked,
-} from '../../swarm/data-dir/security-folder.ts';
+} from '#swarm/data-dir/security-folder.ts';
 import { recordOperatorAction } from './audit-log.ts';
 import {
   createRequest,

@@ -1,21 +1,16 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { AUDIT_WINDOW_MS, BALLOT_COMPARISON_MS, MAX_AUDIT_TALLIES } from '../../base/limits/security.ts';
-import type { Ballot, Misconduct } from '../../base/protocol/message.ts';
-import { members } from '../../base/protocol/state.ts';
-import { every, wallTimeOf } from '../../base/time/clock.ts';
-import { tolerate } from '../../base/time/request-retry.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
-import { RECORD_LEVEL } from '../../consensus/tasks/machine/records.ts';
-import { REQUEST } from '../../swarm/client/wire.ts';
-import { QUARANTINE_POLICY } from '../../swarm/data-dir/identity.ts';
-import {
-  askMember,
-  type InstancePlugin,
-  type PluginFactory,
-  type PluginHost,
-} from '../../swarm/server/instance-plugin.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { AUDIT_WINDOW_MS, BALLOT_COMPARISON_MS, MAX_AUDIT_TALLIES } from '#base/limits/security.ts';
+import type { Ballot, Misconduct } from '#base/protocol/message.ts';
+import { members } from '#base/protocol/state.ts';
+import { every, wallTimeOf } from '#base/time/clock.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { RECORD_LEVEL } from '#consensus/tasks/machine/records.ts';
+import { REQUEST } from '#swarm/client/wire.ts';
+import { QUARANTINE_POLICY } from '#swarm/data-dir/identity.ts';
+import { askMember, type InstancePlugin, type PluginFactory, type PluginHost } from '#swarm/server/instance-plugin.ts';
 import { AUDIT_NAMESPACE, type AuditEvent, appendToAudit, memberStore, parseRecord } from './audit-log.ts';
 import { type DoubleVote, decodeBallots, encodeBallots, VoteLedger } from './vote-ledger.ts';
 

@@ -1,7 +1,7 @@
-import { MAX_RECORD_WRITES } from '../../base/limits/tasks.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import type { TaskClient } from '../../swarm/client/run-view.ts';
-import { type LocalInstance, removeMembers } from '../../swarm/members/membership.ts';
+import { MAX_RECORD_WRITES } from '#base/limits/tasks.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
+import { type LocalInstance, removeMembers } from '#swarm/members/membership.ts';
 import { querySecurityRecords, recordWrite } from './records.ts';
 
 const REMOVAL_TIMEOUT_MS: Millis = 10_000;

@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto';
-import { members } from '../../base/protocol/state.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import { certificatesIn } from '../../swarm/data-dir/link-credentials.ts';
-import { isSecured, readBundle } from '../../swarm/data-dir/security-folder.ts';
-import type { Swarm } from '../../swarm/port.ts';
+import { members } from '#base/protocol/state.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { certificatesIn } from '#swarm/data-dir/link-credentials.ts';
+import { isSecured, readBundle } from '#swarm/data-dir/security-folder.ts';
+import type { Swarm } from '#swarm/port.ts';
 import { fingerprintOf, loadAuthority } from './authority.ts';
 import { authorityWarnings, warningAt, withoutNewCertificate, withoutNewTrust } from './reconcile.ts';
 import { type CaRecord, type ClientRole, querySecurityRecords, type SecurityRecords, SINGLETON } from './records.ts';

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_BALLOT_TERMS } from '../../base/limits/security.ts';
-import { MAX_INSTANCES } from '../../base/limits/tasks.ts';
-import type { Ballot } from '../../base/protocol/message.ts';
-import { isId, type NodeId, type Term } from '../../base/values/ids.ts';
-import { pack, unpack } from '../../swarm/client/wire.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_BALLOT_TERMS } from '#base/limits/security.ts';
+import { MAX_INSTANCES } from '#base/limits/tasks.ts';
+import type { Ballot } from '#base/protocol/message.ts';
+import { isId, type NodeId, type Term } from '#base/values/ids.ts';
+import { pack, unpack } from '#swarm/client/wire.ts';
 
 /** A ballot and the member that saw it. */
 export interface ReportedBallot extends Ballot {

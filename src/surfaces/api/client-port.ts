@@ -1,10 +1,10 @@
-import type { Millis } from '../../base/values/ids.ts';
-import type { FailCommand, ResultValues, TaskFence, TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import type { Usage } from '../../consensus/tasks/task/usage.ts';
-import type { OpenedClaim } from '../../runs/act/claim.ts';
-import type { ClusterStatus } from '../../swarm/client/status.ts';
-import type { Overview } from '../../swarm/port.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { FailCommand, ResultValues, TaskFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { OpenedClaim } from '#runs/act/claim.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import type { Overview } from '#swarm/port.ts';
 import type { PlanTask } from './task-plan.ts';
 
 /** A task to submit. It requires `prompt` or `run`; an id is generated if none is given. */

@@ -1,18 +1,18 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { present } from '../../base/values/present.ts';
-import { removeLog } from '../../compose.ts';
-import { parseCommand } from '../../consensus/tasks/commands/schema.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { locateProjectFile } from '../../runs/config/project-file.ts';
-import { Project } from '../../runs/project.ts';
-import { type RunChange, subscribe } from '../../runs/read/watch.ts';
-import type { NamedRun, Run } from '../../runs/run.ts';
-import { ClusterClient } from '../../swarm/client/client.ts';
-import { findSwarmOrJoined, isUp } from '../../swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import { openProject, type ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
-import type { Notice, Swarm } from '../../swarm/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { present } from '#base/values/present.ts';
+import { removeLog } from '#compose.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { locateProjectFile } from '#runs/config/project-file.ts';
+import { Project } from '#runs/project.ts';
+import { type RunChange, subscribe } from '#runs/read/watch.ts';
+import type { NamedRun, Run } from '#runs/run.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { findSwarmOrJoined, isUp } from '#swarm/data-dir/discovery.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { openProject, type ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import type { Notice, Swarm } from '#swarm/port.ts';
 
 export interface ConnectOptions {
   /** State directory. Default: `RAFT_MANAGER_DIR`, or `.raft-manager` in the current project. */

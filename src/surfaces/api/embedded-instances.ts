@@ -1,12 +1,12 @@
 /** The workers of a run whose executor is a function. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, messageOf } from '../../base/errors/errors.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import { isLeftDown } from '../../swarm/data-dir/identity.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import type { EmbeddedLaunch, Instances } from '../../swarm/hosting/launch.ts';
-import { ORPHAN_TIMEOUT_MS } from '../../swarm/hosting/supervisor.ts';
-import type { Executor } from '../../work/executors/port.ts';
+import { hasCode, messageOf } from '#base/errors/errors.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import { isLeftDown } from '#swarm/data-dir/identity.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import type { EmbeddedLaunch, Instances } from '#swarm/hosting/launch.ts';
+import { ORPHAN_TIMEOUT_MS } from '#swarm/hosting/supervisor.ts';
+import type { Executor } from '#work/executors/port.ts';
 import { type StartedInstance, startNamedInstance } from './instance.ts';
 
 const POLL_MS: Millis = 100;

@@ -1,9 +1,9 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { ExecutorName } from '../../definitions/agents/executor-name.ts';
-import { withMarkers } from '../../work/attempt/claim/markers.ts';
-import { type Execution, type Executor, SUSPENDED } from '../../work/executors/port.ts';
-import { checkExecutor, createExecutor } from '../../work/executors/registry.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { withMarkers } from '#work/attempt/claim/markers.ts';
+import { type Execution, type Executor, SUSPENDED } from '#work/executors/port.ts';
+import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
 import { type Assignment, resultOf, runWork, type Work } from './work.ts';
 
 /**

@@ -1,9 +1,9 @@
 /** Validates the arguments of `planGoal`, and translates them for the service. */
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { present } from '../../base/values/present.ts';
-import { readOptions, shapeOf } from '../../definitions/task-file/surface-schemas.ts';
-import type { GoalRequest } from '../../runs/planning/goal-plan.ts';
+import { present } from '#base/values/present.ts';
+import { readOptions, shapeOf } from '#definitions/task-file/surface-schemas.ts';
+import type { GoalRequest } from '#runs/planning/goal-plan.ts';
 import type { PlanGoalOptions } from './goal-port.ts';
 import { callback, checkArguments, executorName, modelName, text } from './run-options.ts';
 

@@ -1,9 +1,9 @@
 /** The public types of planning. */
 
-import type { Millis } from '../../base/values/ids.ts';
-import type { SandboxSpec } from '../../consensus/tasks/task/sandbox.ts';
-import type { ExecutorName } from '../../definitions/agents/executor-name.ts';
-import type { GoalPlan, PlanningEvent } from '../../runs/planning/goal-plan.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { SandboxSpec } from '#consensus/tasks/task/sandbox.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import type { GoalPlan, PlanningEvent } from '#runs/planning/goal-plan.ts';
 import type { ProjectOptions } from './run-port.ts';
 
 /** `setup`, `verify`, `into`, `review`, `tester`, `sandbox` and `sandboxHosts` are written to the task file. */

@@ -1,9 +1,9 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { systemClock } from '../../base/time/clock.ts';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
-import type { Swarm } from '../../swarm/port.ts';
-import { type HeldLease, LeaseRenewer } from '../../work/attempt/lease-renewer.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { systemClock } from '#base/time/clock.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { Swarm } from '#swarm/port.ts';
+import { type HeldLease, LeaseRenewer } from '#work/attempt/lease-renewer.ts';
 import type { Notices, SwarmEvent } from './notices.ts';
 
 interface KeptLease extends HeldLease {

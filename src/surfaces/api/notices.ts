@@ -1,6 +1,6 @@
-import type { Millis } from '../../base/values/ids.ts';
-import type { RunChange } from '../../runs/read/watch.ts';
-import type { Notice, Swarm } from '../../swarm/port.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { RunChange } from '#runs/read/watch.ts';
+import type { Notice, Swarm } from '#swarm/port.ts';
 
 /**
  * An event that a watcher receives: an applied entry, in log order, or a change of leader.

@@ -1,7 +1,7 @@
 /** Plans a goal. The service is loaded on first use, because clients of a swarm do not need it. */
-import { reworded, SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { PlanningEvent } from '../../runs/planning/goal-plan.ts';
+import { reworded, SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { PlanningEvent } from '#runs/planning/goal-plan.ts';
 import type { PlanGoalOptions, PlannedGoal } from './goal-port.ts';
 
 /**
@@ -17,8 +17,8 @@ export async function planGoal(goal: string, options: PlanGoalOptions = {}): Pro
   const [{ goalRequestOf }, { openHosting }, { draftPlan }, { checkPlanPath, savePlan }] = await Promise.all([
     import('./goal-options.ts'),
     import('./run-hosting.ts'),
-    import('../../runs/planning/draft.ts'),
-    import('../../runs/planning/save.ts'),
+    import('#runs/planning/draft.ts'),
+    import('#runs/planning/save.ts'),
   ]);
   const request = goalRequestOf(goal, options);
   const { cwd, dir, onProgress, onWarning, out, overwrite, signal } = options;

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { loadRoster, updateRoster } from '../../swarm/data-dir/roster.ts';
-import { withRoleFiles } from '../../swarm/hosting/role-files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { loadRoster, updateRoster } from '#swarm/data-dir/roster.ts';
+import { withRoleFiles } from '#swarm/hosting/role-files.ts';
 
 /** Resolves the default agents of a folder whose instances are about to start in this process, as `up` does. */
 export async function refreshRoleFiles(folder: SwarmFolder, onTrouble?: (trouble: unknown) => void): Promise<void> {

@@ -1,18 +1,18 @@
 /** Hosts runs for a program: in its process, or detached. */
 
 import { resolve } from 'node:path';
-import { ifCode, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import { removeLog } from '../../compose.ts';
-import type { RunContext } from '../../runs/context.ts';
-import { detachFollower } from '../../runs/follow/detach.ts';
-import type { FollowOptions } from '../../runs/follow/start.ts';
-import { detachRun, UNATTENDED } from '../../runs/host/detach.ts';
-import type { RunEvent } from '../../runs/host/events.ts';
-import { executeRun, type RunHost, type RunOptions } from '../../runs/host/lifecycle.ts';
-import type { PlannedRun } from '../../runs/host/plan.ts';
-import { Project } from '../../runs/project.ts';
-import { takeOverProject } from '../../swarm/hosting/take-over.ts';
+import { ifCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import { removeLog } from '#compose.ts';
+import type { RunContext } from '#runs/context.ts';
+import { detachFollower } from '#runs/follow/detach.ts';
+import type { FollowOptions } from '#runs/follow/start.ts';
+import { detachRun, UNATTENDED } from '#runs/host/detach.ts';
+import type { RunEvent } from '#runs/host/events.ts';
+import { executeRun, type RunHost, type RunOptions } from '#runs/host/lifecycle.ts';
+import type { PlannedRun } from '#runs/host/plan.ts';
+import { Project } from '#runs/project.ts';
+import { takeOverProject } from '#swarm/hosting/take-over.ts';
 import { EmbeddedInstances } from './embedded-instances.ts';
 import { resolveExecutor } from './executor.ts';
 import type { RunPlanOptions } from './run-port.ts';
@@ -103,7 +103,7 @@ export class Hosting {
 
   /** Starts to follow the pull request of a run, unless it is followed already. Returns the key of the run that has its record. */
   async follow(runKey: string, options: FollowOptions): Promise<string> {
-    const { followPullRequest, runToFollow } = await import('../../runs/follow/start.ts');
+    const { followPullRequest, runToFollow } = await import('#runs/follow/start.ts');
     const run = await runToFollow(await this.project.run(runKey));
     const followHere = () =>
       new Promise<unknown>((resolveStart, reject) => {

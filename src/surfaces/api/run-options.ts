@@ -1,18 +1,18 @@
 /** Validates the options of runs, and translates them for the service. */
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_LOCAL_INSTANCES } from '../../base/limits/local.ts';
-import { MAX_LEASE_MS, MAX_TURNS, MAX_USAGE, MAX_VERIFY_JOBS, MIN_LEASE_MS } from '../../base/limits/tasks.ts';
-import { present } from '../../base/values/present.ts';
-import { GRANT_SCOPES } from '../../consensus/tasks/task/denial.ts';
-import { microsOf, type UsageLimits, usdOf } from '../../consensus/tasks/task/usage.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../definitions/agents/executor-name.ts';
-import { isNotifyTarget } from '../../definitions/task-file/notify-target.ts';
-import type { PlanSource } from '../../definitions/task-file/source.ts';
-import { readOptions, shapeOf } from '../../definitions/task-file/surface-schemas.ts';
-import type { PlanOptions } from '../../runs/host/plan.ts';
-import { BOOTSTRAP_DEFAULTS } from '../../swarm/hosting/bootstrap.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_LOCAL_INSTANCES } from '#base/limits/local.ts';
+import { MAX_LEASE_MS, MAX_TURNS, MAX_USAGE, MAX_VERIFY_JOBS, MIN_LEASE_MS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { GRANT_SCOPES } from '#consensus/tasks/task/denial.ts';
+import { microsOf, type UsageLimits, usdOf } from '#consensus/tasks/task/usage.ts';
+import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
+import { isNotifyTarget } from '#definitions/task-file/notify-target.ts';
+import type { PlanSource } from '#definitions/task-file/source.ts';
+import { readOptions, shapeOf } from '#definitions/task-file/surface-schemas.ts';
+import type { PlanOptions } from '#runs/host/plan.ts';
+import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import type { RunBudget, RunPlanOptions } from './run-port.ts';
 import type { TaskPlan } from './task-plan.ts';
 

@@ -1,6 +1,6 @@
 /** Starts, opens and lists runs. The service is loaded on first use, because clients of a swarm do not need it. */
 import { resolve } from 'node:path';
-import type { GoalPlan } from '../../runs/planning/goal-plan.ts';
+import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import type { OpenRunOptions, ProjectOptions, Run, RunPlanOptions, RunSummary } from './run-port.ts';
 import type { TaskPlan } from './task-plan.ts';
 
@@ -27,9 +27,9 @@ export async function runPlan(plan: string | TaskPlan | GoalPlan, options: RunPl
     : sourceOf(plan, cwd, options.name);
   const hosting = await openHosting(options);
   const [{ planRun }, { readPlan }, { reportFoundFiles }] = await Promise.all([
-    import('../../runs/host/plan.ts'),
-    import('../../runs/planning/read-plan.ts'),
-    import('../../runs/config/agent-files.ts'),
+    import('#runs/host/plan.ts'),
+    import('#runs/planning/read-plan.ts'),
+    import('#runs/config/agent-files.ts'),
   ]);
   // The plan has already reported its client, so detecting that again needs no warning.
   const isDefault = isGoalPlan(plan) && (options.executor ?? options.workers ?? options.agentFiles) === undefined;

@@ -1,13 +1,13 @@
 /** The public types of runs. */
 
-import type { Millis } from '../../base/values/ids.ts';
-import type { Concern } from '../../consensus/tasks/goal/concerns.ts';
-import type { FollowStatus } from '../../consensus/tasks/run/follow.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { TaskDetail, TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { ExecutorName } from '../../definitions/agents/executor-name.ts';
-import type { Told } from '../../runs/act/tell.ts';
-import type { RunTiming } from '../../views/timing.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { Concern } from '#consensus/tasks/goal/concerns.ts';
+import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import type { Told } from '#runs/act/tell.ts';
+import type { RunTiming } from '#views/timing.ts';
 import type { ExecutorChoice } from './executor.ts';
 import type { PlanTask, TaskPlan } from './task-plan.ts';
 import type { Work } from './work.ts';

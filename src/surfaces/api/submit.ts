@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { newId } from '../../base/shell/random-id.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { KEYS, TASK_KEYS } from '../../definitions/task-file/fields.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { newId } from '#base/shell/random-id.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { KEYS, TASK_KEYS } from '#definitions/task-file/fields.ts';
 import type { NewTask, SubmitOptions } from './client-port.ts';
 import { type Connection, severalRuns } from './connect.ts';
 
@@ -24,7 +24,7 @@ export async function submitThrough(
   // `execute` validates them by the rules of the log, which accepts more than `admitTasks`, such as the id `RUN/TASK`.
   if (isPlain) return (await swarm.execute({ kind: 'submit', key, tasks: specs as readonly TaskSpec[] })).taskIds;
   if (candidates.length > 0) throw severalRuns(candidates);
-  const { submitTasks } = await import('../../runs/submit/submit.ts');
+  const { submitTasks } = await import('#runs/submit/submit.ts');
   const { taskIds, warnings } = await submitTasks(connection.projectOfSwarm(), { key, tasks: specs });
   for (const warning of warnings) onWarning(warning);
   return run.id === null ? taskIds : taskIds.map(bareId);

@@ -1,21 +1,21 @@
 import { randomUUID } from 'node:crypto';
-import { ifCode, SwarmError } from '../../base/errors/errors.ts';
-import { newId } from '../../base/shell/random-id.ts';
-import { NO_TASK_NOW } from '../../base/time/request-retry.ts';
-import { isId, type Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import type { ResultValues, TaskCommand, TaskFence } from '../../consensus/tasks/commands/command.ts';
-import { isSettled, type TaskDetail, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import { keptMessage } from '../../definitions/agents/long-message.ts';
-import { completeClaim, openClaim } from '../../runs/act/claim.ts';
-import type { ClaimContext } from '../../runs/act/claim-worktree.ts';
-import { renewClaim } from '../../runs/act/leases.ts';
-import type { Told } from '../../runs/act/tell.ts';
-import { Project } from '../../runs/project.ts';
-import type { Run } from '../../runs/run.ts';
-import { fetchClusterStatus } from '../../swarm/client/fetch-status.ts';
-import { openProject } from '../../swarm/data-dir/state-folder.ts';
-import type { Answers, ExecuteOptions, Query, Swarm } from '../../swarm/port.ts';
+import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import { newId } from '#base/shell/random-id.ts';
+import { NO_TASK_NOW } from '#base/time/request-retry.ts';
+import { isId, type Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { ResultValues, TaskCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
+import { isSettled, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { keptMessage } from '#definitions/agents/long-message.ts';
+import { completeClaim, openClaim } from '#runs/act/claim.ts';
+import type { ClaimContext } from '#runs/act/claim-worktree.ts';
+import { renewClaim } from '#runs/act/leases.ts';
+import type { Told } from '#runs/act/tell.ts';
+import { Project } from '#runs/project.ts';
+import type { Run } from '#runs/run.ts';
+import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
+import type { Answers, ExecuteOptions, Query, Swarm } from '#swarm/port.ts';
 import type {
   Claim,
   ClaimedTask,

@@ -1,8 +1,8 @@
 /** Sends a program's message to the agent of a task. */
 import * as z from 'zod';
-import { checked } from '../../base/errors/checked.ts';
-import { type Told, tellTask, tellTaskOfRun } from '../../runs/act/tell.ts';
-import type { Project } from '../../runs/project.ts';
+import { checked } from '#base/errors/checked.ts';
+import { type Told, tellTask, tellTaskOfRun } from '#runs/act/tell.ts';
+import type { Project } from '#runs/project.ts';
 import type { TellOptions } from './run-port.ts';
 
 interface Message {

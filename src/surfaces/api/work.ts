@@ -1,19 +1,19 @@
-import { hasCode, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { afterAwake } from '../../base/shell/awake-timer.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { shortened } from '../../base/values/text.ts';
-import type { FailCommand, ResultValues, TaskFence } from '../../consensus/tasks/commands/command.ts';
-import type { PlanContext } from '../../consensus/tasks/task/planned.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { addUsage, NO_USAGE, type Usage } from '../../consensus/tasks/task/usage.ts';
-import { keptMessage } from '../../definitions/agents/long-message.ts';
-import { type AssignedWorktree, workOnClaim } from '../../runs/act/claim.ts';
-import type { ClaimContext } from '../../runs/act/claim-worktree.ts';
-import { recordOf } from '../../swarm/client/task-requests.ts';
-import type { AttemptOutcome } from '../../work/attempt/outcome.ts';
-import type { ExecutionResult } from '../../work/executors/port.ts';
+import { hasCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { afterAwake } from '#base/shell/awake-timer.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { shortened } from '#base/values/text.ts';
+import type { FailCommand, ResultValues, TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { PlanContext } from '#consensus/tasks/task/planned.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { keptMessage } from '#definitions/agents/long-message.ts';
+import { type AssignedWorktree, workOnClaim } from '#runs/act/claim.ts';
+import type { ClaimContext } from '#runs/act/claim-worktree.ts';
+import { recordOf } from '#swarm/client/task-requests.ts';
+import type { AttemptOutcome } from '#work/attempt/outcome.ts';
+import type { ExecutionResult } from '#work/executors/port.ts';
 import type { ClaimedTask, Ending, Failure, WorkOutcome } from './client-port.ts';
 
 /** One attempt at a task, as passed to a `Work` function. */

@@ -1,7 +1,7 @@
 /** Turns the latest output line of a task into the short text on its card. */
 
-import { SINGLE_TASKS } from '../../runs/host/worktree-plan.ts';
-import { relativeTo } from '../../runs/read/relative-paths.ts';
+import { SINGLE_TASKS } from '#runs/host/worktree-plan.ts';
+import { relativeTo } from '#runs/read/relative-paths.ts';
 
 export interface ActivityPlace {
   /** The bare id. */

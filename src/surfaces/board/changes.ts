@@ -1,6 +1,6 @@
 import { parsePatch, type StructuredPatchHunk } from 'diff';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { type LookedAtTask, readPatch } from '../../work/worktree/diff/task-work.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { type LookedAtTask, readPatch } from '#work/worktree/diff/task-work.ts';
 import { findingsOn } from './findings.ts';
 import type { ChangedFile, ChangedLine, Changes, ReviewedChanges } from './task-wire.ts';
 

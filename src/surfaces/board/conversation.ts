@@ -1,13 +1,13 @@
 /** Splits the transcript of a task into its conversation and the output of its checks. */
 
-import { withoutMiddle } from '../../base/values/text.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '../../runs/read/transcript.ts';
-import { agentAndMachine } from '../../views/machines.ts';
-import { commentText } from '../../work/attempt/comments.ts';
-import { STRUCTURED_TOOL } from '../../work/executors/agent-cli/claude-code/events.ts';
-import { reportText } from '../../work/executors/agent-result.ts';
-import { callLine } from '../../work/executors/call-line.ts';
+import { withoutMiddle } from '#base/values/text.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '#runs/read/transcript.ts';
+import { agentAndMachine } from '#views/machines.ts';
+import { commentText } from '#work/attempt/comments.ts';
+import { STRUCTURED_TOOL } from '#work/executors/agent-cli/claude-code/events.ts';
+import { reportText } from '#work/executors/agent-result.ts';
+import { callLine } from '#work/executors/call-line.ts';
 import { outputLines } from './output.ts';
 import type { CheckOutput, Checks, ConversationItem, ConversationPage, Speaker, ToolArgument } from './task-wire.ts';
 

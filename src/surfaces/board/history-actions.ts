@@ -1,12 +1,12 @@
 /** Translates requests to follow up on a task or to revert it into operations. Its run may have ended. */
 import * as z from 'zod';
-import { checked } from '../../base/errors/checked.ts';
-import { bareId, splitTaskId } from '../../consensus/tasks/task/task-id.ts';
-import type { FollowUp } from '../../runs/act/follow-up.ts';
-import { addFollowUp, followUpDestination } from '../../runs/act/follow-up.ts';
-import { startRevert } from '../../runs/act/revert.ts';
-import { planRevert } from '../../runs/act/revert-plan.ts';
-import { Project } from '../../runs/project.ts';
+import { checked } from '#base/errors/checked.ts';
+import { bareId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import type { FollowUp } from '#runs/act/follow-up.ts';
+import { addFollowUp, followUpDestination } from '#runs/act/follow-up.ts';
+import { startRevert } from '#runs/act/revert.ts';
+import { planRevert } from '#runs/act/revert-plan.ts';
+import { Project } from '#runs/project.ts';
 import type { Actor } from './actions.ts';
 import type { Destination, RevertPreview, StartedTask } from './task-wire.ts';
 

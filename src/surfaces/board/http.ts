@@ -1,7 +1,7 @@
 /** Reads requests and writes responses. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type ErrorCode, RETRY_SAFETY, SwarmError } from '../../base/errors/errors.ts';
-import { ISOLATION_HEADERS } from '../../base/protocol/http-headers.ts';
+import { type ErrorCode, RETRY_SAFETY, SwarmError } from '#base/errors/errors.ts';
+import { ISOLATION_HEADERS } from '#base/protocol/http-headers.ts';
 import type { Refusal } from './guard.ts';
 import { LineStream } from './line-stream.ts';
 import type { Refused } from './wire.ts';

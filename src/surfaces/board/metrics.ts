@@ -1,10 +1,10 @@
-import { ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import { bearerToken, type HttpText } from '../../consensus/transport/port.ts';
-import { authorize } from '../../siblings/security-manager/authorization.ts';
-import { querySecurityRecords, type SecurityRecords } from '../../siblings/security-manager/records.ts';
-import type { ClusterStatus } from '../../swarm/client/status.ts';
-import type { Notice, Swarm } from '../../swarm/port.ts';
-import type { SwarmMetrics } from '../../swarm/telemetry/swarm-metrics.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { bearerToken, type HttpText } from '#consensus/transport/port.ts';
+import { authorize } from '#siblings/security-manager/authorization.ts';
+import { querySecurityRecords, type SecurityRecords } from '#siblings/security-manager/records.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import type { Notice, Swarm } from '#swarm/port.ts';
+import type { SwarmMetrics } from '#swarm/telemetry/swarm-metrics.ts';
 
 /** The swarm that is measured. */
 export interface MeteredSwarm {
@@ -81,7 +81,7 @@ export class BoardMetrics {
   }
 
   async #open(): Promise<SwarmMetrics> {
-    const { SwarmMetrics: Metrics } = await import('../../swarm/telemetry/swarm-metrics.ts');
+    const { SwarmMetrics: Metrics } = await import('#swarm/telemetry/swarm-metrics.ts');
     this.#metrics = new Metrics(this.#options.version, Date.now());
     return this.#metrics;
   }

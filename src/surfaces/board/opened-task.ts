@@ -1,11 +1,11 @@
-import { shownOutcome } from '../../consensus/tasks/task/attempt-outcome.ts';
-import { whyUngrantable } from '../../consensus/tasks/task/denial.ts';
-import { isFinished, type TaskDetail } from '../../consensus/tasks/task/task.ts';
-import { visibleCommand } from '../../consensus/tasks/task/visible-command.ts';
-import { evidenceLines } from '../../views/evidence-text.ts';
-import { taskSections } from '../../views/goal-report.ts';
-import { terminalCommand } from '../../work/executors/agent-cli/saved-session.ts';
-import { findWork } from '../../work/worktree/diff/task-work.ts';
+import { shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
+import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
+import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
+import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import { evidenceLines } from '#views/evidence-text.ts';
+import { taskSections } from '#views/goal-report.ts';
+import { terminalCommand } from '#work/executors/agent-cli/saved-session.ts';
+import { findWork } from '#work/worktree/diff/task-work.ts';
 import type { OpenedTask } from './task-wire.ts';
 import type { Card } from './wire.ts';
 

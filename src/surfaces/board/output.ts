@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from 'node:util';
-import { finalState } from '../../base/shell/plain-text.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import type { TaskTranscript } from '../../runs/read/transcript.ts';
-import type { LogLine, Notice, Swarm } from '../../swarm/port.ts';
-import { callLine } from '../../work/executors/call-line.ts';
+import { finalState } from '#base/shell/plain-text.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskTranscript } from '#runs/read/transcript.ts';
+import type { LogLine, Notice, Swarm } from '#swarm/port.ts';
+import { callLine } from '#work/executors/call-line.ts';
 import type { OutputLine, OutputPage } from './task-wire.ts';
 
 /** The maximum number of lines in a response. */

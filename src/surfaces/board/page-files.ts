@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { checked } from '../../base/errors/checked.ts';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { PACKAGE_ROOT } from '../../base/package-root.ts';
+import { checked } from '#base/errors/checked.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { PACKAGE_ROOT } from '#base/package-root.ts';
 import type { PageManifest } from './wire.ts';
 
 /** A static file of the page, held in memory. */

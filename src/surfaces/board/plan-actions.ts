@@ -1,15 +1,15 @@
 /** Translates requests about the plan for a goal into calls of the planner. */
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
-import { checked } from '../../base/errors/checked.ts';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { plainLines } from '../../base/shell/plain-text.ts';
-import { present } from '../../base/values/present.ts';
-import { usageSchema } from '../../consensus/tasks/commands/schema.ts';
-import { shapeOf } from '../../definitions/task-file/surface-schemas.ts';
-import { draftPlan } from '../../runs/planning/draft.ts';
-import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from '../../runs/planning/goal-plan.ts';
-import { readPlan } from '../../runs/planning/read-plan.ts';
+import { checked } from '#base/errors/checked.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { plainLines } from '#base/shell/plain-text.ts';
+import { present } from '#base/values/present.ts';
+import { usageSchema } from '#consensus/tasks/commands/schema.ts';
+import { shapeOf } from '#definitions/task-file/surface-schemas.ts';
+import { draftPlan } from '#runs/planning/draft.ts';
+import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from '#runs/planning/goal-plan.ts';
+import { readPlan } from '#runs/planning/read-plan.ts';
 import type { Actor } from './actions.ts';
 import { costOf } from './cards.ts';
 import { httpError } from './http.ts';

@@ -12,8 +12,8 @@
  * An invalid task file is refused with `Refused.problems`.
  */
 
-import type { Criterion } from '../../consensus/tasks/goal/goal.ts';
-import type { PlannedTask } from '../../runs/planning/planned-task.ts';
+import type { Criterion } from '#consensus/tasks/goal/goal.ts';
+import type { PlannedTask } from '#runs/planning/planned-task.ts';
 import type { Refused } from './wire.ts';
 
 export type PlanRequest =

@@ -1,14 +1,14 @@
 /** The routes below `/api/`. `wire.ts` lists them. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { isId } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { publicRun } from '../../consensus/tasks/run/run.ts';
-import { bareId, fullIdOf } from '../../consensus/tasks/task/task-id.ts';
-import { Project } from '../../runs/project.ts';
-import { relativeTo } from '../../runs/read/relative-paths.ts';
-import { readTiming } from '../../runs/read/timing/timing.ts';
-import { openTranscript, readTranscript } from '../../runs/read/transcript.ts';
+import { isId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { publicRun } from '#consensus/tasks/run/run.ts';
+import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
+import { Project } from '#runs/project.ts';
+import { relativeTo } from '#runs/read/relative-paths.ts';
+import { readTiming } from '#runs/read/timing/timing.ts';
+import { openTranscript, readTranscript } from '#runs/read/transcript.ts';
 import {
   type Actor,
   addTask,

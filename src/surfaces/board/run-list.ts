@@ -1,9 +1,9 @@
 /** Builds the list of runs, and chooses the run that the board shows by default. */
-import { present } from '../../base/values/present.ts';
-import { oneLine, shortened } from '../../base/values/text.ts';
-import { hasEnded, type RunJson } from '../../consensus/tasks/run/run.ts';
-import { hasOpenTasks } from '../../consensus/tasks/task/task.ts';
-import { isResultEmpty, remainingBranch } from '../../views/run-result.ts';
+import { present } from '#base/values/present.ts';
+import { oneLine, shortened } from '#base/values/text.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { hasOpenTasks } from '#consensus/tasks/task/task.ts';
+import { isResultEmpty, remainingBranch } from '#views/run-result.ts';
 import { costOf } from './cards.ts';
 import type { Card, RunAction, RunEntry } from './wire.ts';
 

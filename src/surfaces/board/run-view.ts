@@ -1,20 +1,20 @@
 /** One run on the board: read through its swarm while that is up, and from its log otherwise. */
-import { ifCode, SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { TaskDetail, TaskJson } from '../../consensus/tasks/task/task.ts';
-import { fullIdOf, splitTaskId } from '../../consensus/tasks/task/task-id.ts';
-import type { Diffstat } from '../../consensus/tasks/task/worktree.ts';
-import { effectiveRevertOf } from '../../runs/act/revert-task.ts';
-import type { RunContext } from '../../runs/context.ts';
-import { Project } from '../../runs/project.ts';
-import { titlesOf } from '../../runs/read/task-titles.ts';
-import type { RunChange } from '../../runs/read/watch.ts';
-import type { Run, Subscription } from '../../runs/run.ts';
-import { withoutRuns } from '../../runs/submit/submit-target.ts';
-import { fetchClusterStatus } from '../../swarm/client/fetch-status.ts';
-import type { ClusterStatus } from '../../swarm/client/status.ts';
-import { outlineOf } from '../../swarm/data-dir/discovery.ts';
-import type { Notice, Swarm } from '../../swarm/port.ts';
+import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import { fullIdOf, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
+import { effectiveRevertOf } from '#runs/act/revert-task.ts';
+import type { RunContext } from '#runs/context.ts';
+import { Project } from '#runs/project.ts';
+import { titlesOf } from '#runs/read/task-titles.ts';
+import type { RunChange } from '#runs/read/watch.ts';
+import type { Run, Subscription } from '#runs/run.ts';
+import { withoutRuns } from '#runs/submit/submit-target.ts';
+import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import { outlineOf } from '#swarm/data-dir/discovery.ts';
+import type { Notice, Swarm } from '#swarm/port.ts';
 import { Board, type BoardSource } from './board.ts';
 import { readTaskChanges } from './changes.ts';
 

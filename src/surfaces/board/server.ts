@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { type Access, type OneTimeCode, refusalOf, tokenRefusalOf } from './guard.ts';
 import { HEADERS, httpError, notAllowed, readBody, refuse, sendJson, statusOf } from './http.ts';
 import type { BoardMetrics } from './metrics.ts';

@@ -18,7 +18,7 @@
  * | POST /api/tasks/ID/tell    | `Message` → `ToldCard` |
  * | POST /api/tasks/ID/revise  | `Revision` → `Card` |
  */
-import type { GoalSection } from '../../views/goal-report.ts';
+import type { GoalSection } from '#views/goal-report.ts';
 import type { Card, Choice, Priority } from './wire.ts';
 
 export interface OpenedTask extends Card {

@@ -34,9 +34,9 @@
  * font-src 'self'; connect-src 'self'`.
  */
 
-import type { GoalJson, TaskRole } from '../../consensus/tasks/goal/goal.ts';
-import type { FollowStatus } from '../../consensus/tasks/run/follow.ts';
-import type { GoalSection } from '../../views/goal-report.ts';
+import type { GoalJson, TaskRole } from '#consensus/tasks/goal/goal.ts';
+import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { GoalSection } from '#views/goal-report.ts';
 
 /** `manifest.json` in the build directory of the page. The server serves only these files. */
 export interface PageManifest {

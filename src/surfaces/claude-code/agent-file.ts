@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PACKAGE_ROOT } from '../../base/package-root.ts';
-import { escapeRegExp } from '../../base/values/text.ts';
-import { projectAgentFolders, userAgentFolder } from '../../definitions/agents/places.ts';
+import { PACKAGE_ROOT } from '#base/package-root.ts';
+import { escapeRegExp } from '#base/values/text.ts';
+import { projectAgentFolders, userAgentFolder } from '#definitions/agents/places.ts';
 import type { Session } from './session.ts';
 
 /** Name of this package's plugin, whose agents are named `raft-manager:NAME`. */

@@ -1,16 +1,16 @@
 import { delimiter, join } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { isId } from '../../base/values/ids.ts';
-import { asData } from '../../base/values/text.ts';
-import { loadAgentFile } from '../../definitions/agents/load.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { isId } from '#base/values/ids.ts';
+import { asData } from '#base/values/text.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
 import {
   type HookContext,
   hookEnvironment,
   inheritedEnvironment,
   raftVariables,
-} from '../../definitions/hooks/environment.ts';
-import { type HookPhase, runHook } from '../../definitions/hooks/runner.ts';
-import { decideHooks } from '../../work/executors/trust/hook-policy.ts';
+} from '#definitions/hooks/environment.ts';
+import { type HookPhase, runHook } from '#definitions/hooks/runner.ts';
+import { decideHooks } from '#work/executors/trust/hook-policy.ts';
 import type { HookInput } from './hook-format.ts';
 import { READ_TIMEOUT, type Session } from './session.ts';
 

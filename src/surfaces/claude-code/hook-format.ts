@@ -1,5 +1,5 @@
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { present } from '../../base/values/present.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { present } from '#base/values/present.ts';
 
 /** An event of Claude Code, as a hook receives it on standard input. Which fields it has depends on the event. */
 export interface HookInput {

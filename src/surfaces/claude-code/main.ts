@@ -1,5 +1,5 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { asData } from '../../base/values/text.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { asData } from '#base/values/text.ts';
 import { onFileEdit } from './events/file-edit.ts';
 import { onSessionEnd, onSessionStart } from './events/session.ts';
 import { afterAgentCall, beforeAgentCall, onSubagentStart, onSubagentStop } from './events/subagent.ts';

@@ -1,17 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { isRetriable, retry } from '../../base/time/request-retry.ts';
-import type { ClusterId, Millis, NodeId } from '../../base/values/ids.ts';
-import { encodeEnvelope } from '../../consensus/tasks/commands/codec.ts';
-import type { ResultValues, TaskCommand, TaskResult } from '../../consensus/tasks/commands/command.ts';
-import { STATUS_ERROR, STATUS_OK } from '../../consensus/transport/client-codec.ts';
-import { type ClientLink, openClientLink } from '../../consensus/transport/client-link.ts';
-import { pack, REQUEST, unpack, unpackError } from '../../swarm/client/wire.ts';
-import { hasLiveProcess, outlineOf, outlineOfEndpoint } from '../../swarm/data-dir/discovery.ts';
-import { credentialsFor } from '../../swarm/data-dir/link-credentials.ts';
-import type { Answers, Query } from '../../swarm/port.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { isRetriable, retry } from '#base/time/request-retry.ts';
+import type { ClusterId, Millis, NodeId } from '#base/values/ids.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { ResultValues, TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import { STATUS_ERROR, STATUS_OK } from '#consensus/transport/client-codec.ts';
+import { type ClientLink, openClientLink } from '#consensus/transport/client-link.ts';
+import { pack, REQUEST, unpack, unpackError } from '#swarm/client/wire.ts';
+import { hasLiveProcess, outlineOf, outlineOfEndpoint } from '#swarm/data-dir/discovery.ts';
+import { credentialsFor } from '#swarm/data-dir/link-credentials.ts';
+import type { Answers, Query } from '#swarm/port.ts';
 
 /** A link to one node, for the few requests of a hook. Loading `Project` would delay every edit of a session. */
 export interface NodeLink {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Brief } from '../../swarm/brief.ts';
+import type { Brief } from '#swarm/brief.ts';
 import {
   findSubagent,
   listSubagents,
@@ -9,8 +9,8 @@ import {
   type Subagent,
   sessionFolder,
   sessionHolder,
-} from '../../swarm/data-dir/claude-session.ts';
-import { openProject, type ProjectFolder, swarmsOf } from '../../swarm/data-dir/state-folder.ts';
+} from '#swarm/data-dir/claude-session.ts';
+import { openProject, type ProjectFolder, swarmsOf } from '#swarm/data-dir/state-folder.ts';
 import type { HookInput } from './hook-format.ts';
 import { type LinkTimeout, type NodeLink, withNode } from './node-link.ts';
 

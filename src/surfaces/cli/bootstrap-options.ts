@@ -1,8 +1,8 @@
 /** The flags of `BootstrapOptions`, which `run` and `up` share. */
 import { InvalidArgumentError, Option } from 'commander';
-import { DEFAULT_INSTANCES, MAX_LOCAL_INSTANCES } from '../../base/limits/local.ts';
-import type { ExecutorName } from '../../definitions/agents/executor-name.ts';
-import { BOOTSTRAP_DEFAULTS } from '../../swarm/hosting/bootstrap.ts';
+import { DEFAULT_INSTANCES, MAX_LOCAL_INSTANCES } from '#base/limits/local.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { compactOption } from './compact-etcd.ts';
 import {
   budgetOptions,

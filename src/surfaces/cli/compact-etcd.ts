@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { parseRetention, RETENTION_FORMAT } from '../../swarm/data-dir/etcd-retention.ts';
+import { parseRetention, RETENTION_FORMAT } from '#swarm/data-dir/etcd-retention.ts';
 
 export function compactOption(): Option {
   const description =

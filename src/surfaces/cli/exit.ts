@@ -1,14 +1,7 @@
 import type { CommanderError } from 'commander';
-import {
-  type ErrorCode,
-  hasCode,
-  hasUsageCode,
-  isSystemError,
-  messageOf,
-  SwarmError,
-} from '../../base/errors/errors.ts';
-import { stopSignals } from '../../base/shell/hangup.ts';
-import { SANDBOX_VARIABLE } from '../../work/sandbox/launch.ts';
+import { type ErrorCode, hasCode, hasUsageCode, isSystemError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { stopSignals } from '#base/shell/hangup.ts';
+import { SANDBOX_VARIABLE } from '#work/sandbox/launch.ts';
 
 /** 0 ok · 1 the work failed · 2 the input or usage is wrong · 3 no quorum, or the swarm cannot be reached. */
 export const EXIT = { ok: 0, failed: 1, usage: 2, unreachable: 3 } as const;

@@ -1,10 +1,10 @@
 /** Connects the follower of a pull request to this process: its signals, terminal and exit code. */
 
-import { plain } from '../../base/shell/plain-text.ts';
-import type { FollowStatus } from '../../consensus/tasks/run/follow.ts';
-import type { FollowHost } from '../../runs/follow/start.ts';
-import type { RunEvent } from '../../runs/host/events.ts';
-import { followSummary } from '../../views/follow.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { FollowHost } from '#runs/follow/start.ts';
+import type { RunEvent } from '#runs/host/events.ts';
+import { followSummary } from '#views/follow.ts';
 import { EXIT, Interrupts } from './exit.ts';
 import { printLine } from './reach.ts';
 import { openRunDisplay, type RunDisplay } from './view/run-display.ts';

@@ -1,5 +1,5 @@
 import { writeSync } from 'node:fs';
-import { isSystemError } from '../../base/errors/errors.ts';
+import { isSystemError } from '#base/errors/errors.ts';
 
 /** Limit for output that is buffered while the disk is full; further lines are dropped. */
 const MAX_HELD_BYTES = 1024 * 1024;

@@ -1,18 +1,18 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import { keyOptionsOf } from '../../definitions/task-file/fields.ts';
-import type { Selection } from '../../integrations/import/github.ts';
-import type { ImportResult } from '../../integrations/import/import-work.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import { keyOptionsOf } from '#definitions/task-file/fields.ts';
+import type { Selection } from '#integrations/import/github.ts';
+import type { ImportResult } from '#integrations/import/import-work.ts';
 import {
   beadsSource,
   githubSource,
   markdownSource,
   type Source,
   taskMasterSource,
-} from '../../integrations/import/sources.ts';
-import type { WorkspaceChoice } from '../../integrations/import/task-file.ts';
-import { loadProjectFile } from '../../runs/config/project-file.ts';
-import { importTasks, importToTaskFile } from '../../runs/import/submit-import.ts';
+} from '#integrations/import/sources.ts';
+import type { WorkspaceChoice } from '#integrations/import/task-file.ts';
+import { loadProjectFile } from '#runs/config/project-file.ts';
+import { importTasks, importToTaskFile } from '#runs/import/submit-import.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import type { ReachOptions } from './options.ts';
 import { askToTrustProject } from './project-trust.ts';

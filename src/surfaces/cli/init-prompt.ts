@@ -1,4 +1,4 @@
-import type { Extent } from '../../integrations/init/desired-state.ts';
+import type { Extent } from '#integrations/init/desired-state.ts';
 import { askText, type Terminal } from './prompt.ts';
 
 const OFFER = `init lets Claude Code work in a swarm in this repository. It adds:

@@ -1,6 +1,6 @@
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { Project } from '../../runs/project.ts';
-import { interruptionLines } from '../../views/interruption.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Project } from '#runs/project.ts';
+import { interruptionLines } from '#views/interruption.ts';
 import { warn } from './exit.ts';
 import { ownCommand } from './own-package.ts';
 

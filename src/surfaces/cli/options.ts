@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_TURNS, MAX_USAGE } from '../../base/limits/tasks.ts';
-import { parseDuration } from '../../base/values/duration.ts';
-import { present } from '../../base/values/present.ts';
-import { parseEngine } from '../../consensus/etcd/engine.ts';
-import { microsOf, type UsageLimits } from '../../consensus/tasks/task/usage.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../definitions/agents/executor-name.ts';
+import { messageOf, SwarmError } from '#base/errors/errors.ts';
+import { MAX_TURNS, MAX_USAGE } from '#base/limits/tasks.ts';
+import { parseDuration } from '#base/values/duration.ts';
+import { present } from '#base/values/present.ts';
+import { parseEngine } from '#consensus/etcd/engine.ts';
+import { microsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
 
 /** Options that several commands share. */
 

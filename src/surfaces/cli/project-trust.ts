@@ -1,9 +1,9 @@
 /** Shows `raft-manager.yaml` to the user, who decides whether it applies. */
-import { ifBadInput } from '../../base/errors/errors.ts';
-import { writeKeys } from '../../definitions/task-file/fields.ts';
-import { PROJECT_KEYS } from '../../definitions/task-file/project-keys.ts';
-import { isInsideTask } from '../../runs/act/own-work.ts';
-import { allowProjectFile, findProjectFile, type ProjectFile } from '../../runs/config/project-file.ts';
+import { ifBadInput } from '#base/errors/errors.ts';
+import { writeKeys } from '#definitions/task-file/fields.ts';
+import { PROJECT_KEYS } from '#definitions/task-file/project-keys.ts';
+import { isInsideTask } from '#runs/act/own-work.ts';
+import { allowProjectFile, findProjectFile, type ProjectFile } from '#runs/config/project-file.ts';
 import { printable } from './exit.ts';
 import { confirm } from './prompt.ts';
 

@@ -1,6 +1,6 @@
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { ClientIdentity, ClientOptions, ClusterClient } from '../../swarm/client/client.ts';
-import type { ClusterStatus } from '../../swarm/client/status.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { ClientIdentity, ClientOptions, ClusterClient } from '#swarm/client/client.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
 import type { PlaceOptions, ReachOptions } from './options.ts';
 import { packageVersion } from './own-package.ts';
 import { type Column, paintFor, type TableOptions, table } from './view/table.ts';
@@ -15,7 +15,7 @@ export function identityOf({ timeout }: ReachOptions): Required<ClientIdentity> 
 
 /** Like `folderOfSwarm`. @throws SwarmError NOT_RUNNING immediately if the swarm is not running. */
 export async function reachableFolder(options: PlaceOptions): Promise<SwarmFolder> {
-  const { expectRunning } = await import('../../swarm/client/client.ts');
+  const { expectRunning } = await import('#swarm/client/client.ts');
   const folder = await folderOfSwarm(options);
   await expectRunning({ folder, name: OPERATOR, version: packageVersion() });
   return folder;
@@ -23,8 +23,8 @@ export async function reachableFolder(options: PlaceOptions): Promise<SwarmFolde
 
 /** The data directory of the swarm that a command acts on: the background swarm, an active run, or a joined swarm. */
 export async function folderOfSwarm({ dir }: PlaceOptions): Promise<SwarmFolder> {
-  const { openProject } = await import('../../swarm/data-dir/state-folder.ts');
-  const { findSwarmOrJoined } = await import('../../swarm/data-dir/discovery.ts');
+  const { openProject } = await import('#swarm/data-dir/state-folder.ts');
+  const { findSwarmOrJoined } = await import('#swarm/data-dir/discovery.ts');
   return findSwarmOrJoined(openProject({ dir }));
 }
 
@@ -38,13 +38,13 @@ export async function withClient<T>(
   options: Omit<ClientOptions, 'name' | 'version'>,
   work: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
-  const swarm = await import('../../swarm/client/client.ts');
+  const swarm = await import('#swarm/client/client.ts');
   return swarm.withClient({ ...options, name: OPERATOR, version: packageVersion() }, work);
 }
 
 /** The status of the cluster, from the nodes that respond within `timeoutMs`. */
 export async function clusterStatusOf(folder: SwarmFolder, timeoutMs = 2_000): Promise<ClusterStatus> {
-  const { fetchClusterStatus } = await import('../../swarm/client/fetch-status.ts');
+  const { fetchClusterStatus } = await import('#swarm/client/fetch-status.ts');
   return fetchClusterStatus(folder, packageVersion(), timeoutMs);
 }
 

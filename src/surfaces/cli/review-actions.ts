@@ -1,12 +1,12 @@
 /** What `review` and the commands that decide on a task do. */
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { type Choice, choicesOf, type Decision, type Decisions } from '../../consensus/tasks/task/decision.ts';
-import { type GrantScope, grantableCommands } from '../../consensus/tasks/task/denial.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import { visibleCommand } from '../../consensus/tasks/task/visible-command.ts';
-import { openReviewQueue, type ReviewItem, type ReviewQueue } from '../../runs/act/review.ts';
-import { readFailedOutput } from '../../runs/read/transcript.ts';
-import { pageChanges, readChanges } from '../../work/worktree/diff/task-diff.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { type Choice, choicesOf, type Decision, type Decisions } from '#consensus/tasks/task/decision.ts';
+import { type GrantScope, grantableCommands } from '#consensus/tasks/task/denial.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import { openReviewQueue, type ReviewItem, type ReviewQueue } from '#runs/act/review.ts';
+import { readFailedOutput } from '#runs/read/transcript.ts';
+import { pageChanges, readChanges } from '#work/worktree/diff/task-diff.ts';
 import { reportError } from './exit.ts';
 import { warnOfInterruptions } from './interrupted-runs.ts';
 import type { RunChoice } from './options.ts';
@@ -151,7 +151,7 @@ async function decideEach(
 /** Resumes each run with its decisions. Several runs are detached, so that none waits for another. */
 async function resumeWith(deferred: ReadonlyMap<string, Decisions>, options: ReviewOptions): Promise<void> {
   if (deferred.size === 0) return;
-  const { planResume } = await import('../../runs/host/resume.ts');
+  const { planResume } = await import('#runs/host/resume.ts');
   const { startRun } = await import('./run-in-terminal.ts');
   const context = await runContext(options);
   const flags = deferred.size === 1 ? options : ({ ...options, detach: true } as const);

@@ -1,11 +1,11 @@
 /** The interactive loop of `review`. */
 
-import { present } from '../../base/values/present.ts';
-import { type Choice, choicesOf, type Decision } from '../../consensus/tasks/task/decision.ts';
-import { grantableCommands } from '../../consensus/tasks/task/denial.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import { visibleCommand } from '../../consensus/tasks/task/visible-command.ts';
-import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '../../views/failed-verification.ts';
+import { present } from '#base/values/present.ts';
+import { type Choice, choicesOf, type Decision } from '#consensus/tasks/task/decision.ts';
+import { grantableCommands } from '#consensus/tasks/task/denial.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '#views/failed-verification.ts';
 import { askKey, askText, type KeyOption } from './prompt.ts';
 import { CHECK_EFFECTS } from './view/goal.ts';
 

@@ -1,8 +1,8 @@
 /** The `RunContext` and the `Project` of this process. */
-import { present } from '../../base/values/present.ts';
-import type { RunContext } from '../../runs/context.ts';
-import { Project } from '../../runs/project.ts';
-import { openProject, type ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { present } from '#base/values/present.ts';
+import type { RunContext } from '#runs/context.ts';
+import { Project } from '#runs/project.ts';
+import { openProject, type ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { warn } from './exit.ts';
 import type { PlaceOptions, ReachOptions } from './options.ts';
 import { packageVersion } from './own-package.ts';
@@ -12,7 +12,7 @@ type Options = PlaceOptions & Partial<Pick<ReachOptions, 'timeout'>>;
 
 /** For commands that may start a swarm. @throws SwarmError DATA_FOREIGN */
 export async function runContext(options: Options): Promise<RunContext> {
-  const { takeOverProject } = await import('../../swarm/hosting/take-over.ts');
+  const { takeOverProject } = await import('#swarm/hosting/take-over.ts');
   return contextOf(await takeOverProject({ dir: options.dir }), options);
 }
 
@@ -33,6 +33,6 @@ export function contextOf(project: ProjectFolder, { timeout: timeoutMs }: Option
     environment: process.env,
     identity: { name: OPERATOR, version: packageVersion(), ...present({ timeoutMs }) },
     warn,
-    removeLog: async (roster) => (await import('../../compose.ts')).removeLog(roster),
+    removeLog: async (roster) => (await import('#compose.ts')).removeLog(roster),
   };
 }

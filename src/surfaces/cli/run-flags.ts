@@ -2,8 +2,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { isNotifyTarget } from '../../definitions/task-file/notify-target.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { isNotifyTarget } from '#definitions/task-file/notify-target.ts';
 import { detachOption } from './options.ts';
 
 export function withRunFlags(command: Command): Command {

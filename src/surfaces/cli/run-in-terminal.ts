@@ -1,25 +1,25 @@
 /** Connects a run to this process: its signals, terminal and exit code. */
 
 import { basename, resolve } from 'node:path';
-import { plain } from '../../base/shell/plain-text.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { present } from '../../base/values/present.ts';
-import type { FollowStatus } from '../../consensus/tasks/run/follow.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { publicRun } from '../../consensus/tasks/run/run.ts';
-import { agentFilesOfRun, reportFoundFiles } from '../../runs/config/agent-files.ts';
-import type { RunContext } from '../../runs/context.ts';
-import { detachRun } from '../../runs/host/detach.ts';
-import type { RunEvent } from '../../runs/host/events.ts';
-import type { RunHost, RunOptions } from '../../runs/host/lifecycle.ts';
-import { executeRun } from '../../runs/host/lifecycle.ts';
-import type { PlannedRun } from '../../runs/host/plan.ts';
-import { failureOutputFile, hasSucceeded, type RunReport, reportJson } from '../../runs/host/report.ts';
-import type { Review } from '../../runs/host/start.ts';
-import { Project } from '../../runs/project.ts';
-import { runFolders } from '../../swarm/data-dir/discovery.ts';
-import { writeWhole } from '../../swarm/data-dir/files.ts';
-import { isUnfinished, keyOfRun, runFolderOf } from '../../swarm/data-dir/run-folder.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { present } from '#base/values/present.ts';
+import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { publicRun } from '#consensus/tasks/run/run.ts';
+import { agentFilesOfRun, reportFoundFiles } from '#runs/config/agent-files.ts';
+import type { RunContext } from '#runs/context.ts';
+import { detachRun } from '#runs/host/detach.ts';
+import type { RunEvent } from '#runs/host/events.ts';
+import type { RunHost, RunOptions } from '#runs/host/lifecycle.ts';
+import { executeRun } from '#runs/host/lifecycle.ts';
+import type { PlannedRun } from '#runs/host/plan.ts';
+import { failureOutputFile, hasSucceeded, type RunReport, reportJson } from '#runs/host/report.ts';
+import type { Review } from '#runs/host/start.ts';
+import { Project } from '#runs/project.ts';
+import { runFolders } from '#swarm/data-dir/discovery.ts';
+import { writeWhole } from '#swarm/data-dir/files.ts';
+import { isUnfinished, keyOfRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import { followInTerminal } from './follow-in-terminal.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
@@ -77,7 +77,7 @@ async function sayAgentFiles(run: PlannedRun, { context, flags }: Invocation): P
 
 /** With `--json`, the one report comes when following has ended. */
 async function followAfter(report: RunReport, { context, flags }: Invocation): Promise<void> {
-  const { followPullRequest, runToFollow } = await import('../../runs/follow/start.ts');
+  const { followPullRequest, runToFollow } = await import('#runs/follow/start.ts');
   let follow: FollowStatus | undefined;
   try {
     const run = await runToFollow(await new Project(context).run(report.run.key));

@@ -1,6 +1,6 @@
 import { isatty } from 'node:tty';
-import { ignoreHangup } from '../../base/shell/hangup.ts';
-import { takeEnvironment } from '../../base/shell/own-environment.ts';
+import { ignoreHangup } from '#base/shell/hangup.ts';
+import { takeEnvironment } from '#base/shell/own-environment.ts';
 import { reportError } from './exit.ts';
 
 /** Runs the main function of a process: receives its environment first, and turns an error into a message and an exit code. */

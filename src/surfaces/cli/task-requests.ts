@@ -1,10 +1,10 @@
 import { hostname, userInfo } from 'node:os';
 import { text as readAll } from 'node:stream/consumers';
 import { Option } from 'commander';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { isId } from '../../base/values/ids.ts';
-import type { RunContext } from '../../runs/context.ts';
-import type { ClientIdentity } from '../../swarm/client/client.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { isId } from '#base/values/ids.ts';
+import type { RunContext } from '#runs/context.ts';
+import type { ClientIdentity } from '#swarm/client/client.ts';
 import { parseInteger, type ReachOptions } from './options.ts';
 import { identityOf } from './reach.ts';
 

@@ -1,10 +1,10 @@
 /** Renders the goal of a run for a model, which pays for it in every poll. */
 
-import { present } from '../../base/values/present.ts';
-import { asData, shortened } from '../../base/values/text.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { type GoalItem, goalHeadline, goalSections } from '../../views/goal-report.ts';
+import { present } from '#base/values/present.ts';
+import { asData, shortened } from '#base/values/text.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { type GoalItem, goalHeadline, goalSections } from '#views/goal-report.ts';
 
 const MAX_ITEMS = { criteria: 20, uncovered: 10, assumptions: 10, concerns: 10, changes: 5 } as const;
 const MAX_TEXT_CHARS = 300;

@@ -1,5 +1,5 @@
-import { asData, clip } from '../../base/values/text.ts';
-import type { LogLine } from '../../swarm/port.ts';
+import { asData, clip } from '#base/values/text.ts';
+import type { LogLine } from '#swarm/port.ts';
 import type { Session } from './session.ts';
 
 /** Maximum length of a command's JSON. */

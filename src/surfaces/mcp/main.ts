@@ -1,11 +1,11 @@
 import { Console } from 'node:console';
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, ifSwarmError, messageOf, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { stopSignals } from '../../base/shell/hangup.ts';
-import { processStart, starterOf } from '../../base/shell/processes.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { ancestorTaskVariables, isInsideTask } from '../../runs/act/own-work.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { hasCode, ifSwarmError, messageOf, orElse, SwarmError } from '#base/errors/errors.ts';
+import { stopSignals } from '#base/shell/hangup.ts';
+import { processStart, starterOf } from '#base/shell/processes.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { ancestorTaskVariables, isInsideTask } from '#runs/act/own-work.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { Membership } from './membership.ts';
 import type { Price, ToolSet } from './server.ts';
 import { type Caller, Session, sessionName } from './session.ts';

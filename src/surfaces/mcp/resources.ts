@@ -6,10 +6,10 @@ import {
   ResourceNotFoundError,
   ResourceTemplate,
 } from '@modelcontextprotocol/server';
-import { ifSwarmError } from '../../base/errors/errors.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { asData } from '../../base/values/text.ts';
-import { isFinished, type TaskJson } from '../../consensus/tasks/task/task.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { asData } from '#base/values/text.ts';
+import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { logLines } from './log-lines.ts';
 import type { Session } from './session.ts';
 import { statusOf } from './status.ts';

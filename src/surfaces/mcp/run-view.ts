@@ -1,19 +1,19 @@
 /** Renders runs for a model. Some clients show it only the data and others only the text, so both say what to do next. */
 
-import { present } from '../../base/values/present.ts';
-import { asData, clip, shortened } from '../../base/values/text.ts';
-import { isGoalOpen } from '../../consensus/tasks/goal/goal.ts';
-import { type FollowStatus, isPullRequestOpen } from '../../consensus/tasks/run/follow.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { choicesOf, waitsForPerson } from '../../consensus/tasks/task/decision.ts';
-import { isSettled, type TaskJson } from '../../consensus/tasks/task/task.ts';
-import { costText, isNothing } from '../../consensus/tasks/task/usage.ts';
-import { evidenceLines } from '../../views/evidence-text.ts';
-import { followSummary } from '../../views/follow.ts';
-import { interruptionLines, runCountsText, shownQueue } from '../../views/interruption.ts';
-import { isQueueNotable, stateAndPhase } from '../../views/queue-text.ts';
-import { remainingBranch, setupLines } from '../../views/run-result.ts';
-import { type RunTiming, timingLines } from '../../views/timing.ts';
+import { present } from '#base/values/present.ts';
+import { asData, clip, shortened } from '#base/values/text.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { choicesOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { costText, isNothing } from '#consensus/tasks/task/usage.ts';
+import { evidenceLines } from '#views/evidence-text.ts';
+import { followSummary } from '#views/follow.ts';
+import { interruptionLines, runCountsText, shownQueue } from '#views/interruption.ts';
+import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
+import { remainingBranch, setupLines } from '#views/run-result.ts';
+import { type RunTiming, timingLines } from '#views/timing.ts';
 import { goalView } from './goal-view.ts';
 import { queueRow, queueText } from './queue-view.ts';
 import type { Answer } from './tool.ts';

@@ -1,5 +1,5 @@
 import { type CallToolResult, McpServer, type ServerContext } from '@modelcontextprotocol/server';
-import { SwarmError } from '../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { registerPrompts } from './prompts.ts';
 import { registerResources, registerSubscriptions } from './resources.ts';
 import type { Session } from './session.ts';

@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { mkdirSync, rmSync, writeFileSync } from '../../base/shell/files.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import { startInstance } from '../../compose.ts';
-import { loadAgentFile } from '../../definitions/agents/load.ts';
-import { publishHost, type SessionFolder, sessionFolder } from '../../swarm/data-dir/claude-session.ts';
-import { memberIdOf } from '../../swarm/data-dir/identity.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
-import { prepareLearner, removeNode, SubagentHost, startOptions } from '../../swarm/hosting/subagent-host.ts';
-import { joinedFolder } from '../../swarm/members/joined-folder.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { startInstance } from '#compose.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { publishHost, type SessionFolder, sessionFolder } from '#swarm/data-dir/claude-session.ts';
+import { memberIdOf } from '#swarm/data-dir/identity.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import { prepareLearner, removeNode, SubagentHost, startOptions } from '#swarm/hosting/subagent-host.ts';
+import { joinedFolder } from '#swarm/members/joined-folder.ts';
 import { sessionName } from './session.ts';
 
 export interface SessionNodeOptions {

@@ -1,28 +1,28 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifCode, ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { isId, type Millis, type NodeId } from '../../base/values/ids.ts';
-import type { ResultValues, TaskCommand } from '../../consensus/tasks/commands/command.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import type { ClaimContext } from '../../runs/act/claim-worktree.ts';
-import type { WorkerChoice } from '../../runs/act/delegated-plan.ts';
-import type { DelegatedRuns } from '../../runs/act/delegation.ts';
-import { releaseLeases } from '../../runs/act/leases.ts';
-import { isInsideTask } from '../../runs/act/own-work.ts';
-import type { RunContext } from '../../runs/context.ts';
-import { Project } from '../../runs/project.ts';
-import type { Run } from '../../runs/run.ts';
-import type { Submission } from '../../runs/submit/add.ts';
-import type { TaskWithAttachments } from '../../runs/submit/attachments.ts';
-import type { SubmitRequest } from '../../runs/submit/submit.ts';
-import { holdLines } from '../../swarm/client/account-holds.ts';
-import { fetchClusterStatus } from '../../swarm/client/fetch-status.ts';
-import type { ClusterStatus } from '../../swarm/client/status.ts';
-import { listSubagents, sessionFolder, sessionHolder } from '../../swarm/data-dir/claude-session.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
-import type { Answers, ExecuteOptions, Query, Swarm } from '../../swarm/port.ts';
-import { compareNodes, type Verdict } from '../../swarm/server/auditor.ts';
+import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { isId, type Millis, type NodeId } from '#base/values/ids.ts';
+import type { ResultValues, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { ClaimContext } from '#runs/act/claim-worktree.ts';
+import type { WorkerChoice } from '#runs/act/delegated-plan.ts';
+import type { DelegatedRuns } from '#runs/act/delegation.ts';
+import { releaseLeases } from '#runs/act/leases.ts';
+import { isInsideTask } from '#runs/act/own-work.ts';
+import type { RunContext } from '#runs/context.ts';
+import { Project } from '#runs/project.ts';
+import type { Run } from '#runs/run.ts';
+import type { Submission } from '#runs/submit/add.ts';
+import type { TaskWithAttachments } from '#runs/submit/attachments.ts';
+import type { SubmitRequest } from '#runs/submit/submit.ts';
+import { holdLines } from '#swarm/client/account-holds.ts';
+import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import { listSubagents, sessionFolder, sessionHolder } from '#swarm/data-dir/claude-session.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import type { Answers, ExecuteOptions, Query, Swarm } from '#swarm/port.ts';
+import { compareNodes, type Verdict } from '#swarm/server/auditor.ts';
 import type { LinkedSwarm, SwarmEvent, SwarmLink } from './swarm-link.ts';
 
 /** The client that started this server. */
@@ -123,9 +123,9 @@ export class Session {
     request: Omit<SubmitRequest, 'tasks'> & { readonly tasks: readonly TaskWithAttachments[] },
   ): Promise<Submission> {
     const [{ attachmentContext, checkAgentVariables }, { attachToTasks }, { submitTasks }] = await Promise.all([
-      import('../../runs/act/delegated-plan.ts'),
-      import('../../runs/submit/attachments.ts'),
-      import('../../runs/submit/submit.ts'),
+      import('#runs/act/delegated-plan.ts'),
+      import('#runs/submit/attachments.ts'),
+      import('#runs/submit/submit.ts'),
     ]);
     checkAgentVariables(request.tasks);
     const { RAFT_MANAGER_RUN: ownRun } = this.#options.caller.environment;
@@ -155,7 +155,7 @@ export class Session {
   async runs(): Promise<RunAccess> {
     const { caller, link } = this.#options;
     await link.linked().catch(ifCode('NOT_RUNNING'));
-    const delegation = await import('../../runs/act/delegation.ts');
+    const delegation = await import('#runs/act/delegation.ts');
     const warnings: string[] = [];
     const context: RunContext = {
       ...this.#context(),
@@ -182,7 +182,7 @@ export class Session {
       environment: caller.environment,
       identity: link.identity,
       warn: () => undefined,
-      removeLog: async (roster) => (await import('../../compose.ts')).removeLog(roster),
+      removeLog: async (roster) => (await import('#compose.ts')).removeLog(roster),
     };
   }
 

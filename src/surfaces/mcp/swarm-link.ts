@@ -1,16 +1,16 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifCode, messageOf, orElse, SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { type RunChange, subscribe } from '../../runs/read/watch.ts';
-import type { ClientIdentity, ClusterClient } from '../../swarm/client/client.ts';
-import { runOfTask } from '../../swarm/client/run-scope.ts';
-import { findSwarm, hasLiveNode, isUp, standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
-import { keeperOf } from '../../swarm/hosting/background-swarm.ts';
-import { supervisorOf } from '../../swarm/hosting/launch.ts';
+import { ifCode, messageOf, orElse, SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { type RunChange, subscribe } from '#runs/read/watch.ts';
+import type { ClientIdentity, ClusterClient } from '#swarm/client/client.ts';
+import { runOfTask } from '#swarm/client/run-scope.ts';
+import { findSwarm, hasLiveNode, isUp, standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import { keeperOf } from '#swarm/hosting/background-swarm.ts';
+import { supervisorOf } from '#swarm/hosting/launch.ts';
 
 /** Events of the swarm, in log order. `gone`: no process of the swarm is left. */
 export type SwarmEvent = RunChange | { readonly type: 'gone' };

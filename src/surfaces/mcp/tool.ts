@@ -1,7 +1,7 @@
 import type { CallToolResult, StandardSchemaWithJSON, ToolAnnotations } from '@modelcontextprotocol/server';
 import * as z from 'zod';
-import { type ErrorCode, kindOf, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { asData } from '../../base/values/text.ts';
+import { type ErrorCode, kindOf, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { asData } from '#base/values/text.ts';
 import type { Session } from './session.ts';
 
 export interface Call {

@@ -1,8 +1,8 @@
 /** Describes accounts that are paused by a usage limit or an expired login. */
 
-import { plain } from '../../base/shell/plain-text.ts';
-import { dayOf, momentOf } from '../../base/time/local-time.ts';
-import type { AccountHold } from '../../consensus/tasks/commands/command.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { dayOf, momentOf } from '#base/time/local-time.ts';
+import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 
 export type Hold = AccountHold & { readonly account: string };
 

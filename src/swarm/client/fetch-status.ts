@@ -1,8 +1,8 @@
-import { type Configuration, members } from '../../base/protocol/state.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { tolerate } from '../../base/time/request-retry.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import type { NodeStatus } from '../../consensus/node/port.ts';
+import { type Configuration, members } from '#base/protocol/state.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
 import { findEndpoint, knownAddresses } from '../data-dir/endpoints.ts';
 import { memberIdOf, quarantineOf } from '../data-dir/identity.ts';
 import { bootstrapConfiguration, loadRoster, loadToken, type Roster } from '../data-dir/roster.ts';

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_COMMAND_BYTES } from '../../base/limits/log.ts';
-import { tolerate } from '../../base/time/request-retry.ts';
-import { encodeEnvelope } from '../../consensus/tasks/commands/codec.ts';
-import type { ResultValues, SubmitCommand, TaskCommand, TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import { ABANDONED, OUTLINE_TITLE } from '../../consensus/tasks/task/submission.ts';
-import { gateOfSubmission } from '../../consensus/tasks/task/submission-gate.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { ResultValues, SubmitCommand, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { ABANDONED, OUTLINE_TITLE } from '#consensus/tasks/task/submission.ts';
+import { gateOfSubmission } from '#consensus/tasks/task/submission-gate.ts';
 import type { ExecuteOptions, Swarm } from '../port.ts';
 
 /** Left for the numbers of the client's session. */

@@ -1,4 +1,4 @@
-import type { Millis } from '../../base/values/ids.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { ReservationNotice } from '../brief.ts';
 import { hasLiveNode, swarmFolders } from '../data-dir/discovery.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';

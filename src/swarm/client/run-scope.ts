@@ -1,8 +1,8 @@
 /** Chooses the run that a client works with. */
 import { dirname } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { RUN_LEVEL, type RunJson } from '../../consensus/tasks/run/run.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { RUN_LEVEL, type RunJson } from '#consensus/tasks/run/run.ts';
 import { loneRunOf } from '../data-dir/discovery.ts';
 import type { Swarm } from '../port.ts';
 

@@ -1,10 +1,10 @@
 /** Translates between the log, where the tasks of a run are `RUN/TASK`, and a client that sees only that run, with bare ids. */
-import type { TaskCommand, TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import { worksFor } from '../../consensus/tasks/run/sharing.ts';
-import type { TaskJson } from '../../consensus/tasks/task/task.ts';
-import { qualifiedId, splitTaskId } from '../../consensus/tasks/task/task-id.ts';
+import type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { worksFor } from '#consensus/tasks/run/sharing.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { qualifiedId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import type { Notice, Overview, Query, Swarm } from '../port.ts';
 
 /** The commands and queries of a swarm. */

@@ -1,16 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_SESSION_RESULTS } from '../../base/limits/tasks.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { systemClock, wallTimeOf } from '../../base/time/clock.ts';
-import { isRefusedForNow, isRetriable, retry } from '../../base/time/request-retry.ts';
-import { encodeEnvelope } from '../../consensus/tasks/commands/codec.ts';
-import type {
-  ResultValues,
-  SessionOpenCommand,
-  TaskCommand,
-  TaskResult,
-} from '../../consensus/tasks/commands/command.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { MAX_SESSION_RESULTS } from '#base/limits/tasks.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { systemClock, wallTimeOf } from '#base/time/clock.ts';
+import { isRefusedForNow, isRetriable, retry } from '#base/time/request-retry.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { ResultValues, SessionOpenCommand, TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
 import type { ExecuteOptions } from '../port.ts';
 
 /** Sends one encoded command to the log and returns the state machine's answer. Throws `SwarmError`. */

@@ -1,7 +1,7 @@
-import { type Configuration, haveMajority, isVoter, members } from '../../base/protocol/state.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import { type EtcdHealth, type EtcdNodeStatus, healthOf } from '../../consensus/etcd/port.ts';
-import type { NodeStatus, PeerStatus } from '../../consensus/node/port.ts';
+import { type Configuration, haveMajority, isVoter, members } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { type EtcdHealth, type EtcdNodeStatus, healthOf } from '#consensus/etcd/port.ts';
+import type { NodeStatus, PeerStatus } from '#consensus/node/port.ts';
 import type { Endpoint } from '../data-dir/endpoints.ts';
 import type { Roster } from '../data-dir/roster.ts';
 

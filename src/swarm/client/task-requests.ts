@@ -1,8 +1,8 @@
 /** Requests about tasks that all surfaces share. */
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { ResultValues, TaskCommand } from '../../consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../consensus/tasks/commands/schema.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { ResultValues, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { Swarm } from '../port.ts';
 
 /** Validates a command that was built from user input, and executes it. */

@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_BLOB_BYTES, MAX_STORED_BLOB_BYTES } from '../../base/limits/tasks.ts';
-import { mkdirSync, open, rename, rm, rmSync, syncFolder } from '../../base/shell/files.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { BlobName } from '../../consensus/tasks/commands/command.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_BLOB_BYTES, MAX_STORED_BLOB_BYTES } from '#base/limits/tasks.ts';
+import { mkdirSync, open, rename, rm, rmSync, syncFolder } from '#base/shell/files.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { BlobName } from '#consensus/tasks/commands/command.ts';
 import { isMissing } from './files.ts';
 
 const NAME = /^[0-9a-f]{64}$/;

@@ -1,6 +1,6 @@
 import { findNodeAtLocation, getNodeValue, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
 import * as z from 'zod/mini';
-import { parseJson } from '../../base/protocol/stored-format.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
 
 // Every command reads files of the state folder, and zod/mini loads in a third of the time of zod, without messages.
 z.config(z.locales.en());

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { mkdirSync, renameSync, rmSync } from '../../base/shell/files.ts';
-import { isId, type Millis } from '../../base/values/ids.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { mkdirSync, renameSync, rmSync } from '#base/shell/files.ts';
+import { isId, type Millis } from '#base/values/ids.ts';
 import { isMissing, readIfThere, writeNew, writeWhole } from './files.ts';
 
 /**

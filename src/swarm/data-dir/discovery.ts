@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
-import { ifCode, isSystemError, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
+import { ifCode, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
 import {
   foldersAround,
   type ProjectPlace,
@@ -10,9 +10,9 @@ import {
   swarmFolder,
   type WorkingTree,
   workingTreesAround,
-} from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import { holderOf } from '../../consensus/storage/folder-lock.ts';
+} from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { holderOf } from '#consensus/storage/folder-lock.ts';
 import type { Endpoint } from './endpoints.ts';
 import { readIfThere } from './files.ts';
 import type { Roster } from './roster.ts';

@@ -1,11 +1,11 @@
 import { hostname } from 'node:os';
 import * as z from 'zod/mini';
-import { ifCode, orElse } from '../../base/errors/errors.ts';
-import { rmSync } from '../../base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
+import { rmSync } from '#base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { soundJson } from './checked-json.ts';
 import { readIfThere, writeWhole } from './files.ts';
 import { memberIdOf, noteRemoval } from './identity.ts';

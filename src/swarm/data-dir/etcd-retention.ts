@@ -1,8 +1,8 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { rmSync } from '../../base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import { parseDuration } from '../../base/values/duration.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { rmSync } from '#base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import { parseDuration } from '#base/values/duration.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { readIfThere, writeWhole } from './files.ts';
 import type { Roster } from './roster.ts';
 

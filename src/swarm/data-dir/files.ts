@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { ifMissing, isCode, orElse } from '../../base/errors/errors.ts';
-import { chmodSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from '../../base/shell/files.ts';
+import { ifMissing, isCode, orElse } from '#base/errors/errors.ts';
+import { chmodSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from '#base/shell/files.ts';
 
 // Claude Code's hooks and "raft-manager status" load this file: no schema library here.
 

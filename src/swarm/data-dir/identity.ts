@@ -1,9 +1,9 @@
 import { existsSync, readdirSync } from 'node:fs';
 import * as z from 'zod/mini';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { rmSync } from '../../base/shell/files.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { isId, type NodeId } from '../../base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { rmSync } from '#base/shell/files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { isId, type NodeId } from '#base/values/ids.ts';
 import { readJsonText } from './checked-json.ts';
 import { readIfThere, writeWhole } from './files.ts';
 

@@ -2,10 +2,10 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { join } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import { certifiedIdentity, type LinkCredentials } from '../../consensus/transport/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { certifiedIdentity, type LinkCredentials } from '#consensus/transport/port.ts';
 import {
   checkSecurityFolder,
   isSecured,

@@ -1,8 +1,8 @@
 /** The agents with which an instance of a roster works. */
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
-import { loadAgentFile } from '../../definitions/agents/load.ts';
-import { packagedFile, WORKER_ROLES, type WorkerRole, withMethod } from '../../definitions/agents/roles.ts';
-import { holderOfRole } from '../../work/executors/trust/role-trust.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { packagedFile, WORKER_ROLES, type WorkerRole, withMethod } from '#definitions/agents/roles.ts';
+import { holderOfRole } from '#work/executors/trust/role-trust.ts';
 import type { Roster, RosterNode } from './roster.ts';
 
 type NodeAgent = Pick<RosterNode, 'agentFile' | 'isAgentChosen'>;

@@ -1,16 +1,16 @@
 /** The directory of a run, `runs/KEY`: the lock of its host, what does not belong in the log, and any private swarm. */
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { mkdirSync, rmSync } from '../../base/shell/files.ts';
-import { type ProjectPlace, type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import { holderOf, holdOf, lockFolder } from '../../consensus/storage/folder-lock.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { QueueRecord } from '../../consensus/tasks/queue/queue-record.ts';
-import type { RunJson } from '../../consensus/tasks/run/run.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { mkdirSync, rmSync } from '#base/shell/files.ts';
+import { type ProjectPlace, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import { holderOf, holdOf, lockFolder } from '#consensus/storage/folder-lock.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { readIfThere, writeWhole } from './files.ts';
 
 interface TaskDefaults extends Pick<WorktreeSpec, 'setup' | 'verify'> {

@@ -1,9 +1,9 @@
 import { accessSync, constants, existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { ifCode, isBadInput, isSystemError, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { mkdirSync, rmSync, writeFileSync } from '../../base/shell/files.ts';
-import { git, gitFolderOf } from '../../base/shell/git.ts';
-import { locateProject, type ProjectPlace, type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
+import { ifCode, isBadInput, isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
+import { mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
+import { git, gitFolderOf } from '#base/shell/git.ts';
+import { locateProject, type ProjectPlace, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import { type FoundMark, isMarkOf, MARK_NAME, readMark, readOwnJson, writeMark } from './state-mark.ts';
 
 // Claude Code's hooks ask at every tool call whose a folder is: no schema library here, and no git where nothing

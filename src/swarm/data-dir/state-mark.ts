@@ -1,9 +1,9 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { closeSync, constants, fstatSync, lstatSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isSystemError } from '../../base/errors/errors.ts';
-import { mkdirSync, openSync } from '../../base/shell/files.ts';
-import { readPrivate, trustFolder } from '../../base/state/user-folder.ts';
+import { isSystemError } from '#base/errors/errors.ts';
+import { mkdirSync, openSync } from '#base/shell/files.ts';
+import { readPrivate, trustFolder } from '#base/state/user-folder.ts';
 import { writeNew, writeWhole } from './files.ts';
 
 // Claude Code's hooks read marks at every tool call: no schema library here.

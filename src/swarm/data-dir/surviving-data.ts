@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ifMissing, invariant, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_RECORD_WRITES } from '../../base/limits/tasks.ts';
+import { ifMissing, invariant, orElse, SwarmError } from '#base/errors/errors.ts';
+import { MAX_RECORD_WRITES } from '#base/limits/tasks.ts';
 import {
   type Configuration,
   haveMajority,
@@ -9,22 +9,22 @@ import {
   isVoter,
   type LogPosition,
   members,
-} from '../../base/protocol/state.ts';
-import { mkdirSync, rmSync, writeFileSync } from '../../base/shell/files.ts';
-import { type ProjectPlace, type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import { type ClusterId, logIndex, type NodeId } from '../../base/values/ids.ts';
-import { decodeConfiguration } from '../../consensus/raft/membership.ts';
-import { holderOf } from '../../consensus/storage/folder-lock.ts';
+} from '#base/protocol/state.ts';
+import { mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
+import { type ProjectPlace, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import { type ClusterId, logIndex, type NodeId } from '#base/values/ids.ts';
+import { decodeConfiguration } from '#consensus/raft/membership.ts';
+import { holderOf } from '#consensus/storage/folder-lock.ts';
 import {
   type OfflineState,
   plantSnapshot,
   readOfflineState,
   readSnapshot,
   renameDurably,
-} from '../../consensus/storage/offline-log.ts';
-import { encodeEnvelope } from '../../consensus/tasks/commands/codec.ts';
-import type { Envelope } from '../../consensus/tasks/commands/command.ts';
-import { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
+} from '#consensus/storage/offline-log.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { Envelope } from '#consensus/tasks/commands/command.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { nameOf } from './blob-store.ts';
 import { memberIdOf, QUARANTINE_POLICY } from './identity.ts';
 import { bootstrapConfiguration, draftSwarm, loadRoster, type Roster, type RosterNode } from './roster.ts';

@@ -1,9 +1,9 @@
 /** The format of a transcript: one JSON value per line, the first of which is a header. See `docs/internals/storage.md`. */
 import * as z from 'zod/mini';
-import { MAX_TRANSCRIPT_ENTRY_CHARS } from '../../base/limits/local.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { withoutMiddle } from '../../base/values/text.ts';
-import type { WorkEntry } from '../../work/executors/history.ts';
+import { MAX_TRANSCRIPT_ENTRY_CHARS } from '#base/limits/local.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { withoutMiddle } from '#base/values/text.ts';
+import type { WorkEntry } from '#work/executors/history.ts';
 import { readIfThere } from './files.ts';
 
 export type UntimedEntry =

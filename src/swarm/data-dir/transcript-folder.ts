@@ -3,17 +3,17 @@ import { createHash } from 'node:crypto';
 import { lstatSync } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { ifCode, ifMissing } from '../../base/errors/errors.ts';
+import { ifCode, ifMissing } from '#base/errors/errors.ts';
 import {
   MAX_ALL_TRANSCRIPT_BYTES,
   MAX_ATTEMPT_TRANSCRIPT_BYTES,
   MAX_TASK_TRANSCRIPT_BYTES,
   MAX_TRANSCRIPT_FILES,
   TRANSCRIPT_PRUNE_INTERVAL_MS,
-} from '../../base/limits/local.ts';
-import { rm, rmdir, rmSync, writeFile } from '../../base/shell/files.ts';
-import { TIMELINE_FILE } from '../../base/state/timeline.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
+} from '#base/limits/local.ts';
+import { rm, rmdir, rmSync, writeFile } from '#base/shell/files.ts';
+import { TIMELINE_FILE } from '#base/state/timeline.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 
 /** Identifies a task on this machine. Its id alone does not: runs and later swarms reuse ids. */
 export interface TaskOrigin {

@@ -1,8 +1,8 @@
 import { closeSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { MAX_ATTEMPT_TRANSCRIPT_BYTES, MAX_TRANSCRIPT_ENTRY_CHARS } from '../../base/limits/local.ts';
-import { mkdirSync, openSync } from '../../base/shell/files.ts';
-import { clip } from '../../base/values/text.ts';
+import { MAX_ATTEMPT_TRANSCRIPT_BYTES, MAX_TRANSCRIPT_ENTRY_CHARS } from '#base/limits/local.ts';
+import { mkdirSync, openSync } from '#base/shell/files.ts';
+import { clip } from '#base/values/text.ts';
 import {
   entryLine,
   headerLine,

@@ -1,6 +1,6 @@
-import { ifSwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { fetchClusterStatus } from '../client/fetch-status.ts';
 import { hasLiveNode } from '../data-dir/discovery.ts';
 import { loadRetention } from '../data-dir/etcd-retention.ts';

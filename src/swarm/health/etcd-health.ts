@@ -1,8 +1,8 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { isCommonNameRejection, readSpace } from '../../consensus/etcd/client-space.ts';
-import { accessTo } from '../../consensus/etcd/engine.ts';
-import { type EtcdHealth, type EtcdReport, healthOf } from '../../consensus/etcd/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { isCommonNameRejection, readSpace } from '#consensus/etcd/client-space.ts';
+import { accessTo } from '#consensus/etcd/engine.ts';
+import { type EtcdHealth, type EtcdReport, healthOf } from '#consensus/etcd/port.ts';
 
 const TIMEOUT_MS: Millis = 2_000;
 

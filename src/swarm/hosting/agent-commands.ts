@@ -1,8 +1,8 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { shellWord } from '../../base/shell/processes.ts';
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../definitions/agents/executor-name.ts';
-import type { TaskDefaults } from '../../definitions/task-file/fields.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
+import type { TaskDefaults } from '#definitions/task-file/fields.ts';
 
 export async function executorsIn(
   definitions: readonly AgentDefinition[],
@@ -37,7 +37,7 @@ export async function executorIn({ extra, name, source }: AgentDefinition): Prom
  * @throws SwarmError HOOK_DENIED for commands that were not allowed on this machine.
  */
 export async function stepsIn(files: readonly string[]): Promise<Pick<TaskDefaults, 'sandbox' | 'setup' | 'verify'>> {
-  const { loadAgentFile } = await import('../../definitions/agents/load.ts');
+  const { loadAgentFile } = await import('#definitions/agents/load.ts');
   const definitions = await Promise.all(files.map((path) => loadAgentFile(path)));
   const steps: { setup?: string; verify?: string } = {};
   for (const { extra, name, source } of definitions) {
@@ -52,7 +52,7 @@ export async function stepsIn(files: readonly string[]): Promise<Pick<TaskDefaul
 }
 
 async function requirePermission(source: AgentDefinition['source'], what: string): Promise<void> {
-  const { openTrustStore } = await import('../../work/executors/trust/hook-policy.ts');
+  const { openTrustStore } = await import('#work/executors/trust/hook-policy.ts');
   if (openTrustStore().check(source) === 'allowed') return;
   throw new SwarmError('HOOK_DENIED', `${what}; to allow it, run: raft-manager trust ${shellWord(source.path)}`);
 }

@@ -1,10 +1,10 @@
 /** What the instances of a data directory work on while a host supervises them, instead of what their roster says. */
 import { readFileSync } from 'node:fs';
-import { parseStored } from '../../base/protocol/stored-format.ts';
-import { rmSync } from '../../base/shell/files.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { present } from '../../base/values/present.ts';
-import { DEFAULT_AGENT } from '../../definitions/agents/places.ts';
+import { parseStored } from '#base/protocol/stored-format.ts';
+import { rmSync } from '#base/shell/files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { present } from '#base/values/present.ts';
+import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
 import { writeWhole } from '../data-dir/files.ts';
 import type { Roster, RosterNode } from '../data-dir/roster.ts';
 

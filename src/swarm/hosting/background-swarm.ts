@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { mkdirSync, rmSync } from '../../base/shell/files.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { type Hold, holderOf, holdOf, lockFolder } from '../../consensus/storage/folder-lock.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { mkdirSync, rmSync } from '#base/shell/files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { type Hold, holderOf, holdOf, lockFolder } from '#consensus/storage/folder-lock.ts';
 import { runFolders } from '../data-dir/discovery.ts';
 import { writeWhole } from '../data-dir/files.ts';
 import { hostOf } from '../data-dir/run-folder.ts';

@@ -1,17 +1,17 @@
 /** Plans a new swarm from the user's options and agent files. */
 
 import { resolve } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { DEFAULT_INSTANCES } from '../../base/limits/local.ts';
-import { present } from '../../base/values/present.ts';
-import { engineIn } from '../../consensus/etcd/engine.ts';
-import { hardBudgetError } from '../../consensus/tasks/task/usage.ts';
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
-import type { ExecutorName } from '../../definitions/agents/executor-name.ts';
-import { DEFAULT_AGENT, WORKTREE_AGENT } from '../../definitions/agents/places.ts';
-import type { WorkerRole } from '../../definitions/agents/roles.ts';
-import { checkExecutor, createWorkforce, type Workforce } from '../../work/executors/registry.ts';
-import { decideHooks } from '../../work/executors/trust/hook-policy.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
+import { present } from '#base/values/present.ts';
+import { engineIn } from '#consensus/etcd/engine.ts';
+import { hardBudgetError } from '#consensus/tasks/task/usage.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { DEFAULT_AGENT, WORKTREE_AGENT } from '#definitions/agents/places.ts';
+import type { WorkerRole } from '#definitions/agents/roles.ts';
+import { checkExecutor, createWorkforce, type Workforce } from '#work/executors/registry.ts';
+import { decideHooks } from '#work/executors/trust/hook-policy.ts';
 import type { CompactOptions } from '../data-dir/etcd-retention.ts';
 import { checkExposure } from '../data-dir/link-credentials.ts';
 import { executorOf, type Roster } from '../data-dir/roster.ts';
@@ -113,7 +113,7 @@ export async function workerExecutors(options: BootstrapOptions): Promise<readon
   const { agentFile = [], executor, worker } = options;
   checkWorkers(options);
   if (worker !== undefined || executor !== undefined) return worker ?? [executor ?? 'command'];
-  const { loadAgentFile } = await import('../../definitions/agents/load.ts');
+  const { loadAgentFile } = await import('#definitions/agents/load.ts');
   const definitions = await Promise.all(agentFile.map((path) => loadAgentFile(path)));
   const wanted = await Promise.all(definitions.map(executorIn));
   return wanted.length === 0 ? ['command'] : wanted.map((name) => name ?? 'command');
@@ -128,7 +128,7 @@ function checkWorkers({ agents, executor, worker }: BootstrapOptions): void {
 }
 
 async function loadDefinitions(files: readonly string[], warn: NewSwarm['warn']): Promise<readonly AgentDefinition[]> {
-  const { loadWithWarnings } = await import('../../definitions/agents/load.ts');
+  const { loadWithWarnings } = await import('#definitions/agents/load.ts');
   const agents = await Promise.all(files.map((path) => loadWithWarnings(resolve(path))));
   for (const warning of agents.flatMap(({ warnings }) => warnings)) warn(warning);
   return agents.map(({ definition }) => definition);

@@ -1,9 +1,9 @@
 /** Plans the roster of an existing swarm from the options that the user has given again. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { DEFAULT_VERIFY_MS } from '../../base/limits/tasks.ts';
-import { present } from '../../base/values/present.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_VERIFY_MS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import { executorOf, type Roster, type RosterNode } from '../data-dir/roster.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
 import { type BootstrapOptions, planFromOptions } from './bootstrap.ts';

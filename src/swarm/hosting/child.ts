@@ -1,11 +1,11 @@
 import { closeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import * as z from 'zod/mini';
-import { isSystemError } from '../../base/errors/errors.ts';
-import { mkdirSync, openSync } from '../../base/shell/files.ts';
-import { spawnOwn } from '../../base/shell/own-environment.ts';
-import { endSession, type Mark, recentSessions } from '../../base/shell/processes.ts';
-import type { Spawn } from '../../base/shell/spawn.ts';
+import { isSystemError } from '#base/errors/errors.ts';
+import { mkdirSync, openSync } from '#base/shell/files.ts';
+import { spawnOwn } from '#base/shell/own-environment.ts';
+import { endSession, type Mark, recentSessions } from '#base/shell/processes.ts';
+import type { Spawn } from '#base/shell/spawn.ts';
 
 /** Time for the scripts of a dead instance to remove their lock files, before another instance repeats the task. */
 const SCRIPT_GRACE_MS = 500;

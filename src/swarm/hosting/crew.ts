@@ -1,10 +1,10 @@
 /** A crew: the learners that a host adds to a swarm as its workers, and removes when it stops. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { rmSync } from '../../base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
+import { rmSync } from '#base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
 import { hasLiveProcess } from '../data-dir/discovery.ts';
 import { localEndpoints } from '../data-dir/endpoints.ts';
 import { memberIdOf } from '../data-dir/identity.ts';

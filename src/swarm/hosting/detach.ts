@@ -1,9 +1,9 @@
 import { closeSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ErrorCode, SwarmError } from '../../base/errors/errors.ts';
-import { spawnOwn } from '../../base/shell/own-environment.ts';
-import { loadSpawn } from '../../base/shell/spawn.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
+import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
+import { spawnOwn } from '#base/shell/own-environment.ts';
+import { loadSpawn } from '#base/shell/spawn.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { ClusterStatus } from '../client/status.ts';
 import { describeExit, openLog } from './child.ts';
 import { RAFT_MANAGER } from './own-program.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { type ClusterStatus, votersDownElsewhere } from '../client/status.ts';
 import { isSecured } from '../data-dir/security-folder.ts';
 import type { Keeper } from './keeper.ts';

@@ -1,8 +1,8 @@
 /** A host keeps a swarm up for as long as it needs it, and provides its own workers. */
-import { hasCode, ifSwarmError, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { majority } from '../../base/protocol/state.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import { hasCode, ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { majority } from '#base/protocol/state.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import { memberIdOf } from '../data-dir/identity.ts';
 import { loadRoster } from '../data-dir/roster.ts';
 import type { Assignment } from './assignment.ts';

@@ -1,9 +1,9 @@
 /** Runs the workers of `up` or of a session, beside the runs that use the same swarm. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifCode, ifSwarmError } from '../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
+import { ifCode, ifSwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
 import { withClient } from '../client/client.ts';
 import { loadRoster, type RosterNode } from '../data-dir/roster.ts';
 import { isTemporary, takeKeeping } from './background-swarm.ts';

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { mkdirSync, rmSync } from '../../base/shell/files.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { type Hold, holderOf, holdOf, lockFolder } from '../../consensus/storage/folder-lock.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { mkdirSync, rmSync } from '#base/shell/files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { type Hold, holderOf, holdOf, lockFolder } from '#consensus/storage/folder-lock.ts';
 import { loadRoster } from '../data-dir/roster.ts';
 import { type Assignment, saveAssignment } from './assignment.ts';
 import { Supervisor, type SupervisorEvent, type SupervisorOptions } from './supervisor.ts';

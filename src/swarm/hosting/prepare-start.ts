@@ -1,12 +1,12 @@
 /** Creates or changes the project's swarm as `up` or a session asks, and starts it. */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { hasCode, hasUsageCode, SwarmError } from '../../base/errors/errors.ts';
-import { rmSync } from '../../base/shell/files.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import { holderOf } from '../../consensus/storage/folder-lock.ts';
-import { hasLimits, limitsOf } from '../../consensus/tasks/task/usage.ts';
+import { hasCode, hasUsageCode, SwarmError } from '#base/errors/errors.ts';
+import { rmSync } from '#base/shell/files.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { holderOf } from '#consensus/storage/folder-lock.ts';
+import { hasLimits, limitsOf } from '#consensus/tasks/task/usage.ts';
 import { type ClientIdentity, withClient } from '../client/client.ts';
 import { standingSwarm } from '../data-dir/discovery.ts';
 import { chooseRetention, replaceRetention } from '../data-dir/etcd-retention.ts';
@@ -142,7 +142,7 @@ async function startExisting(request: StartRequest): Promise<boolean> {
   const wanted = await changeRoster(before, given, request);
   const isChanged = !isDeepStrictEqual(wanted, before);
   if (keeperOf(folder) !== undefined && !isChanged) return false;
-  const { checkExecutor, createWorkforce } = await import('../../work/executors/registry.ts');
+  const { checkExecutor, createWorkforce } = await import('#work/executors/registry.ts');
   await checkExecutor(await createWorkforce(wanted.nodes.map((node) => executorOf(wanted, node))), environment);
   const retentionMs = chooseRetention(options, { ...wanted, isNew: false });
   if (keeperOf(folder) !== undefined) {

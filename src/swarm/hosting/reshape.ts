@@ -1,9 +1,9 @@
 /** Gives a stopped swarm other members while it keeps its state. */
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { renameSync, rmSync } from '../../base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
+import { renameSync, rmSync } from '#base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { hasLiveProcess, standingSwarm } from '../data-dir/discovery.ts';
 import { writeWhole } from '../data-dir/files.ts';
 import { createSwarmFolder, loadRoster, type Roster } from '../data-dir/roster.ts';

@@ -1,14 +1,14 @@
 /** Gives the roles of a roster's workers to the trusted files that the search order finds. */
-import { type AgentDefinition, electionTraits } from '../../definitions/agents/definition.ts';
-import { loadWithWarnings } from '../../definitions/agents/load.ts';
+import { type AgentDefinition, electionTraits } from '#definitions/agents/definition.ts';
+import { loadWithWarnings } from '#definitions/agents/load.ts';
 import {
   type AgentSearch,
   findOwnAgents,
   packagedFile,
   WORKER_ROLES,
   type WorkerRole,
-} from '../../definitions/agents/roles.ts';
-import { holderOfRole } from '../../work/executors/trust/role-trust.ts';
+} from '#definitions/agents/roles.ts';
+import { holderOfRole } from '#work/executors/trust/role-trust.ts';
 import { roleOf } from '../data-dir/node-agents.ts';
 import type { Roster } from '../data-dir/roster.ts';
 import { withCandidate } from './plan-swarm.ts';

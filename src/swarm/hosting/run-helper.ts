@@ -1,10 +1,10 @@
 /** An instance that joins a swarm which a run has started works for that run. */
 import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { ifSwarmError } from '../../base/errors/errors.ts';
-import { rmSync } from '../../base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { rmSync } from '#base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import { withClient } from '../client/client.ts';
 import { hasLiveNode, loneRunOf, outlineOf, swarmFolders } from '../data-dir/discovery.ts';
 import { loadRoster, type Roster } from '../data-dir/roster.ts';

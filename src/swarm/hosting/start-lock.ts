@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import { hasCode } from '../../base/errors/errors.ts';
-import { mkdirSync } from '../../base/shell/files.ts';
-import { retry } from '../../base/time/request-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { lockFolder } from '../../consensus/storage/folder-lock.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import { mkdirSync } from '#base/shell/files.ts';
+import { retry } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { lockFolder } from '#consensus/storage/folder-lock.ts';
 import { type ProjectFolder, prepareStateFolder } from '../data-dir/state-folder.ts';
 
 /** The holder waits up to a minute for a coordinator. */

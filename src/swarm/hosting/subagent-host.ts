@@ -1,15 +1,15 @@
 import { existsSync, type FSWatcher, readdirSync, statSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifCode, messageOf, orElse } from '../../base/errors/errors.ts';
-import { mkdirSync, rmSync, writeFileSync } from '../../base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import { lockFolder } from '../../consensus/storage/folder-lock.ts';
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
-import { loadAgentFile } from '../../definitions/agents/load.ts';
-import { type AgentPlace, PACKAGE_AGENTS, standardPlaces } from '../../definitions/agents/places.ts';
-import { scanAgents } from '../../definitions/agents/registry.ts';
+import { ifCode, messageOf, orElse } from '#base/errors/errors.ts';
+import { mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import { lockFolder } from '#consensus/storage/folder-lock.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { type AgentPlace, PACKAGE_AGENTS, standardPlaces } from '#definitions/agents/places.ts';
+import { scanAgents } from '#definitions/agents/registry.ts';
 import {
   findSubagent,
   forgetSession,

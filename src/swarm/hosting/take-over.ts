@@ -1,10 +1,10 @@
 import { existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { mkdirSync, renameSync, rmSync } from '../../base/shell/files.ts';
-import { locateProject } from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import { forgetLocks, lockFolder } from '../../consensus/storage/folder-lock.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { mkdirSync, renameSync, rmSync } from '#base/shell/files.ts';
+import { locateProject } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { forgetLocks, lockFolder } from '#consensus/storage/folder-lock.ts';
 import { standingSwarm, swarmFolders } from '../data-dir/discovery.ts';
 import { writeWhole } from '../data-dir/files.ts';
 import { loadRoster, moveRoster, newClusterId, type Roster, voterCount } from '../data-dir/roster.ts';
@@ -30,7 +30,7 @@ import type { InitialState, SurvivingData } from '../data-dir/surviving-data.ts'
 const loadSurvivingData = () => import('../data-dir/surviving-data.ts');
 
 const renameDurably = async (from: string, to: string): Promise<void> =>
-  (await import('../../consensus/storage/offline-log.ts')).renameDurably(from, to);
+  (await import('#consensus/storage/offline-log.ts')).renameDurably(from, to);
 
 /** Asks a person whether a state folder is theirs, saying why that is in doubt; throws `doubt` for a no. */
 export type Confirm = (doubt: SwarmError) => Promise<void>;

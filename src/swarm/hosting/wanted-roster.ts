@@ -5,12 +5,12 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { ifMissing, ifSwarmError, orElse } from '../../base/errors/errors.ts';
-import { members } from '../../base/protocol/state.ts';
-import { rmSync } from '../../base/shell/files.ts';
-import { type SwarmFolder, swarmFolder } from '../../base/state/state-layout.ts';
-import type { NodeId } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
+import { ifMissing, ifSwarmError, orElse } from '#base/errors/errors.ts';
+import { members } from '#base/protocol/state.ts';
+import { rmSync } from '#base/shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
 import { sessionsOf } from '../data-dir/claude-session.ts';
 import { standingSwarm } from '../data-dir/discovery.ts';
 import { memberIdOf } from '../data-dir/identity.ts';

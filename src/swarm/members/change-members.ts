@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import type { Configuration } from '../../base/protocol/state.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { isRefusedForNow, retry } from '../../base/time/request-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import type { Configuration } from '#base/protocol/state.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { isRefusedForNow, retry } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { type ClientOptions, type ClusterClient, withClient } from '../client/client.ts';
 import { fetchClusterStatus } from '../client/fetch-status.ts';
 import type { ClusterStatus } from '../client/status.ts';

@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, isSystemError, SwarmError } from '../../base/errors/errors.ts';
-import { type Configuration, isJoint, isVoter, majority, members } from '../../base/protocol/state.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { isRetriable, retry } from '../../base/time/request-retry.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import type { NodeStatus } from '../../consensus/node/port.ts';
-import { type MembershipChange, MembershipError, nextConfiguration } from '../../consensus/raft/membership.ts';
+import { hasCode, isSystemError, SwarmError } from '#base/errors/errors.ts';
+import { type Configuration, isJoint, isVoter, majority, members } from '#base/protocol/state.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { isRetriable, retry } from '#base/time/request-retry.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
+import { type MembershipChange, MembershipError, nextConfiguration } from '#consensus/raft/membership.ts';
 import { type ClusterClient, withClient } from '../client/client.ts';
 import type { ClusterStatus, NodeJson } from '../client/status.ts';
 import { localUrlOf } from '../data-dir/endpoints.ts';

@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
-import { ifMissing, SwarmError } from '../../base/errors/errors.ts';
-import { rename, rm, syncFolder, writeFile } from '../../base/shell/files.ts';
-import type { ClusterId } from '../../base/values/ids.ts';
-import { copySnapshot } from '../../consensus/storage/offline-log.ts';
+import { ifMissing, SwarmError } from '#base/errors/errors.ts';
+import { rename, rm, syncFolder, writeFile } from '#base/shell/files.ts';
+import type { ClusterId } from '#base/values/ids.ts';
+import { copySnapshot } from '#consensus/storage/offline-log.ts';
 import { type ClientOptions, type ClusterClient, withClient } from '../client/client.ts';
 import { type LocalEndpoint, localEndpoints } from '../data-dir/endpoints.ts';
 import { loadRoster } from '../data-dir/roster.ts';

@@ -1,9 +1,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { loadAgentFile } from '../../definitions/agents/load.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
 import { standingSwarm } from '../data-dir/discovery.ts';
 import { saveRetention } from '../data-dir/etcd-retention.ts';
 import { newClusterId, type Roster } from '../data-dir/roster.ts';

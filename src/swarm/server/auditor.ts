@@ -1,11 +1,11 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { type Configuration, haveMajority, majority, members } from '../../base/protocol/state.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { every, systemClock } from '../../base/time/clock.ts';
-import { tolerate } from '../../base/time/request-retry.ts';
-import type { Millis, NodeId } from '../../base/values/ids.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { type Configuration, haveMajority, majority, members } from '#base/protocol/state.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { every, systemClock } from '#base/time/clock.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { type ClientSurroundings, withClient } from '../client/client.ts';
 import type { NodeJson } from '../client/status.ts';
 

@@ -1,18 +1,18 @@
-import { DEFAULT_LEASE_MS } from '../../base/limits/tasks.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { systemClock, wallTimeOf } from '../../base/time/clock.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { TaskCommand } from '../../consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL, USAGE_LEVEL } from '../../consensus/tasks/commands/level.ts';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
-import type { RunRecord } from '../../consensus/tasks/run/run-record.ts';
-import { helps, hostLeaseMs } from '../../consensus/tasks/run/sharing.ts';
-import { RETRY_PAUSED_LEVEL } from '../../consensus/tasks/task/lifecycle.ts';
-import { ABANDONED } from '../../consensus/tasks/task/submission.ts';
-import { submissionOfGate, waitsForSubmission } from '../../consensus/tasks/task/submission-gate.ts';
-import { hasOpenTasks, leaseOf } from '../../consensus/tasks/task/task.ts';
-import { hasLimits, limitsOf, type UsageLimits } from '../../consensus/tasks/task/usage.ts';
+import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { systemClock, wallTimeOf } from '#base/time/clock.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL, USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
+import { helps, hostLeaseMs } from '#consensus/tasks/run/sharing.ts';
+import { RETRY_PAUSED_LEVEL } from '#consensus/tasks/task/lifecycle.ts';
+import { ABANDONED } from '#consensus/tasks/task/submission.ts';
+import { submissionOfGate, waitsForSubmission } from '#consensus/tasks/task/submission-gate.ts';
+import { hasOpenTasks, leaseOf } from '#consensus/tasks/task/task.ts';
+import { hasLimits, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import { LevelRaiser, type LevelRaiserOptions } from './level-raiser.ts';
 
 export interface CoordinatorOptions extends LevelRaiserOptions {

@@ -1,6 +1,6 @@
-import type { Millis } from '../../base/values/ids.ts';
-import type { PeerStatus } from '../../consensus/node/port.ts';
-import type { ClientConnection, ClientHandlers } from '../../consensus/transport/client-connection.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { PeerStatus } from '#consensus/node/port.ts';
+import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
 
 /** A member that was heard within this time is there. */
 const CONTACT_MS: Millis = 30_000;

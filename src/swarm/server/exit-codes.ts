@@ -1,5 +1,5 @@
 /** Why the process of an instance has ended, and what that means for its supervisor. */
-import { type ErrorCode, InvariantError, isCode, SwarmError } from '../../base/errors/errors.ts';
+import { type ErrorCode, InvariantError, isCode, SwarmError } from '#base/errors/errors.ts';
 
 /**
  * Exit codes of an instance's process; docs/reference/errors.md says what to do about each. They follow sysexits(3), so that other

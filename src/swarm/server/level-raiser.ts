@@ -1,16 +1,16 @@
-import type { Millis } from '../../base/values/ids.ts';
-import type { AppendCondition } from '../../consensus/node/replicated-log.ts';
-import type { TaskCommand } from '../../consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../consensus/tasks/commands/level.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
-import { RECORD_LEVEL } from '../../consensus/tasks/machine/records.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { AppendCondition } from '#consensus/node/replicated-log.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { RECORD_LEVEL } from '#consensus/tasks/machine/records.ts';
 import {
   announcedUpgrade,
   announcementOf,
   operationsInFlight,
   staysIdle,
   type Upgrade,
-} from '../../consensus/tasks/machine/upgrade.ts';
+} from '#consensus/tasks/machine/upgrade.ts';
 
 export interface LevelRaiserOptions {
   readonly machine: TaskMachine;

@@ -1,25 +1,25 @@
 import * as z from 'zod';
-import { checked } from '../../base/errors/checked.ts';
-import { asSwarmError, type Outcome, SwarmError } from '../../base/errors/errors.ts';
-import { MAX_FRAME_BYTES } from '../../base/limits/log.ts';
-import { MAX_INSTANCES } from '../../base/limits/tasks.ts';
-import { NO_DATA } from '../../base/protocol/state.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { systemClock } from '../../base/time/clock.ts';
-import { isId, type NodeId } from '../../base/values/ids.ts';
-import type { NodeStatus } from '../../consensus/node/port.ts';
-import type { ReplicatedLog } from '../../consensus/node/replicated-log.ts';
-import type { SnapshotStore } from '../../consensus/storage/port.ts';
-import { decodeEnvelope } from '../../consensus/tasks/commands/codec.ts';
-import type { TaskResult } from '../../consensus/tasks/commands/command.ts';
-import { levelOf } from '../../consensus/tasks/commands/level.ts';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
-import type { ApplyResult, TaskMachine } from '../../consensus/tasks/machine/machine.ts';
-import { admitDuringUpgrade } from '../../consensus/tasks/machine/upgrade.ts';
-import { type TaskJson, toJson } from '../../consensus/tasks/task/task.ts';
-import { type ClientRequest, STATUS_ERROR, STATUS_OK } from '../../consensus/transport/client-codec.ts';
-import type { ClientConnection, ClientHandlers } from '../../consensus/transport/client-connection.ts';
-import type { LinkRole } from '../../consensus/transport/port.ts';
+import { checked } from '#base/errors/checked.ts';
+import { asSwarmError, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { MAX_FRAME_BYTES } from '#base/limits/log.ts';
+import { MAX_INSTANCES } from '#base/limits/tasks.ts';
+import { NO_DATA } from '#base/protocol/state.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { systemClock } from '#base/time/clock.ts';
+import { isId, type NodeId } from '#base/values/ids.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
+import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
+import type { SnapshotStore } from '#consensus/storage/port.ts';
+import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { TaskResult } from '#consensus/tasks/commands/command.ts';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { admitDuringUpgrade } from '#consensus/tasks/machine/upgrade.ts';
+import { type TaskJson, toJson } from '#consensus/tasks/task/task.ts';
+import { type ClientRequest, STATUS_ERROR, STATUS_OK } from '#consensus/transport/client-codec.ts';
+import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
+import type { LinkRole } from '#consensus/transport/port.ts';
 import {
   type Control,
   pack,

@@ -1,11 +1,11 @@
 import { hostname } from 'node:os';
-import { machineName } from '../../base/shell/machine-name.ts';
-import type { SwarmFolder } from '../../base/state/state-layout.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '../../consensus/tasks/task/task.ts';
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
-import type { AttemptOptions } from '../../work/attempt/worker/attempt-options.ts';
-import type { Executor } from '../../work/executors/port.ts';
-import { decideHooks } from '../../work/executors/trust/hook-policy.ts';
+import { machineName } from '#base/shell/machine-name.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import type { AttemptOptions } from '#work/attempt/worker/attempt-options.ts';
+import type { Executor } from '#work/executors/port.ts';
+import { decideHooks } from '#work/executors/trust/hook-policy.ts';
 import { isJoined } from '../data-dir/discovery.ts';
 import type { NodeAgents } from '../data-dir/node-agents.ts';
 import type { Roster } from '../data-dir/roster.ts';

@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs';
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import * as z from 'zod/mini';
-import { externalError, messageOf, reworded, SwarmError } from '../../base/errors/errors.ts';
-import { isConnectionError, kindOfStatus, RETRY_POLICY, type RetryPolicy } from '../../base/errors/retry.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { plain } from '../../base/shell/plain-text.ts';
-import { type Attempted, requestFailureOf, retryAfterMs, retrying, sleep } from '../../base/time/service-retry.ts';
-import { durationText } from '../../base/values/duration.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { clip, counted } from '../../base/values/text.ts';
+import { externalError, messageOf, reworded, SwarmError } from '#base/errors/errors.ts';
+import { isConnectionError, kindOfStatus, RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { type Attempted, requestFailureOf, retryAfterMs, retrying, sleep } from '#base/time/service-retry.ts';
+import { durationText } from '#base/values/duration.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { clip, counted } from '#base/values/text.ts';
 import { encodeSpans, type OtlpSettings, type Span } from './otlp.ts';
 
 /** The specification forbids retrying any other status, including 408 and 500. */

@@ -1,5 +1,5 @@
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -1,8 +1,8 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
-import type { AttemptJson, TaskJson } from '../../consensus/tasks/task/task.ts';
-import { usdOf } from '../../consensus/tasks/task/usage.ts';
-import { QUEUE_LISTS } from '../../views/queue-text.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { AttemptJson, TaskJson } from '#consensus/tasks/task/task.ts';
+import { usdOf } from '#consensus/tasks/task/usage.ts';
+import { QUEUE_LISTS } from '#views/queue-text.ts';
 import type { Overview } from '../port.ts';
 
 // Loaded with the first request for metrics, and not before: it costs a process time, memory and a timer.

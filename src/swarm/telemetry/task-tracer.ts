@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { systemClock, wallTimeOf } from '../../base/time/clock.ts';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
+import { systemClock, wallTimeOf } from '#base/time/clock.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import {
   type AttemptJson,
   isFinished,
@@ -8,10 +8,10 @@ import {
   type TaskJson,
   type TaskRecord,
   toJson,
-} from '../../consensus/tasks/task/task.ts';
-import { tokensOf, type Usage, usdOf } from '../../consensus/tasks/task/usage.ts';
-import type { AttemptTrace } from '../../work/attempt/port.ts';
-import type { Measure, PartEnd } from '../../work/merge-queue/measure.ts';
+} from '#consensus/tasks/task/task.ts';
+import { tokensOf, type Usage, usdOf } from '#consensus/tasks/task/usage.ts';
+import type { AttemptTrace } from '#work/attempt/port.ts';
+import type { Measure, PartEnd } from '#work/merge-queue/measure.ts';
 import type { PluginFactory } from '../server/instance-plugin.ts';
 import { type Attributes, isSampled, otlpSettings, type Span } from './otlp.ts';
 import { OtlpExporter } from './otlp-exporter.ts';

@@ -1,14 +1,14 @@
 /** Frees the agent of an attempt for another task during checks that call no model, and gets one back afterwards. */
 
-import { type Timeline, timed } from '../../base/state/timeline.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { systemClock } from '../../base/time/clock.ts';
-import { retry } from '../../base/time/request-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskFence } from '../../consensus/tasks/commands/command.ts';
-import type { CapacityUse } from '../../consensus/tasks/commands/queue-command.ts';
-import type { Usage } from '../../consensus/tasks/task/usage.ts';
+import { type Timeline, timed } from '#base/state/timeline.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { systemClock } from '#base/time/clock.ts';
+import { retry } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { CapacityUse } from '#consensus/tasks/commands/queue-command.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { QueueLog } from '../merge-queue/port.ts';
 
 interface CapacityOptions {

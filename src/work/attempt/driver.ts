@@ -1,9 +1,9 @@
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { shortened } from '../../base/values/text.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { isStop } from '../../definitions/agents/final-message.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { shortened } from '#base/values/text.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { isStop } from '#definitions/agents/final-message.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 import { watchCheckout } from '../git/changes.ts';
 import { commitOf, gitIn } from '../git/place.ts';

@@ -1,10 +1,10 @@
-import type { SwarmError } from '../../base/errors/errors.ts';
-import { MAX_BATCH } from '../../base/limits/tasks.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { bootTimeOf } from '../../base/time/clock.ts';
-import { tolerate } from '../../base/time/request-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { RenewCommand, ResultValues } from '../../consensus/tasks/commands/command.ts';
+import type { SwarmError } from '#base/errors/errors.ts';
+import { MAX_BATCH } from '#base/limits/tasks.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { bootTimeOf } from '#base/time/clock.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { RenewCommand, ResultValues } from '#consensus/tasks/commands/command.ts';
 
 /** A task or a reservation that its holder keeps for as long as the lease is renewed. */
 export interface HeldLease {

@@ -1,15 +1,15 @@
 /** Assembles an attempt in a worktree from its lease and its host. */
 
 import { randomUUID } from 'node:crypto';
-import { type Timeline, timed, timelineIn } from '../../base/state/timeline.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskSpec } from '../../consensus/tasks/commands/command.ts';
-import type { CheckedTask } from '../../consensus/tasks/queue/queue-view.ts';
-import { sandboxSpecOf } from '../../consensus/tasks/task/sandbox.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { UNATTENDED_LEVEL } from '../../consensus/tasks/task/unattended-level.ts';
-import type { WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
+import { type Timeline, timed, timelineIn } from '#base/state/timeline.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
+import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { withinHardBudget } from '../executors/hard-budget.ts';
 import { outlastingOutages } from '../executors/model-outage.ts';
 import { outlastingStalls } from '../executors/stall.ts';

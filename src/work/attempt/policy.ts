@@ -1,7 +1,7 @@
 /** What follows a round of work: the end of the attempt, or another round. No input or output. */
 
-import type { Rejection } from '../../consensus/tasks/commands/queue-command.ts';
-import type { WorktreeResult } from '../../consensus/tasks/task/worktree.ts';
+import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { failsAlike } from '../checks/failure-signature.ts';
 import { type CheckFailure, type Completed, type Failed, parked } from './outcome.ts';
 

@@ -1,8 +1,8 @@
 /** What an attempt needs of the log and of its machine. Workers and claimants provide both. */
 
-import type { HookRecord, TaskFence } from '../../consensus/tasks/commands/command.ts';
-import type { TaskDetail } from '../../consensus/tasks/task/task.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
+import type { HookRecord, TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import type { HardBudget } from '../executors/hard-budget.ts';
 import type { WorkEntry } from '../executors/history.ts';
 import type { Execution, ExecutionResult, Executor } from '../executors/port.ts';

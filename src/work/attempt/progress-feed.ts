@@ -1,11 +1,11 @@
-import { PendingOutput } from '../../base/shell/output.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { systemClock } from '../../base/time/clock.ts';
-import { tolerate } from '../../base/time/request-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { TaskFence } from '../../consensus/tasks/commands/command.ts';
-import { USAGE_LEVEL } from '../../consensus/tasks/commands/level.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
+import { PendingOutput } from '#base/shell/output.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { systemClock } from '#base/time/clock.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import { USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { CommandLog } from '../merge-queue/port.ts';
 
 interface ProgressFeedOptions {

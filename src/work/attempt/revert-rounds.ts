@@ -1,8 +1,8 @@
 /** The part of a task with `WorktreeSpec.reverts` that needs no agent. */
 
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { asBlock } from '../../base/values/quote.ts';
-import { clip } from '../../base/values/text.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { asBlock } from '#base/values/quote.ts';
+import { clip } from '#base/values/text.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 import { commitOf, gitIn } from '../git/place.ts';
 import { beginAgain, type Conflict, openConflicts } from '../worktree/conflicts/catch-up.ts';

@@ -1,6 +1,6 @@
-import { tolerate } from '../../base/time/request-retry.ts';
-import { present } from '../../base/values/present.ts';
-import { levelOf } from '../../consensus/tasks/commands/level.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import { present } from '#base/values/present.ts';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
 import type { CommandLog } from '../merge-queue/port.ts';
 import type { TaskLease } from './port.ts';
 

@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
-import { withoutExitCode } from '../../base/errors/reasons.ts';
+import { withoutExitCode } from '#base/errors/reasons.ts';
 import { MERGE_DIRECTORY_PATTERN } from '../worktree/open/directory-names.ts';
 
 /** A failed verification. */

@@ -1,6 +1,6 @@
 /** Runs `verify`, and reads the results of its tests. */
 
-import { timed } from '../../base/state/timeline.ts';
+import { timed } from '#base/state/timeline.ts';
 import type { Worktree } from '../git/place.ts';
 import { endDaemons } from '../worktree/steps/daemons.ts';
 import { runStep, type Step, type StepResult } from '../worktree/steps/step.ts';

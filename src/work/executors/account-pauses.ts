@@ -1,5 +1,5 @@
-import type { Millis } from '../../base/values/ids.ts';
-import { clip, oneLine } from '../../base/values/text.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { clip, oneLine } from '#base/values/text.ts';
 import { MAX_REASON_CHARS } from './failures.ts';
 import type { ExecutionResult } from './port.ts';
 

@@ -1,13 +1,13 @@
 /** Turns the final answer of an agent, structured or in prose, into the result of its task. */
 import * as z from 'zod';
-import { MAX_NOTE_CHARS } from '../../base/limits/tasks.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { OutputTail } from '../../base/shell/output.ts';
-import { present } from '../../base/values/present.ts';
-import { shortened } from '../../base/values/text.ts';
-import { type AgentResult, RESULT_STATUSES } from '../../consensus/tasks/task/evidence.ts';
-import { isMarkerLine, isStop, joinedConcerns, readFinalMessage } from '../../definitions/agents/final-message.ts';
-import { LongMessage } from '../../definitions/agents/long-message.ts';
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { OutputTail } from '#base/shell/output.ts';
+import { present } from '#base/values/present.ts';
+import { shortened } from '#base/values/text.ts';
+import { type AgentResult, RESULT_STATUSES } from '#consensus/tasks/task/evidence.ts';
+import { isMarkerLine, isStop, joinedConcerns, readFinalMessage } from '#definitions/agents/final-message.ts';
+import { LongMessage } from '#definitions/agents/long-message.ts';
 import { quotedPath } from '../worktree/conflicts/conflict-text.ts';
 import type { Execution, ExecutionResult, JsonSchema } from './port.ts';
 

@@ -1,4 +1,4 @@
-import { clip, escapeRegExp, oneLine } from '../../base/values/text.ts';
+import { clip, escapeRegExp, oneLine } from '#base/values/text.ts';
 
 /** Maximum length of a progress line, in UTF-16 code units. */
 const MAX_CALL_CHARS = 160;

@@ -1,5 +1,5 @@
-import { type BashRun, runBash } from '../../base/shell/bash.ts';
-import { failureOf } from '../../base/shell/program.ts';
+import { type BashRun, runBash } from '#base/shell/bash.ts';
+import { failureOf } from '#base/shell/program.ts';
 import { withSandboxCause } from '../sandbox/blocked.ts';
 import { runConfined } from '../sandbox/confine.ts';
 import type { Executor } from './port.ts';

@@ -1,5 +1,5 @@
-import { clip } from '../../base/values/text.ts';
-import { MAX_DENIALS, MAX_GRANTED_CHARS } from '../../consensus/tasks/task/denial.ts';
+import { clip } from '#base/values/text.ts';
+import { MAX_DENIALS, MAX_GRANTED_CHARS } from '#consensus/tasks/task/denial.ts';
 import type { Execution, ExecutionResult } from './port.ts';
 import { covers, deniedRulesOf, toolOf } from './restrictions.ts';
 

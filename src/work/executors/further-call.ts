@@ -1,6 +1,6 @@
 /** Makes several calls of an executor count as one. */
-import { present } from '../../base/values/present.ts';
-import { addUsage, NO_USAGE, type Usage } from '../../consensus/tasks/task/usage.ts';
+import { present } from '#base/values/present.ts';
+import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import type { Execution, ExecutionResult } from './port.ts';
 
 /** The execution for a further call, whose budget and checkpoint include the usage of the calls `before` it. */

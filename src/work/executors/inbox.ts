@@ -1,6 +1,6 @@
 /** How an executor receives the messages that users send while its agent works. */
-import { asData } from '../../base/values/text.ts';
-import type { Note } from '../../consensus/tasks/task/note.ts';
+import { asData } from '#base/values/text.ts';
+import type { Note } from '#consensus/tasks/task/note.ts';
 
 export type UserMessage = Pick<Note, 'agent' | 'index' | 'interrupt' | 'text'>;
 

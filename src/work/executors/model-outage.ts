@@ -1,7 +1,7 @@
 /** Waits out outages of a model API, for every executor and for agents, reviewers and planners alike. */
 
-import type { Outage } from '../../base/errors/outage.ts';
-import { OutageWait, type OutageWaitOptions } from '../../base/time/outage-wait.ts';
+import type { Outage } from '#base/errors/outage.ts';
+import { OutageWait, type OutageWaitOptions } from '#base/time/outage-wait.ts';
 import { FAILED } from './failures.ts';
 import { afterSpending, joinedResult } from './further-call.ts';
 import { withHistoryListener } from './history.ts';

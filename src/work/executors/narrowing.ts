@@ -1,7 +1,7 @@
 /** The agent that a task names works within the permissions of its worker. */
 
-import { present } from '../../base/values/present.ts';
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
+import { present } from '#base/values/present.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { hasShell } from './denials.ts';
 import {
   asksBeforeEdits,

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ifMissing, orElse } from '../../base/errors/errors.ts';
-import { gitFolderOf } from '../../base/shell/git.ts';
-import { present } from '../../base/values/present.ts';
-import { asBlock, asBlocks, BLOCK_NOTICE, splitBlocks, withEscapes } from '../../base/values/quote.ts';
-import { asData, asPath, withoutMiddle } from '../../base/values/text.ts';
-import type { PlanContext } from '../../consensus/tasks/task/planned.ts';
+import { ifMissing, orElse } from '#base/errors/errors.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
+import { present } from '#base/values/present.ts';
+import { asBlock, asBlocks, BLOCK_NOTICE, splitBlocks, withEscapes } from '#base/values/quote.ts';
+import { asData, asPath, withoutMiddle } from '#base/values/text.ts';
+import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import { sandboxRules } from '../sandbox/policy.ts';
 import type { Execution } from './port.ts';
 import { resultRules } from './result-rules.ts';

@@ -1,5 +1,5 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import type { EXECUTOR_NAMES, ExecutorName } from '../../definitions/agents/executor-name.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { EXECUTOR_NAMES, ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { AgentClient } from './agent-cli/client.ts';
 import { commandExecutor } from './command.ts';
 import type { Executor } from './port.ts';

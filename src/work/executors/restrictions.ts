@@ -1,5 +1,5 @@
-import type { AgentDefinition } from '../../definitions/agents/definition.ts';
-import type { ToolRules } from '../../definitions/agents/fields.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import type { ToolRules } from '#definitions/agents/fields.ts';
 
 /** Source: https://code.claude.com/docs/en/permission-modes */
 const MODES = ['default', 'acceptEdits', 'plan', 'dontAsk', 'auto', 'bypassPermissions'] as const;

@@ -1,5 +1,5 @@
 /** Tells an agent what to report, in the one format that its client uses. Feedback refers to these rules. */
-import { asData } from '../../base/values/text.ts';
+import { asData } from '#base/values/text.ts';
 import type { Execution } from './port.ts';
 
 const FORMATS = {

@@ -1,10 +1,10 @@
 /** Interrupts an agent that makes no progress and continues its conversation, for every executor. */
 
-import { DEFAULT_STALL_MS } from '../../base/limits/tasks.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { every, systemClock } from '../../base/time/clock.ts';
-import { durationText } from '../../base/values/duration.ts';
-import type { Millis } from '../../base/values/ids.ts';
+import { DEFAULT_STALL_MS } from '#base/limits/tasks.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { every, systemClock } from '#base/time/clock.ts';
+import { durationText } from '#base/values/duration.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { FAILED } from './failures.ts';
 import { afterSpending, joinedResult } from './further-call.ts';
 import { type Activity, type Execution, type ExecutionResult, type Executor, SUSPENDED } from './port.ts';

@@ -1,5 +1,5 @@
 /** Classifies environment variables by their effect on the programs of coding agents. */
-import { type Environment, mayBeInherited } from '../../definitions/hooks/environment.ts';
+import { type Environment, mayBeInherited } from '#definitions/hooks/environment.ts';
 import { claudeCode } from './agent-cli/claude-code/client.ts';
 import { codex } from './agent-cli/codex/client.ts';
 import { gemini } from './agent-cli/gemini/client.ts';

@@ -1,4 +1,4 @@
-import { externalError } from '../../base/errors/errors.ts';
+import { externalError } from '#base/errors/errors.ts';
 import type { Git } from './temporary-index.ts';
 
 /** Limits the output of one git process. */

@@ -1,8 +1,8 @@
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { ifCode } from '../../base/errors/errors.ts';
-import { gitFolderOf, runGit } from '../../base/shell/git.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import { gitFolderOf, runGit } from '#base/shell/git.ts';
 
 const MAX_TURN_MS = 10;
 

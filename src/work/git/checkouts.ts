@@ -1,10 +1,10 @@
 /** The working trees of a repository. */
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { ifMissing, orElse, SwarmError } from '../../base/errors/errors.ts';
-import { gitFolderOf } from '../../base/shell/git.ts';
-import { shellWord } from '../../base/shell/processes.ts';
-import { foldersAround } from '../../base/state/state-layout.ts';
+import { ifMissing, orElse, SwarmError } from '#base/errors/errors.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { foldersAround } from '#base/state/state-layout.ts';
 import { readIfPresent } from './git-hooks.ts';
 import { gitAt, gitFolder, type RunPlace } from './place.ts';
 

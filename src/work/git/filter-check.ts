@@ -1,6 +1,6 @@
 /** Checks that the filters of a repository work in worktrees. */
-import { SwarmError } from '../../base/errors/errors.ts';
-import { gitReason } from '../../base/shell/git-errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { gitReason } from '#base/shell/git-errors.ts';
 import { definedFilters, encrypts, filtersOf, isGitCrypt } from './attributes.ts';
 import { readBlobHeads } from './blobs.ts';
 import { omittedPaths } from './omitted-paths.ts';

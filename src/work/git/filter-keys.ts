@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifMissing } from '../../base/errors/errors.ts';
-import { mkdir, rm, symlink } from '../../base/shell/files.ts';
-import { gitFolderOf } from '../../base/shell/git.ts';
+import { ifMissing } from '#base/errors/errors.ts';
+import { mkdir, rm, symlink } from '#base/shell/files.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
 import { gitFolder } from './place.ts';
 
 const KEYS = join('git-crypt', 'keys');

@@ -2,9 +2,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { constants, realpath } from 'node:fs/promises';
 import { isAbsolute, join, relative, resolve } from 'node:path';
-import { ifCode, orElse } from '../../base/errors/errors.ts';
-import { cp, isWithin, rm, writeFile } from '../../base/shell/files.ts';
-import { type GitAnswer, type GitRun, gitFolderOf, gitPathSetting, runGit } from '../../base/shell/git.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
+import { cp, isWithin, rm, writeFile } from '#base/shell/files.ts';
+import { type GitAnswer, type GitRun, gitFolderOf, gitPathSetting, runGit } from '#base/shell/git.ts';
 import { lockOneOf, machineFolder } from './locks.ts';
 import { gitFolder, gitIn, settingsAt, type Worktree } from './place.ts';
 

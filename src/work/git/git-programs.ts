@@ -1,5 +1,5 @@
 /** Finds the programs that our git commands would start in a worktree, where they could execute a task's files. */
-import { isHarmless } from '../../base/shell/git-scripts.ts';
+import { isHarmless } from '#base/shell/git-scripts.ts';
 import { gitAt } from './place.ts';
 
 /** A setting of the user's git configuration. */

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import type { Environment } from '../../definitions/hooks/environment.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { COMMIT_HOOKS, hooksDirectory, readIfPresent } from './git-hooks.ts';
 
 /** A program that the user's checkout has in `node_modules`, and the hook that runs it. */

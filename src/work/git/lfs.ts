@@ -1,8 +1,8 @@
 /** Transfers the objects of Git LFS, which its hooks and its filter do for the user's own git commands. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { externalError, SwarmError } from '../../base/errors/errors.ts';
-import { gitReason, isAccessRefused } from '../../base/shell/git-errors.ts';
+import { externalError, SwarmError } from '#base/errors/errors.ts';
+import { gitReason, isAccessRefused } from '#base/shell/git-errors.ts';
 import { readBlobHeads } from './blobs.ts';
 import { excludingOmitted } from './omitted-paths.ts';
 import { gitAt, gitFolder, type RunPlace, settingsAt } from './place.ts';

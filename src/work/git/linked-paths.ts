@@ -1,7 +1,7 @@
 /** Keeps this process from reading or writing outside a worktree through a symbolic link that a task has made. */
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
-import { ifCode, orElse } from '../../base/errors/errors.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
 
 const ifAbsent = ifCode('ENOENT', 'ENOTDIR', 'ENAMETOOLONG');
 

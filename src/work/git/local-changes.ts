@@ -1,6 +1,6 @@
 /** Finds the uncommitted changes that a fast-forward of a checkout would overwrite. */
 import { dirname } from 'node:path';
-import { runGit } from '../../base/shell/git.ts';
+import { runGit } from '#base/shell/git.ts';
 
 /** Paths are relative to the root of the checkout. */
 interface LocalChanges {

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, SwarmError } from '../../base/errors/errors.ts';
-import { mkdirSync } from '../../base/shell/files.ts';
-import { trustFolder } from '../../base/state/user-folder.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { lockFolder } from '../../consensus/storage/folder-lock.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { mkdirSync } from '#base/shell/files.ts';
+import { trustFolder } from '#base/state/user-folder.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { lockFolder } from '#consensus/storage/folder-lock.ts';
 
 const FIRST_WAIT_MS = 20;
 const MAX_WAIT_MS = 250;

@@ -1,6 +1,6 @@
 /** Reads trees and blobs in bulk, as git stores them: no filter or diff driver runs. */
 import { randomUUID } from 'node:crypto';
-import { asLines } from '../../base/values/text.ts';
+import { asLines } from '#base/values/text.ts';
 import { checkNoneMissing } from './blobs.ts';
 import { factAbout } from './known-facts.ts';
 import { excludingOmitted } from './omitted-paths.ts';

@@ -4,9 +4,9 @@
  */
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
-import { gitFolderOf, gitSettings, isPartialClone, runGit } from '../../base/shell/git.ts';
-import { isEnabled } from '../../base/shell/git-settings.ts';
-import { BoundedMap } from '../../consensus/tasks/machine/state.ts';
+import { gitFolderOf, gitSettings, isPartialClone, runGit } from '#base/shell/git.ts';
+import { isEnabled } from '#base/shell/git-settings.ts';
+import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 import { parentsOf } from './local-changes.ts';
 
 /** Directories and files, relative to the top of the repository. None contains another. */

@@ -1,7 +1,7 @@
 /** Finds a git operation of the user that has stopped half-way. No git command reports these for other worktrees. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { gitFolderOf } from '../../base/shell/git.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
 import { checkoutsOn, listCheckouts } from './checkouts.ts';
 import { readIfPresent } from './git-hooks.ts';
 import type { RunPlace } from './place.ts';

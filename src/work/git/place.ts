@@ -7,10 +7,10 @@ import {
   ifGitRefuses,
   runGit,
   sharedFolder,
-} from '../../base/shell/git.ts';
-import { gitRestrictions } from '../../base/shell/git-environment.ts';
-import type { GitSetting } from '../../base/shell/git-settings.ts';
-import { asLines } from '../../base/values/text.ts';
+} from '#base/shell/git.ts';
+import { gitRestrictions } from '#base/shell/git-environment.ts';
+import type { GitSetting } from '#base/shell/git-settings.ts';
+import { asLines } from '#base/values/text.ts';
 import { factAbout, isSameCommit } from './known-facts.ts';
 import { withoutGitWrapper } from './wrapper-path.ts';
 

@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifCode, SwarmError } from '../../base/errors/errors.ts';
-import { rm } from '../../base/shell/files.ts';
-import { gitFailureKind, gitReason, lockError } from '../../base/shell/git-errors.ts';
+import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import { rm } from '#base/shell/files.ts';
+import { gitFailureKind, gitReason, lockError } from '#base/shell/git-errors.ts';
 import { type AbortOptions, gitAt, gitFolder, type RunPlace, refName } from './place.ts';
 
 /** Git holds the lock of a ref for milliseconds, so an older one belongs to a process that was killed. */

@@ -1,7 +1,7 @@
-import { externalError, SwarmError } from '../../base/errors/errors.ts';
-import type { GitAnswer } from '../../base/shell/git.ts';
-import { FURTHER_VARIABLES } from '../../base/shell/git-environment.ts';
-import { gitReason, isAccessRefused, lockError } from '../../base/shell/git-errors.ts';
+import { externalError, SwarmError } from '#base/errors/errors.ts';
+import type { GitAnswer } from '#base/shell/git.ts';
+import { FURTHER_VARIABLES } from '#base/shell/git-environment.ts';
+import { gitReason, isAccessRefused, lockError } from '#base/shell/git-errors.ts';
 import { uploadLfsObjects } from './lfs.ts';
 import { type AbortOptions, gitAt, type RunPlace, settingsAt } from './place.ts';
 import { branchPrefix, type RefUpdate } from './refs.ts';

@@ -1,8 +1,8 @@
-import { hasCode } from '../../base/errors/errors.ts';
-import { type GitAnswer, type GitRun, gitSettings } from '../../base/shell/git.ts';
-import { type GitSetting, isEnabled, lastValue } from '../../base/shell/git-settings.ts';
-import { runProgram } from '../../base/shell/program.ts';
-import { inheritedEnvironment } from '../../definitions/hooks/environment.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import { type GitAnswer, type GitRun, gitSettings } from '#base/shell/git.ts';
+import { type GitSetting, isEnabled, lastValue } from '#base/shell/git-settings.ts';
+import { runProgram } from '#base/shell/program.ts';
+import { inheritedEnvironment } from '#definitions/hooks/environment.ts';
 import { gitAt, gitIn, settingsAt, type Worktree } from './place.ts';
 
 export interface CommitSettings {

@@ -1,8 +1,8 @@
 /** Protects the files in submodules and nested repositories, which git does not check before it updates a checkout. */
 import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifCode } from '../../base/errors/errors.ts';
-import { runGit } from '../../base/shell/git.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import { runGit } from '#base/shell/git.ts';
 import { parentsOf } from './local-changes.ts';
 
 const GITLINK = '160000';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { makeTemporaryFolder, mkdir, rm } from '../../base/shell/files.ts';
-import { type GitAnswer, type GitRun, runGit } from '../../base/shell/git.ts';
+import { makeTemporaryFolder, mkdir, rm } from '#base/shell/files.ts';
+import { type GitAnswer, type GitRun, runGit } from '#base/shell/git.ts';
 import { type OmittedPaths, omittedPaths } from './omitted-paths.ts';
 import { gitFolder, type RunPlace } from './place.ts';
 

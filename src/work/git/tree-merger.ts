@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { hasKind, SwarmError } from '../../base/errors/errors.ts';
-import { mkdir, rm } from '../../base/shell/files.ts';
-import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '../../base/shell/git.ts';
-import { lastValue } from '../../base/shell/git-settings.ts';
+import { hasKind, SwarmError } from '#base/errors/errors.ts';
+import { mkdir, rm } from '#base/shell/files.ts';
+import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '#base/shell/git.ts';
+import { lastValue } from '#base/shell/git-settings.ts';
 import { omittedPaths } from './omitted-paths.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { type CommitSettings, commitSettings, signingOption } from './signing.ts';

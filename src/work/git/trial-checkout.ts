@@ -1,6 +1,6 @@
 import { basename, join } from 'node:path';
-import { makeTemporaryFolder, mkdir, rm, writeFile } from '../../base/shell/files.ts';
-import { runGit } from '../../base/shell/git.ts';
+import { makeTemporaryFolder, mkdir, rm, writeFile } from '#base/shell/files.ts';
+import { runGit } from '#base/shell/git.ts';
 import { linkFilterKeys } from './filter-keys.ts';
 import { gitFolder } from './place.ts';
 import { type Git, loadIndex } from './temporary-index.ts';

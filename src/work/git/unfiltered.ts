@@ -1,8 +1,8 @@
 /** Finds content that has bypassed its filter, which git skips silently if it is not configured. */
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifCode } from '../../base/errors/errors.ts';
-import { withFile } from '../../base/shell/files.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import { withFile } from '#base/shell/files.ts';
 import { definedFilters, encrypts, filtersOf, isGitCrypt } from './attributes.ts';
 import { readBlobHeads } from './blobs.ts';
 import { filterKeys } from './filter-keys.ts';

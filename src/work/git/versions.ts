@@ -2,9 +2,9 @@
 import { existsSync, lstatSync, readlinkSync, type Stats } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isCode } from '../../base/errors/errors.ts';
-import { makeTemporaryFolder, rm } from '../../base/shell/files.ts';
-import type { GitRun } from '../../base/shell/git.ts';
+import { isCode } from '#base/errors/errors.ts';
+import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
+import type { GitRun } from '#base/shell/git.ts';
 import { isBeyondLink } from './linked-paths.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { loadIndex } from './temporary-index.ts';

@@ -3,7 +3,7 @@
  * Anything else ends with a task returning to its gate, which tells flaky tests and a failing base from a finding.
  */
 
-import { type Batch, hasAddedTests } from '../../consensus/tasks/queue/merge-policy.ts';
+import { type Batch, hasAddedTests } from '#consensus/tasks/queue/merge-policy.ts';
 import {
   commitTree,
   findEditsBetween,

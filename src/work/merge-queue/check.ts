@@ -1,8 +1,8 @@
 /** Runs the `setup` and `verify` of a task, and describes their failures. */
 
-import { stepReason } from '../../base/errors/reasons.ts';
-import { present } from '../../base/values/present.ts';
-import type { Failure } from '../../consensus/tasks/queue/merge-policy.ts';
+import { stepReason } from '#base/errors/reasons.ts';
+import { present } from '#base/values/present.ts';
+import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import { runVerify } from '../checks/verify.ts';
 import type { Worktree } from '../git/place.ts';
 import { hasDirectory } from '../worktree/open/directory.ts';

@@ -1,6 +1,6 @@
 /** Runs `setup` and `verify` in a clean checkout, so that no server of another checkout answers the tests. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Millis } from '../../base/values/ids.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { Worktree } from '../git/place.ts';
 import { makeClean } from '../worktree/open/clean-checkout.ts';
 import { isMergeCheckout } from '../worktree/open/merge-checkout.ts';

@@ -3,10 +3,10 @@
  * exclude each other with the `merge` reservation, read the result from its branch, and expect merge commits there.
  */
 
-import { SwarmError } from '../../base/errors/errors.ts';
-import { present } from '../../base/values/present.ts';
-import type { Batch } from '../../consensus/tasks/queue/merge-policy.ts';
-import type { CheckedTask, RequestView } from '../../consensus/tasks/queue/queue-view.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { Batch } from '#consensus/tasks/queue/merge-policy.ts';
+import type { CheckedTask, RequestView } from '#consensus/tasks/queue/queue-view.ts';
 import { moveForward } from '../git/branches.ts';
 import { commitOf, type RunPlace, resultBranch } from '../git/place.ts';
 import { pushResult } from '../worktree/result/remote.ts';

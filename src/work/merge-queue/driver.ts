@@ -1,17 +1,17 @@
 /** Executes the steps of the merge policy while a queue is held. */
 
-import { hasCode, hasKind, ifCode, ifSwarmError, messageOf, SwarmError } from '../../base/errors/errors.ts';
-import { type Outage, outageDelayMs, outageOfError } from '../../base/errors/outage.ts';
-import { conflictReason, isOutageReason } from '../../base/errors/reasons.ts';
-import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../base/limits/tasks.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { pause, systemClock } from '../../base/time/clock.ts';
-import { OutageWait } from '../../base/time/outage-wait.ts';
-import { isRetriable } from '../../base/time/request-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import { clip } from '../../base/values/text.ts';
-import type { Rejection } from '../../consensus/tasks/commands/queue-command.ts';
+import { hasCode, hasKind, ifCode, ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { type Outage, outageDelayMs, outageOfError } from '#base/errors/outage.ts';
+import { conflictReason, isOutageReason } from '#base/errors/reasons.ts';
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { pause, systemClock } from '#base/time/clock.ts';
+import { OutageWait } from '#base/time/outage-wait.ts';
+import { isRetriable } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
+import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import {
   type Batch,
   type Failure,
@@ -19,10 +19,10 @@ import {
   MergePolicy,
   type PolicyStep,
   UNCHECKED,
-} from '../../consensus/tasks/queue/merge-policy.ts';
-import { isMergeable } from '../../consensus/tasks/queue/queue-record.ts';
-import type { QueueView, RequestView } from '../../consensus/tasks/queue/queue-view.ts';
-import { UNATTENDED_LEVEL } from '../../consensus/tasks/task/unattended-level.ts';
+} from '#consensus/tasks/queue/merge-policy.ts';
+import { isMergeable } from '#consensus/tasks/queue/queue-record.ts';
+import type { QueueView, RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { failsAlike } from '../checks/failure-signature.ts';
 import { Build } from './build.ts';
 import type { QueueHold } from './hold.ts';

@@ -1,15 +1,15 @@
 /** The repository of a merge queue on this machine. */
 
-import { ifSwarmError, isTransient } from '../../base/errors/errors.ts';
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { timelineIn } from '../../base/state/timeline.ts';
-import { present } from '../../base/values/present.ts';
-import { clip } from '../../base/values/text.ts';
-import { type Batch, hasAddedTests, UNCHECKED } from '../../consensus/tasks/queue/merge-policy.ts';
-import type { CheckedTask, QueueView } from '../../consensus/tasks/queue/queue-view.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import { type Environment, lackingVariable } from '../../definitions/hooks/environment.ts';
-import { ANNOUNCEMENTS } from '../../views/failed-verification.ts';
+import { ifSwarmError, isTransient } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { timelineIn } from '#base/state/timeline.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
+import { type Batch, hasAddedTests, UNCHECKED } from '#consensus/tasks/queue/merge-policy.ts';
+import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { type Environment, lackingVariable } from '#definitions/hooks/environment.ts';
+import { ANNOUNCEMENTS } from '#views/failed-verification.ts';
 import { confinementOf } from '../executors/trust/task-confinement.ts';
 import { type RunPlace, treeOf, type Worktree } from '../git/place.ts';
 import { markBuildOutput, missingFrom } from '../worktree/commit/ignored-files.ts';

@@ -1,13 +1,13 @@
 /** The lease of a holder on a merge queue. */
 
-import { hasCode, ifSwarmError } from '../../base/errors/errors.ts';
-import { PendingOutput } from '../../base/shell/output.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { every, systemClock } from '../../base/time/clock.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import type { CommandFields } from '../../consensus/tasks/commands/command.ts';
-import type { QueueFence } from '../../consensus/tasks/commands/queue-command.ts';
+import { hasCode, ifSwarmError } from '#base/errors/errors.ts';
+import { PendingOutput } from '#base/shell/output.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { every, systemClock } from '#base/time/clock.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { CommandFields } from '#consensus/tasks/commands/command.ts';
+import type { QueueFence } from '#consensus/tasks/commands/queue-command.ts';
 import type { QueueLog } from './port.ts';
 
 export interface HoldOptions {

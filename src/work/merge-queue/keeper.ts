@@ -1,15 +1,15 @@
 /** Lets a worker hold the merge queues that need a holder. */
 
-import { hasCode } from '../../base/errors/errors.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { pause, systemClock } from '../../base/time/clock.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { present } from '../../base/values/present.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
-import { isWaiting } from '../../consensus/tasks/queue/merge-policy.ts';
-import { isInQueue } from '../../consensus/tasks/queue/queue-record.ts';
-import type { CheckedTask, QueueView, RequestView } from '../../consensus/tasks/queue/queue-view.ts';
-import { worksFor } from '../../consensus/tasks/run/sharing.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { pause, systemClock } from '#base/time/clock.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { isWaiting } from '#consensus/tasks/queue/merge-policy.ts';
+import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
+import type { CheckedTask, QueueView, RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import { worksFor } from '#consensus/tasks/run/sharing.ts';
 import { driveQueue } from './driver.ts';
 import { withQueue } from './hold.ts';
 import type { MergeWorkspace } from './port.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode } from '../../base/errors/errors.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { MERGE, mayMean } from '../../consensus/tasks/machine/glob.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { MERGE, mayMean } from '#consensus/tasks/machine/glob.ts';
 import type { HeldPaths, SwarmTools } from '../executors/port.ts';
 
 interface MergeLockOptions {

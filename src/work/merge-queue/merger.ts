@@ -1,17 +1,17 @@
 /** An attempt's side of the merge queue: it learns the head, submits its commit and waits for the verdict. */
 
-import { ifCode, ifSwarmError, SwarmError } from '../../base/errors/errors.ts';
-import type { Outage } from '../../base/errors/outage.ts';
-import { type Timeline, timed } from '../../base/state/timeline.ts';
-import { type OutageWaitOptions, waitOutOutage } from '../../base/time/outage-wait.ts';
-import { retry } from '../../base/time/request-retry.ts';
-import { present } from '../../base/values/present.ts';
-import type { CommandFields, TaskFence } from '../../consensus/tasks/commands/command.ts';
-import type { Rejection } from '../../consensus/tasks/commands/queue-command.ts';
-import { isDecided, isInQueue, isQueuedForMerge, QUEUE_LEVEL } from '../../consensus/tasks/queue/queue-record.ts';
-import type { QueueView, RequestView } from '../../consensus/tasks/queue/queue-view.ts';
-import { bareId } from '../../consensus/tasks/task/task-id.ts';
-import type { WorktreeResult, WorktreeSpec } from '../../consensus/tasks/task/worktree.ts';
+import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import type { Outage } from '#base/errors/outage.ts';
+import { type Timeline, timed } from '#base/state/timeline.ts';
+import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
+import { retry } from '#base/time/request-retry.ts';
+import { present } from '#base/values/present.ts';
+import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import { isDecided, isInQueue, isQueuedForMerge, QUEUE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
+import type { QueueView, RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { WorktreeResult, WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import type { RunPlace } from '../git/place.ts';
 import { fetchCommits, followTasks, readResultTip } from '../worktree/result/result-branch.ts';
 import { driveQueue } from './driver.ts';

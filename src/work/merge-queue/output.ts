@@ -1,8 +1,8 @@
 /** The parts of a command's output that rejections and feedback quote. */
-import { messageOf } from '../../base/errors/errors.ts';
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { plainLines } from '../../base/shell/plain-text.ts';
-import { clip, oneLine } from '../../base/values/text.ts';
+import { messageOf } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { plainLines } from '#base/shell/plain-text.ts';
+import { clip, oneLine } from '#base/values/text.ts';
 
 /** How much of a check's output an agent receives. The end is kept, where test runners print their summary. */
 export const MAX_FEEDBACK_CHARS = 12_000;

@@ -1,12 +1,12 @@
 /** Repeats a check that has failed while another task held a TCP port that it needs. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
-import { ifCode } from '../../base/errors/errors.ts';
-import { heldPortReason } from '../../base/errors/reasons.ts';
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { OutageWait } from '../../base/time/outage-wait.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import { clip } from '../../base/values/text.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import { heldPortReason } from '#base/errors/reasons.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { OutageWait } from '#base/time/outage-wait.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { clip } from '#base/values/text.ts';
 import { gitIn, type Worktree } from '../git/place.ts';
 import { makeClean } from '../worktree/open/clean-checkout.ts';
 import { type HeldPort, listHeldPorts } from '../worktree/steps/held-ports.ts';

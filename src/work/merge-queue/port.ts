@@ -1,10 +1,10 @@
 /** What the holder of a merge queue needs of the log and of git. The simulator provides both. */
 
-import type { Millis } from '../../base/values/ids.ts';
-import type { ResultValues, TaskCommand } from '../../consensus/tasks/commands/command.ts';
-import type { Rewrite } from '../../consensus/tasks/commands/queue-command.ts';
-import type { Batch, Failure } from '../../consensus/tasks/queue/merge-policy.ts';
-import type { CheckedTask, QueueView } from '../../consensus/tasks/queue/queue-view.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { ResultValues, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
+import type { Batch, Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 
 export interface QueueReading {

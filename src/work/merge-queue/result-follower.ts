@@ -1,9 +1,9 @@
-import { ifBadInput, isTransient, SwarmError } from '../../base/errors/errors.ts';
-import type { Clock } from '../../base/time/clock.ts';
-import { retry } from '../../base/time/request-retry.ts';
-import type { Millis } from '../../base/values/ids.ts';
-import type { TaskEvent } from '../../consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '../../consensus/tasks/machine/machine.ts';
+import { ifBadInput, isTransient, SwarmError } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { retry } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { RunPlace } from '../git/place.ts';
 import { updateLocalResult } from '../worktree/result/local-result.ts';
 

@@ -1,11 +1,11 @@
 /** Tells a `setup` that meets an outage from one that is wrong, or that the work has broken. */
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { externalError, ifMissing, isSystemError, type SwarmError } from '../../base/errors/errors.ts';
-import { sha256Of } from '../../base/shell/digest.ts';
-import { mkdir, writeFile } from '../../base/shell/files.ts';
-import { asLines } from '../../base/values/text.ts';
-import { checkKey, type Failure } from '../../consensus/tasks/queue/merge-policy.ts';
+import { externalError, ifMissing, isSystemError, type SwarmError } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { mkdir, writeFile } from '#base/shell/files.ts';
+import { asLines } from '#base/values/text.ts';
+import { checkKey, type Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import { gitAt, type Worktree } from '../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../git/wrapper-path.ts';
 import { makeClean } from '../worktree/open/clean-checkout.ts';

@@ -1,9 +1,9 @@
 /** Obtains the test results of a candidate's parent, from an earlier run of `verify` or a new one, and compares the two. */
 
-import { present } from '../../base/values/present.ts';
-import type { Batch } from '../../consensus/tasks/queue/merge-policy.ts';
-import type { CheckedTask, RequestView } from '../../consensus/tasks/queue/queue-view.ts';
-import type { TestCounts } from '../../consensus/tasks/task/evidence.ts';
+import { present } from '#base/values/present.ts';
+import type { Batch } from '#consensus/tasks/queue/merge-policy.ts';
+import type { CheckedTask, RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 import type { CheckOutcome, MergeWorkspace, VerifyRun, WaitListener } from './port.ts';
 import {

@@ -1,12 +1,12 @@
 /** Compares the test results of a candidate with those of its parent. Pure. */
 
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { plain } from '../../base/shell/plain-text.ts';
-import { clip, listText } from '../../base/values/text.ts';
-import type { RequestedWork } from '../../consensus/tasks/commands/queue-command.ts';
-import type { Failure } from '../../consensus/tasks/queue/merge-policy.ts';
-import type { TestCounts } from '../../consensus/tasks/task/evidence.ts';
-import { countsText } from '../../views/evidence-text.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { clip, listText } from '#base/values/text.ts';
+import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
+import { countsText } from '#views/evidence-text.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 import { MAX_FEEDBACK_CHARS } from './output.ts';
 import type { VerifyRun } from './port.ts';

@@ -1,10 +1,10 @@
 /** Names the variables of the user that a check did not get, and may have needed. */
 
-import { MAX_LINE_CHARS } from '../../base/limits/tasks.ts';
-import { plainLines } from '../../base/shell/plain-text.ts';
-import { clip } from '../../base/values/text.ts';
-import type { Failure } from '../../consensus/tasks/queue/merge-policy.ts';
-import { type Environment, lackingVariable } from '../../definitions/hooks/environment.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { plainLines } from '#base/shell/plain-text.ts';
+import { clip } from '#base/values/text.ts';
+import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import { type Environment, lackingVariable } from '#definitions/hooks/environment.ts';
 
 /** Variables of shells, terminals and this program, which say nothing about a project. */
 const AMBIENT =

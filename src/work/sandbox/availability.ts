@@ -1,6 +1,6 @@
-import { SwarmError } from '../../base/errors/errors.ts';
-import { failureOf } from '../../base/shell/program.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { failureOf } from '#base/shell/program.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { runConfined } from './confine.ts';
 import { installedPath, readSettings } from './paths.ts';
 import type { SandboxPolicy } from './policy.ts';

@@ -1,8 +1,8 @@
 import { existsSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
-import { ifSwarmError, isSystemError, orElse } from '../../base/errors/errors.ts';
-import { isWithin, mkdirSync } from '../../base/shell/files.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
+import { ifSwarmError, isSystemError, orElse } from '#base/errors/errors.ts';
+import { isWithin, mkdirSync } from '#base/shell/files.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { canonical, installedPath, pathEntries, readSettings, UserDirectories, unique } from './paths.ts';
 
 interface Caches {

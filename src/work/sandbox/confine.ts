@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { SwarmError } from '../../base/errors/errors.ts';
-import { PACKAGE_ROOT } from '../../base/package-root.ts';
-import { isWithin, makeTemporaryFolder, mkdir, socketRoot } from '../../base/shell/files.ts';
-import { endMarked, processStart } from '../../base/shell/processes.ts';
-import { failureOf, type ProgramResult, type ProgramRun, runProgram } from '../../base/shell/program.ts';
-import { present } from '../../base/values/present.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { PACKAGE_ROOT } from '#base/package-root.ts';
+import { isWithin, makeTemporaryFolder, mkdir, socketRoot } from '#base/shell/files.ts';
+import { endMarked, processStart } from '#base/shell/processes.ts';
+import { failureOf, type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
+import { present } from '#base/values/present.ts';
 import { pnpmVariables } from './caches.ts';
 import { LAUNCH_VARIABLE, type Launch, REFUSED_FILE } from './launch.ts';
 import { canonical, pathEntries, readSettings, unique } from './paths.ts';

@@ -1,4 +1,4 @@
-import type { Environment } from '../../definitions/hooks/environment.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { readSettings, UserDirectories } from './paths.ts';
 
 const IN_HOME = [

@@ -4,8 +4,8 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { mkdir, mkdtemp, symlink, writeFile } from '../../base/shell/files.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
+import { mkdir, mkdtemp, symlink, writeFile } from '#base/shell/files.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { canonical, entriesIn, installedPath, readSettings } from './paths.ts';
 import { withoutXmlComments } from './registries.ts';
 

@@ -1,10 +1,10 @@
 import { type Dirent, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { basename, dirname, isAbsolute, join } from 'node:path';
-import { ifCode, orElse } from '../../base/errors/errors.ts';
-import { findProgram } from '../../base/shell/parent-shell.ts';
-import { absolutePath } from '../../base/shell/program.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
+import { findProgram } from '#base/shell/parent-shell.ts';
+import { absolutePath } from '#base/shell/program.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 
 const MAX_SETTINGS_BYTES = 1024 * 1024;
 

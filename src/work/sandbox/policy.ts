@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { PACKAGE_ROOT } from '../../base/package-root.ts';
-import { isWithin } from '../../base/shell/files.ts';
-import { gitFolderOf, sharedFolder } from '../../base/shell/git.ts';
-import { stateAround, trustFolder } from '../../base/state/user-folder.ts';
-import type { Environment } from '../../definitions/hooks/environment.ts';
+import { PACKAGE_ROOT } from '#base/package-root.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { gitFolderOf, sharedFolder } from '#base/shell/git.ts';
+import { stateAround, trustFolder } from '#base/state/user-folder.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { packageCaches } from './caches.ts';
 import { credentialPaths } from './credentials.ts';
 import { canonical, entriesIn, pathEntries, unique } from './paths.ts';

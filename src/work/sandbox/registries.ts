@@ -1,6 +1,6 @@
 /** Finds the hosts of package registries in the settings of package managers. */
 import { basename, dirname, join } from 'node:path';
-import type { Environment } from '../../definitions/hooks/environment.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { readSettings, UserDirectories, unique } from './paths.ts';
 
 /** The default registries of the package managers, with the hosts from which they serve downloads. */

@@ -1,7 +1,7 @@
 /** The registries that a repository's files name. They count only after the user has allowed the file. */
 import { basename, join } from 'node:path';
-import { sha256Of } from '../../base/shell/digest.ts';
-import type { HookSource } from '../../definitions/hooks/trust.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import type { HookSource } from '#definitions/hooks/trust.ts';
 import { readSettings, unique } from './paths.ts';
 import { REPOSITORY_SETTINGS, registriesIn } from './registries.ts';
 

@@ -1,7 +1,7 @@
 /** Expresses a sandbox policy in the configuration of the sandbox runtime. */
 import { existsSync } from 'node:fs';
 import type { SandboxRuntimeConfig } from '@anthropic-ai/sandbox-runtime';
-import { isWithin } from '../../base/shell/files.ts';
+import { isWithin } from '#base/shell/files.ts';
 import { canonical } from './paths.ts';
 import type { SandboxPolicy } from './policy.ts';
 

@@ -1,5 +1,5 @@
-import { isSystemError } from '../../base/errors/errors.ts';
-import { rm } from '../../base/shell/files.ts';
+import { isSystemError } from '#base/errors/errors.ts';
+import { rm } from '#base/shell/files.ts';
 
 /** Removes a directory in which confined commands have worked. What remains goes with the directories of dead processes. */
 export async function removeTemporary(folder: string): Promise<void> {

@@ -1,7 +1,7 @@
 /** Adapts the environment of a command to a sandbox, be it ours or that of a client. */
 import { join } from 'node:path';
-import { PACKAGE_ROOT } from '../../base/package-root.ts';
-import { withoutToolProxies } from '../../base/shell/tool-variables.ts';
+import { PACKAGE_ROOT } from '#base/package-root.ts';
+import { withoutToolProxies } from '#base/shell/tool-variables.ts';
 
 type Variables = Readonly<Record<string, string>>;
 

@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { checked } from '../../base/errors/checked.ts';
-import { ifMissing, ifSwarmError } from '../../base/errors/errors.ts';
-import { parseJson } from '../../base/protocol/stored-format.ts';
-import { rename, rm, writeFile } from '../../base/shell/files.ts';
+import { checked } from '#base/errors/checked.ts';
+import { ifMissing, ifSwarmError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { rename, rm, writeFile } from '#base/shell/files.ts';
 import { machineFolder } from '../git/locks.ts';
 import { gitFolder, type RunPlace, refName } from '../git/place.ts';
 

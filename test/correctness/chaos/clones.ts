@@ -2,8 +2,8 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
-import type { ClusterStatus } from '../../../src/swarm/client/status.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
 import { bare, describeTasks } from '../../support/merge-queue/invariants.ts';
 import { executorOf, installScripts, planWith, type Scripts } from '../../support/merge-queue/steps.ts';
 import { type Command, eventually, json, MAIN, ok, type Project } from '../../support/process/harness.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Random } from '../../../src/consensus/raft/random.ts';
-import { crdt } from '../../../src/siblings/crdt-synchronizer/client.ts';
+import type { Random } from '#consensus/raft/random.ts';
+import { crdt } from '#siblings/crdt-synchronizer/client.ts';
 import { injectInto } from '../faults/strace.ts';
 import type { Machine } from './machines.ts';
 import type { Condition, Network } from './network.ts';

@@ -1,12 +1,12 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { type SwarmFolder, swarmFolder } from '../../../src/base/state/state-layout.ts';
-import { nodeId } from '../../../src/base/values/ids.ts';
-import type { NodeStatus } from '../../../src/consensus/node/port.ts';
-import { ClusterClient } from '../../../src/swarm/client/client.ts';
-import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import { memberIdOf } from '../../../src/swarm/data-dir/identity.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import { nodeId } from '#base/values/ids.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
+import { memberIdOf } from '#swarm/data-dir/identity.ts';
 import {
   type Command,
   type Ended,

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { quorumManager } from '../../../src/siblings/quorum-manager/client.ts';
-import { chooseScope } from '../../../src/swarm/client/run-scope.ts';
-import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { quorumManager } from '#siblings/quorum-manager/client.ts';
+import { chooseScope } from '#swarm/client/run-scope.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
 import { coordinatorOf, runFolder, withClient } from '../../support/process/swarm-view.ts';

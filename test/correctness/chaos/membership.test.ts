@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { allGone, eventually, kill, openProject } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
 import { change, idsOf, lifeOf, withOneVoter } from '../../support/process/members.ts';

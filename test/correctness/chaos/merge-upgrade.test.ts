@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { LATEST_LEVEL } from '../../../src/consensus/tasks/commands/level.ts';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { describeTasks, expectOnlyVerifiedTrees } from '../../support/merge-queue/invariants.ts';
 import { executorOf, installScripts, journal, planWith, writeAgentFile } from '../../support/merge-queue/steps.ts';
 import { eventually, json, killAll, ok, type Project, ROOT } from '../../support/process/harness.ts';

@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import { createRandom, type Random } from '../../../src/consensus/raft/random.ts';
+import { createRandom, type Random } from '#consensus/raft/random.ts';
 import { IS_SAMPLE, SEED } from '../../support/seed.ts';
 import { requireStrace } from '../faults/strace.ts';
 import { FAULTS, type World } from './faults.ts';

@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readlinkSync } from 'node:fs';
-import { ifCode, orElse } from '../../../src/base/errors/errors.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
 import { kill, type Project } from '../../support/process/harness.ts';
 import { listProcesses } from '../../support/processes.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseCommand } from '../../../src/consensus/tasks/commands/schema.ts';
-import { crdt } from '../../../src/siblings/crdt-synchronizer/client.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { crdt } from '#siblings/crdt-synchronizer/client.ts';
 import type { Cut } from '../../support/process/cables.ts';
 import { eventually, openProject, type Project } from '../../support/process/harness.ts';
 import { foundStations, type Station, type Stations } from '../../support/process/stations.ts';

@@ -1,7 +1,7 @@
 import { readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { nodeId } from '../../../src/base/values/ids.ts';
+import { nodeId } from '#base/values/ids.ts';
 import { allGone, eventually, ok, openProject, type Project } from '../../support/process/harness.ts';
 import { idsOf } from '../../support/process/members.ts';
 import { standingFolder, statusOf, withClient } from '../../support/process/swarm-view.ts';

@@ -1,6 +1,6 @@
-import { hasCode } from '../../../src/base/errors/errors.ts';
-import type { Random } from '../../../src/consensus/raft/random.ts';
-import type { ClusterClient } from '../../../src/swarm/client/client.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import type { Random } from '#consensus/raft/random.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
 import { explainRecords, type Read, type Write } from './record-history.ts';
 
 const NAMESPACE = 'chaos';

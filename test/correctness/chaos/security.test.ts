@@ -3,8 +3,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { SwarmClient } from '../../../src/surfaces/api/swarm-client.ts';
-import { isMissing } from '../../../src/swarm/data-dir/files.ts';
+import { SwarmClient } from '#surfaces/api/swarm-client.ts';
+import { isMissing } from '#swarm/data-dir/files.ts';
 import { type Ended, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 import { statusOf } from '../../support/process/swarm-view.ts';
 

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { expect, test } from 'vitest';
-import { lintAgentFile } from '../../../src/definitions/agents/load.ts';
+import { lintAgentFile } from '#definitions/agents/load.ts';
 import { expectOneInstanceEach } from '../../support/agents/mixed-agents.ts';
 import { corpusFiles, openPublicFiles } from './public-files.ts';
 

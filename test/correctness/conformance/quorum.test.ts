@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { configuration } from '../../../src/base/protocol/state.ts';
-import { type NodeId, nodeId } from '../../../src/base/values/ids.ts';
-import { quorumValue, voteResult } from '../../../src/consensus/raft/quorum.ts';
+import { configuration } from '#base/protocol/state.ts';
+import { type NodeId, nodeId } from '#base/values/ids.ts';
+import { quorumValue, voteResult } from '#consensus/raft/quorum.ts';
 import { openPublicFiles } from './public-files.ts';
 
 const pathOf = openPublicFiles(process.env);

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { lintAgentFile } from '../../../src/definitions/agents/load.ts';
+import { lintAgentFile } from '#definitions/agents/load.ts';
 import { expectRoutingByCapability } from '../../support/agents/mixed-agents.ts';
 import { hookOutputContract } from '../../unit/definitions/hooks/hook-output.ts';
 import { openPublicFiles, SEED_AGENTS } from './public-files.ts';

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { invariant } from '../../../src/base/errors/errors.ts';
-import type { Message } from '../../../src/base/protocol/message.ts';
-import { logIndex, type NodeId, term } from '../../../src/base/values/ids.ts';
-import type { Event } from '../../../src/consensus/raft/effects.ts';
-import type { createRaft, Raft } from '../../../src/consensus/raft/raft.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { logIndex, type NodeId, term } from '#base/values/ids.ts';
+import type { Event } from '#consensus/raft/effects.ts';
+import type { createRaft, Raft } from '#consensus/raft/raft.ts';
 import { checkDelta, checkState, observe } from '../../support/raft/invariants.ts';
 import { IDS } from './membership.ts';
 import { captureState, type DiskImage, NOW, type NodeState, resume, settledMessage, written } from './node-state.ts';

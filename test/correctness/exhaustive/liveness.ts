@@ -1,9 +1,9 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
-import { type Configuration, isJoint } from '../../../src/base/protocol/state.ts';
-import type { NodeId, Term } from '../../../src/base/values/ids.ts';
-import type { Event } from '../../../src/consensus/raft/effects.ts';
-import type { createRaft, Raft } from '../../../src/consensus/raft/raft.ts';
-import { createRandom } from '../../../src/consensus/raft/random.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { type Configuration, isJoint } from '#base/protocol/state.ts';
+import type { NodeId, Term } from '#base/values/ids.ts';
+import type { Event } from '#consensus/raft/effects.ts';
+import type { createRaft, Raft } from '#consensus/raft/raft.ts';
+import { createRandom } from '#consensus/raft/random.ts';
 import { liveMajorities } from '../../support/raft/majorities.ts';
 import { configurationAt } from './membership.ts';
 import { describeLog, NOW, type NodeState, plainName, startFollower } from './node-state.ts';

@@ -1,6 +1,6 @@
-import { type Configuration, configuration, isJoint, members } from '../../../src/base/protocol/state.ts';
-import { type NodeId, nodeId } from '../../../src/base/values/ids.ts';
-import type { MembershipChange } from '../../../src/consensus/raft/membership.ts';
+import { type Configuration, configuration, isJoint, members } from '#base/protocol/state.ts';
+import { type NodeId, nodeId } from '#base/values/ids.ts';
+import type { MembershipChange } from '#consensus/raft/membership.ts';
 
 /** The voters at the start. */
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c'].map(nodeId);

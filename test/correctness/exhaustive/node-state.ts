@@ -1,17 +1,11 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
-import {
-  type Configuration,
-  type Entry,
-  type HardState,
-  type LogWrite,
-  NO_DATA,
-} from '../../../src/base/protocol/state.ts';
-import { type LogIndex, logIndex, type NodeId, type Term, term } from '../../../src/base/values/ids.ts';
-import { raftConfig } from '../../../src/consensus/raft/config.ts';
-import type { Core, Leader, Role } from '../../../src/consensus/raft/core.ts';
-import { decodeConfiguration, encodeConfiguration } from '../../../src/consensus/raft/membership.ts';
-import type { createRaft, Raft } from '../../../src/consensus/raft/raft.ts';
-import type { Random } from '../../../src/consensus/raft/random.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { type Configuration, type Entry, type HardState, type LogWrite, NO_DATA } from '#base/protocol/state.ts';
+import { type LogIndex, logIndex, type NodeId, type Term, term } from '#base/values/ids.ts';
+import { raftConfig } from '#consensus/raft/config.ts';
+import type { Core, Leader, Role } from '#consensus/raft/core.ts';
+import { decodeConfiguration, encodeConfiguration } from '#consensus/raft/membership.ts';
+import type { createRaft, Raft } from '#consensus/raft/raft.ts';
+import type { Random } from '#consensus/raft/random.ts';
 import { type Configurations, configurationAt } from './membership.ts';
 
 /** Small appends, so that a follower may hold any part of its leader's log. */

@@ -1,7 +1,7 @@
-import { InvariantError } from '../../../src/base/errors/errors.ts';
-import type { Message } from '../../../src/base/protocol/message.ts';
-import { members, NO_DATA } from '../../../src/base/protocol/state.ts';
-import type { createRaft } from '../../../src/consensus/raft/raft.ts';
+import { InvariantError } from '#base/errors/errors.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { members, NO_DATA } from '#base/protocol/state.ts';
+import type { createRaft } from '#consensus/raft/raft.ts';
 import { formatMessage } from '../../support/raft/messages.ts';
 import { LiveNode } from './live-node.ts';
 import { bootstrapFor, configurationAt, countChanges, IDS, possibleChanges } from './membership.ts';

@@ -1,6 +1,6 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
-import { type Configuration, haveMajority } from '../../../src/base/protocol/state.ts';
-import type { NodeId, Term } from '../../../src/base/values/ids.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { type Configuration, haveMajority } from '#base/protocol/state.ts';
+import type { NodeId, Term } from '#base/values/ids.ts';
 import { configurationAt } from './membership.ts';
 import type { NodeState } from './node-state.ts';
 

@@ -1,6 +1,6 @@
-import { invariant } from '../../../src/base/errors/errors.ts';
-import type { Message } from '../../../src/base/protocol/message.ts';
-import type { Term } from '../../../src/base/values/ids.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { Term } from '#base/values/ids.ts';
 import { Frontier, type World } from './frontier.ts';
 import { Liveness } from './liveness.ts';
 import type { NodeState } from './node-state.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { build } from 'esbuild';
-import { createRaft } from '../../../src/consensus/raft/raft.ts';
+import { createRaft } from '#consensus/raft/raft.ts';
 import type { Bounds, Subject } from './node-steps.ts';
 
 /** The product. */

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../src/base/values/ids.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { VOTERS } from './membership.ts';
 import type { Rename } from './node-state.ts';
 

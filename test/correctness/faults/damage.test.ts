@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { readWatermark } from '../../../src/consensus/storage/wal-watermark.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { readWatermark } from '#consensus/storage/wal-watermark.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { type Ended, eventually, openProject } from '../../support/process/harness.ts';
 import { keepBusy } from '../../support/process/steady-work.ts';
 import { bringUp, killEverything } from '../../support/process/submissions.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
-import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { eventually, openProject, ROOT } from '../../support/process/harness.ts';
 import { keepBusy, type SteadyWork } from '../../support/process/steady-work.ts';
 import { bringUp, expectAcknowledged } from '../../support/process/submissions.ts';

@@ -1,9 +1,9 @@
 import { writeSync } from 'node:fs';
-import type { SnapshotMeta } from '../../../src/base/protocol/state.ts';
-import { logIndex } from '../../../src/base/values/ids.ts';
-import { openWal } from '../../../src/consensus/storage/wal.ts';
-import { type OpenWalFile, openWalFile } from '../../../src/consensus/storage/wal-file.ts';
-import { instanceExitCode } from '../../../src/swarm/server/exit-codes.ts';
+import type { SnapshotMeta } from '#base/protocol/state.ts';
+import { logIndex } from '#base/values/ids.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import { type OpenWalFile, openWalFile } from '#consensus/storage/wal-file.ts';
+import { instanceExitCode } from '#swarm/server/exit-codes.ts';
 import { entry, OWNER, snapshotAt } from '../../support/storage/log-writes.ts';
 import { pieces } from '../../support/storage/snapshots.ts';
 

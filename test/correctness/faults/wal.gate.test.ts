@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openWal } from '../../../src/consensus/storage/wal.ts';
+import { openWal } from '#consensus/storage/wal.ts';
 import { sample } from '../../support/seed.ts';
 import { entry, OWNER } from '../../support/storage/log-writes.ts';
 import { Folders } from '../../support/storage/wal-folder.ts';

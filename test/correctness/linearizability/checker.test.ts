@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { createRandom, type Random } from '../../../src/consensus/raft/random.ts';
+import { createRandom, type Random } from '#consensus/raft/random.ts';
 import { generateHistory } from '../../support/simulation/generated-history.ts';
 import { isLinearizable, type Model, type Operation } from '../../support/simulation/linearizability.ts';
 import { KEYED_STRING, REGISTER, type RegisterInput } from '../../support/simulation/recorded-history.ts';

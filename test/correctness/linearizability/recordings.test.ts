@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { createRandom } from '../../../src/consensus/raft/random.ts';
+import { createRandom } from '#consensus/raft/random.ts';
 import { isLinearizable, partition } from '../../support/simulation/linearizability.ts';
 import {
   KEYED_STRING,

@@ -12,7 +12,7 @@
  */
 import { existsSync, lstatSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { failingPaths } from './checks.ts';
 import { CONTESTED } from './conflicts.ts';
 import { assign, differences, listFiles, readCommit, type Tree } from './files.ts';

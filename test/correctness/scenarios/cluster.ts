@@ -1,10 +1,10 @@
-import { invariant } from '../../../src/base/errors/errors.ts';
-import type { Message } from '../../../src/base/protocol/message.ts';
-import { configuration } from '../../../src/base/protocol/state.ts';
-import { type Millis, type NodeId, nodeId } from '../../../src/base/values/ids.ts';
-import type { RaftConfig } from '../../../src/consensus/raft/config.ts';
-import type { Core } from '../../../src/consensus/raft/core.ts';
-import type { Effects, Event } from '../../../src/consensus/raft/effects.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { configuration } from '#base/protocol/state.ts';
+import { type Millis, type NodeId, nodeId } from '#base/values/ids.ts';
+import type { RaftConfig } from '#consensus/raft/config.ts';
+import type { Core } from '#consensus/raft/core.ts';
+import type { Effects, Event } from '#consensus/raft/effects.ts';
 import { checkDelta, checkState, observe } from '../../support/raft/invariants.ts';
 import type { MemoryDisk } from '../../support/storage/memory-disk.ts';
 import { Invariants } from '../simulation/invariants.ts';

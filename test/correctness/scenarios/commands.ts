@@ -1,6 +1,6 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
-import { nodeId } from '../../../src/base/values/ids.ts';
-import type { MembershipChange } from '../../../src/consensus/raft/membership.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { nodeId } from '#base/values/ids.ts';
+import type { MembershipChange } from '#consensus/raft/membership.ts';
 import type { Cluster } from './cluster.ts';
 import { describeDisk, describeMessage, describeNode, describeProgress } from './describe-state.ts';
 import { describeMembers, labelOf } from './describe-step.ts';

@@ -1,4 +1,4 @@
-import { term } from '../../../src/base/values/ids.ts';
+import { term } from '#base/values/ids.ts';
 import { entries } from '../../support/raft/messages.ts';
 import { MemoryDisk } from '../../support/storage/memory-disk.ts';
 import type { DurableImage } from '../simulation/disk.ts';

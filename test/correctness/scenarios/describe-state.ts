@@ -1,7 +1,7 @@
-import { invariant } from '../../../src/base/errors/errors.ts';
-import type { Message } from '../../../src/base/protocol/message.ts';
-import type { Core } from '../../../src/consensus/raft/core.ts';
-import type { Progress } from '../../../src/consensus/raft/progress.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { Core } from '#consensus/raft/core.ts';
+import type { Progress } from '#consensus/raft/progress.ts';
 import type { MemoryDisk } from '../../support/storage/memory-disk.ts';
 
 /** One node in one line: `leader at term 2, log 1 1 2, committed 3`. */

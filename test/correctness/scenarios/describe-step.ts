@@ -1,8 +1,8 @@
-import type { Configuration, Entry } from '../../../src/base/protocol/state.ts';
-import type { NodeId, Term } from '../../../src/base/values/ids.ts';
-import type { Core, Role } from '../../../src/consensus/raft/core.ts';
-import type { Effects, Event } from '../../../src/consensus/raft/effects.ts';
-import { decodeConfiguration } from '../../../src/consensus/raft/membership.ts';
+import type { Configuration, Entry } from '#base/protocol/state.ts';
+import type { NodeId, Term } from '#base/values/ids.ts';
+import type { Core, Role } from '#consensus/raft/core.ts';
+import type { Effects, Event } from '#consensus/raft/effects.ts';
+import { decodeConfiguration } from '#consensus/raft/membership.ts';
 
 /** The parts of a node's state whose changes are printed. */
 export interface NodeState {

@@ -1,4 +1,4 @@
-import { InvariantError, SwarmError } from '../../../src/base/errors/errors.ts';
+import { InvariantError, SwarmError } from '#base/errors/errors.ts';
 import { Violation } from '../simulation/violation.ts';
 import type { Cluster } from './cluster.ts';
 import { COMMANDS } from './commands.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../src/base/values/ids.ts';
+import type { NodeId } from '#base/values/ids.ts';
 
 /** The lines that a command prints. Equal events of several nodes are merged: `n2, n3 committed 4`. */
 export class Output {

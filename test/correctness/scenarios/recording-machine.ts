@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { Entry } from '../../../src/base/protocol/state.ts';
-import type { Restoration, StateMachine } from '../../../src/consensus/node/port.ts';
+import type { Entry } from '#base/protocol/state.ts';
+import type { Restoration, StateMachine } from '#consensus/node/port.ts';
 
 /** A state machine that records its commands: one line a command, one chunk a line in its snapshots. */
 export class RecordingMachine implements StateMachine<string> {

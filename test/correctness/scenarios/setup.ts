@@ -1,5 +1,5 @@
-import { isId } from '../../../src/base/values/ids.ts';
-import { type RaftConfigOverrides, raftConfig } from '../../../src/consensus/raft/config.ts';
+import { isId } from '#base/values/ids.ts';
+import { type RaftConfigOverrides, raftConfig } from '#consensus/raft/config.ts';
 import { Cluster } from './cluster.ts';
 import type { InitialDisk } from './controlled-disk.ts';
 import type { Output } from './output.ts';

@@ -1,4 +1,4 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
+import type { Message } from '#base/protocol/message.ts';
 
 /** Selects messages on the wire; a field that is left out matches anything. */
 export interface MessageFilter {

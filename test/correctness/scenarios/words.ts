@@ -1,5 +1,5 @@
-import { parseDuration } from '../../../src/base/values/duration.ts';
-import type { Millis } from '../../../src/base/values/ids.ts';
+import { parseDuration } from '#base/values/duration.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { ScenarioError } from './parser.ts';
 
 /** The words of one command, taken one after the other. `"…"` is one word. */

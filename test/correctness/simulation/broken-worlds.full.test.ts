@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Message } from '../../../src/base/protocol/message.ts';
-import type { StateMachine } from '../../../src/consensus/node/port.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { StateMachine } from '#consensus/node/port.ts';
 import type { ListMachine, Values } from './list-machine.ts';
 import type { FaultKind, Plan } from './plan.ts';
 import { type SimulationOptions, simulate } from './simulation.ts';

@@ -1,7 +1,7 @@
-import type { ErrorCode, Outcome } from '../../../src/base/errors/errors.ts';
-import type { LogIndex, NodeId } from '../../../src/base/values/ids.ts';
-import type { Node } from '../../../src/consensus/node/node.ts';
-import type { Applied } from '../../../src/consensus/node/port.ts';
+import type { ErrorCode, Outcome } from '#base/errors/errors.ts';
+import type { LogIndex, NodeId } from '#base/values/ids.ts';
+import type { Node } from '#consensus/node/node.ts';
+import type { Applied } from '#consensus/node/port.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import { encodeAppend, type ListInput, type ListMachine, type ListOperation, type Values } from './list-machine.ts';

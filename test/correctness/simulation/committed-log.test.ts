@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { type Configuration, configuration } from '../../../src/base/protocol/state.ts';
-import { logIndex, nodeId, term } from '../../../src/base/values/ids.ts';
-import { encodeConfiguration } from '../../../src/consensus/raft/membership.ts';
+import { type Configuration, configuration } from '#base/protocol/state.ts';
+import { logIndex, nodeId, term } from '#base/values/ids.ts';
+import { encodeConfiguration } from '#consensus/raft/membership.ts';
 import { CommittedLog } from './committed-log.ts';
 import type { NodeView } from './invariants.ts';
 

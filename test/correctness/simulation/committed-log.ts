@@ -1,12 +1,6 @@
-import {
-  type Configuration,
-  type Entry,
-  isJoint,
-  type LogPosition,
-  majority,
-} from '../../../src/base/protocol/state.ts';
-import type { LogIndex, NodeId, Term } from '../../../src/base/values/ids.ts';
-import { decodeConfiguration } from '../../../src/consensus/raft/membership.ts';
+import { type Configuration, type Entry, isJoint, type LogPosition, majority } from '#base/protocol/state.ts';
+import type { LogIndex, NodeId, Term } from '#base/values/ids.ts';
+import { decodeConfiguration } from '#consensus/raft/membership.ts';
 import type { InvariantsOptions, NodeView } from './invariants.ts';
 import { Violation } from './violation.ts';
 

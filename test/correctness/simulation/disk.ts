@@ -1,8 +1,8 @@
-import type { HardState, LogPosition, LogWrite } from '../../../src/base/protocol/state.ts';
-import { clusterId, type LogIndex, type NodeId, TERM_ZERO, type Term } from '../../../src/base/values/ids.ts';
-import type { StateMachine } from '../../../src/consensus/node/port.ts';
-import type { LogStorage, SnapshotStore, StorageListener } from '../../../src/consensus/storage/port.ts';
-import { SnapshotDecoder } from '../../../src/consensus/storage/snapshot-file.ts';
+import type { HardState, LogPosition, LogWrite } from '#base/protocol/state.ts';
+import { clusterId, type LogIndex, type NodeId, TERM_ZERO, type Term } from '#base/values/ids.ts';
+import type { StateMachine } from '#consensus/node/port.ts';
+import type { LogStorage, SnapshotStore, StorageListener } from '#consensus/storage/port.ts';
+import { SnapshotDecoder } from '#consensus/storage/snapshot-file.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import { MemoryDisk } from '../../support/storage/memory-disk.ts';

@@ -1,5 +1,5 @@
-import { unreachable } from '../../../src/base/errors/errors.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
+import { unreachable } from '#base/errors/errors.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import type { Count } from './clients.ts';

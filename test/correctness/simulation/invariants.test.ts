@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { VoteResponse } from '../../../src/base/protocol/message.ts';
-import { configuration, type Entry } from '../../../src/base/protocol/state.ts';
-import { type LogIndex, logIndex, type NodeId, nodeId, type Term, term } from '../../../src/base/values/ids.ts';
+import type { VoteResponse } from '#base/protocol/message.ts';
+import { configuration, type Entry } from '#base/protocol/state.ts';
+import { type LogIndex, logIndex, type NodeId, nodeId, type Term, term } from '#base/values/ids.ts';
 import type { DurableImage } from './disk.ts';
 import { Invariants, type NodeView } from './invariants.ts';
 

@@ -1,6 +1,6 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
-import type { Configuration, Entry, LogPosition } from '../../../src/base/protocol/state.ts';
-import type { LogIndex, NodeId, Term } from '../../../src/base/values/ids.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { Configuration, Entry, LogPosition } from '#base/protocol/state.ts';
+import type { LogIndex, NodeId, Term } from '#base/values/ids.ts';
 import { CommittedLog } from './committed-log.ts';
 import type { DurableImage } from './disk.ts';
 import { LogRegistry } from './log-registry.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../src/base/values/ids.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 
 /** The events that a process receives about its links. */

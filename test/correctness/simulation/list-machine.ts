@@ -1,6 +1,6 @@
-import { invariant } from '../../../src/base/errors/errors.ts';
-import type { Entry } from '../../../src/base/protocol/state.ts';
-import type { Restoration, StateMachine } from '../../../src/consensus/node/port.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { Entry } from '#base/protocol/state.ts';
+import type { Restoration, StateMachine } from '#consensus/node/port.ts';
 import { isLinearizable, type Model, type Operation, partition } from '../../support/simulation/linearizability.ts';
 
 export type Values = readonly number[];

@@ -1,8 +1,8 @@
-import type { ErrorCode } from '../../../src/base/errors/errors.ts';
-import type { Entry } from '../../../src/base/protocol/state.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { createNode, type Node } from '../../../src/consensus/node/node.ts';
-import type { StateMachine } from '../../../src/consensus/node/port.ts';
+import type { ErrorCode } from '#base/errors/errors.ts';
+import type { Entry } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { createNode, type Node } from '#consensus/node/node.ts';
+import type { StateMachine } from '#consensus/node/port.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import { Clients, type ClientsOptions } from './clients.ts';
 import { decodeAppend, explainHistory, ListMachine, type Values } from './list-machine.ts';

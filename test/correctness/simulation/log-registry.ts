@@ -1,5 +1,5 @@
-import type { Entry } from '../../../src/base/protocol/state.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
+import type { Entry } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { Violation } from './violation.ts';
 
 interface Known {

@@ -1,6 +1,6 @@
-import { type Configuration, isJoint, majority, members } from '../../../src/base/protocol/state.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { type MembershipChange, MembershipError, nextConfiguration } from '../../../src/consensus/raft/membership.ts';
+import { type Configuration, isJoint, majority, members } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { type MembershipChange, MembershipError, nextConfiguration } from '#consensus/raft/membership.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import type { Count } from './clients.ts';

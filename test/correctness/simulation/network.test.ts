@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Message } from '../../../src/base/protocol/message.ts';
-import { type NodeId, nodeId, term } from '../../../src/base/values/ids.ts';
-import { PROTOCOLS } from '../../../src/consensus/transport/hello.ts';
-import type { Transport } from '../../../src/consensus/transport/port.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { type NodeId, nodeId, term } from '#base/values/ids.ts';
+import { PROTOCOLS } from '#consensus/transport/hello.ts';
+import type { Transport } from '#consensus/transport/port.ts';
 import { Chance } from '../../support/simulation/chance.ts';
 import { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import { CALM, SimulatedNetwork } from './network.ts';

@@ -1,8 +1,8 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
-import type { Millis, NodeId } from '../../../src/base/values/ids.ts';
-import { isSupportedAt, PROTOCOLS } from '../../../src/consensus/transport/hello.ts';
-import { decodeMessages, encodeMessages } from '../../../src/consensus/transport/message-codec.ts';
-import type { Transport, TransportListener } from '../../../src/consensus/transport/port.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import { isSupportedAt, PROTOCOLS } from '#consensus/transport/hello.ts';
+import { decodeMessages, encodeMessages } from '#consensus/transport/message-codec.ts';
+import type { Transport, TransportListener } from '#consensus/transport/port.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import { Link } from './link.ts';

@@ -1,10 +1,10 @@
 /** Outages of what the work needs, at times that the seed decides. They affect all machines. */
 
-import { externalError } from '../../../src/base/errors/errors.ts';
-import type { Millis } from '../../../src/base/values/ids.ts';
-import type { TaskCommand } from '../../../src/consensus/tasks/commands/command.ts';
-import { FAILED } from '../../../src/work/executors/failures.ts';
-import type { ExecutionResult } from '../../../src/work/executors/port.ts';
+import { externalError } from '#base/errors/errors.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { FAILED } from '#work/executors/failures.ts';
+import type { ExecutionResult } from '#work/executors/port.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import { Violation } from './violation.ts';

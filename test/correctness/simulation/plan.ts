@@ -1,9 +1,9 @@
-import { MAX_APPLIED_AT_ONCE } from '../../../src/base/limits/log.ts';
-import { type Configuration, configuration, majority, type Standing } from '../../../src/base/protocol/state.ts';
-import { type Millis, type NodeId, nodeId } from '../../../src/base/values/ids.ts';
-import { type RaftConfig, raftConfig } from '../../../src/consensus/raft/config.ts';
-import type { ObserverOptions } from '../../../src/siblings/quorum-manager/observer.ts';
-import type { Policy } from '../../../src/siblings/quorum-manager/policy.ts';
+import { MAX_APPLIED_AT_ONCE } from '#base/limits/log.ts';
+import { type Configuration, configuration, majority, type Standing } from '#base/protocol/state.ts';
+import { type Millis, type NodeId, nodeId } from '#base/values/ids.ts';
+import { type RaftConfig, raftConfig } from '#consensus/raft/config.ts';
+import type { ObserverOptions } from '#siblings/quorum-manager/observer.ts';
+import type { Policy } from '#siblings/quorum-manager/policy.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { Skew } from '../../support/simulation/virtual-time.ts';
 import type { NetworkConditions } from './network.ts';

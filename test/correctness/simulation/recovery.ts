@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../src/base/values/ids.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import type { World } from './simulation.ts';
 import type { Steering } from './steering.ts';
 import { Violation } from './violation.ts';

@@ -1,7 +1,7 @@
-import type { Configuration } from '../../../src/base/protocol/state.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import type { StateMachine } from '../../../src/consensus/node/port.ts';
-import { decodeConfiguration } from '../../../src/consensus/raft/membership.ts';
+import type { Configuration } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { StateMachine } from '#consensus/node/port.ts';
+import { decodeConfiguration } from '#consensus/raft/membership.ts';
 import { Chance } from '../../support/simulation/chance.ts';
 import { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import type { Count } from './clients.ts';

@@ -1,8 +1,8 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
-import { majority } from '../../../src/base/protocol/state.ts';
-import type { Millis, NodeId } from '../../../src/base/values/ids.ts';
-import type { NodeStatus } from '../../../src/consensus/node/port.ts';
-import type { AutopilotAction } from '../../../src/siblings/quorum-manager/autopilot.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { majority } from '#base/protocol/state.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
+import type { AutopilotAction } from '#siblings/quorum-manager/autopilot.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import type { SteeringPlan } from './plan.ts';
 import type { SimulatedSwarm } from './swarm.ts';

@@ -1,7 +1,7 @@
-import { configuration } from '../../../src/base/protocol/state.ts';
-import { nodeId } from '../../../src/base/values/ids.ts';
-import { raftConfig } from '../../../src/consensus/raft/config.ts';
-import { STRATEGIES } from '../../../src/siblings/quorum-manager/policy.ts';
+import { configuration } from '#base/protocol/state.ts';
+import { nodeId } from '#base/values/ids.ts';
+import { raftConfig } from '#consensus/raft/config.ts';
+import { STRATEGIES } from '#siblings/quorum-manager/policy.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import { drawPlan, drawTiming, type FaultKind, type Plan } from './plan.ts';
 

@@ -1,12 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Millis, NodeId } from '../../../src/base/values/ids.ts';
-import type { NodeStatus } from '../../../src/consensus/node/port.ts';
-import {
-  Autopilot,
-  type AutopilotAction,
-  type AutopilotInputs,
-} from '../../../src/siblings/quorum-manager/autopilot.ts';
-import type { MembershipChange } from '../../../src/swarm/members/membership.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
+import { Autopilot, type AutopilotAction, type AutopilotInputs } from '#siblings/quorum-manager/autopilot.ts';
+import type { MembershipChange } from '#swarm/members/membership.ts';
 import { SEED } from '../../support/seed.ts';
 import { expectProperties } from './expect-properties.ts';
 import type { Plan } from './plan.ts';

@@ -1,13 +1,8 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
-import { type Configuration, isJoint, majority, members } from '../../../src/base/protocol/state.ts';
-import type { Millis, NodeId } from '../../../src/base/values/ids.ts';
-import {
-  Autopilot,
-  type AutopilotAction,
-  type AutopilotInputs,
-  TRIAL_MS,
-} from '../../../src/siblings/quorum-manager/autopilot.ts';
-import type { ObserverOptions } from '../../../src/siblings/quorum-manager/observer.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { type Configuration, isJoint, majority, members } from '#base/protocol/state.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import { Autopilot, type AutopilotAction, type AutopilotInputs, TRIAL_MS } from '#siblings/quorum-manager/autopilot.ts';
+import type { ObserverOptions } from '#siblings/quorum-manager/observer.ts';
 import type { Chance } from '../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../support/simulation/virtual-time.ts';
 import type { Count } from './clients.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../src/base/values/ids.ts';
+import type { NodeId } from '#base/values/ids.ts';
 
 /** Lines that are kept for the report of a failure. */
 const KEPT = 50;

@@ -1,5 +1,5 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
-import type { NodeId, Term } from '../../../src/base/values/ids.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { NodeId, Term } from '#base/values/ids.ts';
 import type { DurableImage } from './disk.ts';
 import { Violation } from './violation.ts';
 

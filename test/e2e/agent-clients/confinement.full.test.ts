@@ -1,11 +1,11 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { claudeCode } from '../../../src/work/executors/agent-cli/claude-code/client.ts';
-import type { AgentClient, Environment } from '../../../src/work/executors/agent-cli/client.ts';
-import { createClientExecutor } from '../../../src/work/executors/agent-cli/executor.ts';
-import type { Execution } from '../../../src/work/executors/port.ts';
-import { sandboxPolicy } from '../../../src/work/sandbox/policy.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import type { AgentClient, Environment } from '#work/executors/agent-cli/client.ts';
+import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
+import type { Execution } from '#work/executors/port.ts';
+import { sandboxPolicy } from '#work/sandbox/policy.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { addWorktree, type Files, writeFiles } from '../../support/executors/agent-cli/files.ts';

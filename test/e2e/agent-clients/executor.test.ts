@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '../../../src/consensus/tasks/task/usage.ts';
-import { claudeCode } from '../../../src/work/executors/agent-cli/claude-code/client.ts';
-import { createClientExecutor } from '../../../src/work/executors/agent-cli/executor.ts';
-import type { Execution, ExecutionResult } from '../../../src/work/executors/port.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
+import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { fails, says, use, wants } from '../../support/anthropic-api/script.ts';
 import { type ClaudeApi, type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { addWorktree, writeFiles } from '../../support/executors/agent-cli/files.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { createClientExecutor } from '../../../src/work/executors/agent-cli/executor.ts';
+import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
 import { addWorktree, type Files, writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../support/executors/execution.ts';
 import { ownFolder } from '../../support/shell/playground.ts';

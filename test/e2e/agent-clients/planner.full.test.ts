@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { draftPlan } from '../../../src/runs/planning/draft.ts';
+import { draftPlan } from '#runs/planning/draft.ts';
 import { fails, type Reply, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { PlanningBench } from '../../support/runs/planning.ts';

@@ -1,9 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { claudeCode } from '../../../src/work/executors/agent-cli/claude-code/client.ts';
-import { createClientExecutor } from '../../../src/work/executors/agent-cli/executor.ts';
-import type { Execution, Executor } from '../../../src/work/executors/port.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
+import type { Execution, Executor } from '#work/executors/port.ts';
 import { type Reply, says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { writeFiles } from '../../support/executors/agent-cli/files.ts';

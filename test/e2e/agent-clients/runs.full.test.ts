@@ -3,7 +3,7 @@ import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { swarmFolder } from '../../../src/base/state/state-layout.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
 import { type ApiRequest, blocksOf } from '../../support/anthropic-api/request.ts';
 import { type Reply, says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';

@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AgentClient } from '../../../src/work/executors/agent-cli/client.ts';
-import { codex } from '../../../src/work/executors/agent-cli/codex/client.ts';
-import { gemini } from '../../../src/work/executors/agent-cli/gemini/client.ts';
-import { openCode } from '../../../src/work/executors/agent-cli/opencode/client.ts';
+import type { AgentClient } from '#work/executors/agent-cli/client.ts';
+import { codex } from '#work/executors/agent-cli/codex/client.ts';
+import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
+import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import type { Format, ModelApi, Turn } from './model-api.ts';
 
 /** A client whose model is scripted. */

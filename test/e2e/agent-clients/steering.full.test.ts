@@ -1,11 +1,11 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '../../../src/consensus/tasks/task/usage.ts';
-import { claudeCode } from '../../../src/work/executors/agent-cli/claude-code/client.ts';
-import { createClientExecutor } from '../../../src/work/executors/agent-cli/executor.ts';
-import type { Execution } from '../../../src/work/executors/port.ts';
-import { outlastingStalls } from '../../../src/work/executors/stall.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
+import type { Execution } from '#work/executors/port.ts';
+import { outlastingStalls } from '#work/executors/stall.ts';
 import { says, silence, use, wants } from '../../support/anthropic-api/script.ts';
 import { type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { agentWith, executionOf, MemoryCheckpoint } from '../../support/executors/execution.ts';

@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
-import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { type Command, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
 import { ask, coordinatorOf, runFolder } from '../../support/process/swarm-view.ts';

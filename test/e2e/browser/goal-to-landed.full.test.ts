@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
-import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { writeScriptedCoder } from '../../support/board/scripted-coder.ts';
 import { GH_SCRIPT } from '../../support/github.ts';

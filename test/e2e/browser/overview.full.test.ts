@@ -2,7 +2,7 @@ import { readdirSync, statSync } from 'node:fs';
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Card, Foot, MergeQueue, RunEntry } from '../../../src/surfaces/board/wire.ts';
+import type { Card, Foot, MergeQueue, RunEntry } from '#surfaces/board/wire.ts';
 import { card, FOOT, runEntry, startScriptedServer } from '../../support/board/scripted-server.ts';
 import { STATUS } from '../../support/forge/readings.ts';
 import { useBrowser } from './browser.ts';

@@ -1,7 +1,7 @@
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { afterEach, describe, expect, test } from 'vitest';
-import type { Changes, OutputLine } from '../../../src/surfaces/board/task-wire.ts';
+import type { Changes, OutputLine } from '#surfaces/board/task-wire.ts';
 import { card, FOOT, type Rest, runEntry, startScriptedServer } from '../../support/board/scripted-server.ts';
 import { useBrowser } from './browser.ts';
 

@@ -1,10 +1,10 @@
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import type { SecurityState } from '../../../src/siblings/security-manager/status.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { SecurityState } from '#siblings/security-manager/status.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { eventually, json, openProject, type Project } from '../../support/process/harness.ts';
 import { keepBusy } from '../../support/process/steady-work.ts';
 import { bringUp, killEverything } from '../../support/process/submissions.ts';

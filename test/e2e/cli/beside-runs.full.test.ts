@@ -3,13 +3,13 @@ import { existsSync, readdirSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
-import { DEFAULT_AGENT } from '../../../src/definitions/agents/places.ts';
-import { createSwarm } from '../../../src/surfaces/api/create-swarm.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { isSecured } from '../../../src/swarm/data-dir/security-folder.ts';
-import { keeperOf } from '../../../src/swarm/hosting/background-swarm.ts';
-import { supervisorOf } from '../../../src/swarm/hosting/launch.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
+import { createSwarm } from '#surfaces/api/create-swarm.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { isSecured } from '#swarm/data-dir/security-folder.ts';
+import { keeperOf } from '#swarm/hosting/background-swarm.ts';
+import { supervisorOf } from '#swarm/hosting/launch.ts';
 import {
   allGone,
   type Command,

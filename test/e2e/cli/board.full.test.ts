@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
-import type { OpenedTask, OutputPage } from '../../../src/surfaces/board/task-wire.ts';
-import type { AddedTask } from '../../../src/surfaces/board/wire.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { OpenedTask, OutputPage } from '#surfaces/board/task-wire.ts';
+import type { AddedTask } from '#surfaces/board/wire.ts';
 import { type Displayed, startBoard } from '../../support/board/client.ts';
 import { eventually, kill, ok, openProject } from '../../support/process/harness.ts';
 import { coordinatorOf, runFolder } from '../../support/process/swarm-view.ts';

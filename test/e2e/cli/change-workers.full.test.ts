@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { supervisorOf } from '../../../src/swarm/hosting/launch.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { supervisorOf } from '#swarm/hosting/launch.ts';
 import { allGone, eventually, ok, openProject } from '../../support/process/harness.ts';
 import { standingFolder, taskIn } from '../../support/process/swarm-view.ts';
 

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { SwarmClient } from '../../../src/surfaces/api/swarm-client.ts';
-import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { SwarmClient } from '#surfaces/api/swarm-client.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { blocksOf } from '../../support/anthropic-api/request.ts';
 import { says, silence, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';

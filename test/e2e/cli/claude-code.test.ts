@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
-import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import {
   CLIENT,
   endless,

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { SwarmClient } from '../../../src/surfaces/api/swarm-client.ts';
+import { SwarmClient } from '#surfaces/api/swarm-client.ts';
 import type { ApiRequest } from '../../support/anthropic-api/request.ts';
 import { type Reply, says, use, wants } from '../../support/anthropic-api/script.ts';
 import { type ClaudeApi, startClaudeApi } from '../../support/anthropic-api/server.ts';

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { ClusterStatus } from '../../../src/swarm/client/status.ts';
-import { loadRetention } from '../../../src/swarm/data-dir/etcd-retention.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import { loadRetention } from '#swarm/data-dir/etcd-retention.ts';
 import { MemoryEtcd } from '../../support/etcd/memory-etcd.ts';
 import { eventually, json, ok, openProject } from '../../support/process/harness.ts';
 import { standingFolder } from '../../support/process/swarm-view.ts';

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { trustFolder } from '../../../src/base/state/user-folder.ts';
+import { trustFolder } from '#base/state/user-folder.ts';
 import { MAIN, openProject, type Project, ROOT } from '../../support/process/harness.ts';
 
 /** A repository whose shells find `raft-manager`. */

@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { type Command, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
 import { ask, coordinatorOf, standingFolder, withClient } from '../../support/process/swarm-view.ts';
 import { openDeadEnd } from '../../support/transport/dead-end.ts';

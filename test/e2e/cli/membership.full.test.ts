@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../../src/base/values/ids.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { allGone, eventually, kill, openProject } from '../../support/process/harness.ts';
 import { change, idsOf, lifeOf, withOneVoter } from '../../support/process/members.ts';
 import { coordinatorOf, standingFolder } from '../../support/process/swarm-view.ts';

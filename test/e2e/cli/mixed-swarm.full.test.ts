@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { MAIN, openProject } from '../../support/process/harness.ts';
 import { runFolder } from '../../support/process/swarm-view.ts';
 

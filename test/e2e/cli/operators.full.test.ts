@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { nodeId } from '../../../src/base/values/ids.ts';
+import { nodeId } from '#base/values/ids.ts';
 import { allGone, openProject } from '../../support/process/harness.ts';
 import { standingFolder } from '../../support/process/swarm-view.ts';
 

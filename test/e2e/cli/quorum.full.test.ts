@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { swarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import type { Plan, QuorumStatus } from '../../../src/siblings/quorum-manager/requests.ts';
-import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { Plan, QuorumStatus } from '#siblings/quorum-manager/requests.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { type Command, eventually, kill, openProject, type Project, ROOT } from '../../support/process/harness.ts';
 import { bringUp } from '../../support/process/submissions.ts';
 import { coordinatorOf, standingFolder } from '../../support/process/swarm-view.ts';

@@ -1,12 +1,12 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { swarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { connectSwarm, crdt, type Swarm } from '../../../src/index.ts';
-import { forgetRemoval, noteRemoval } from '../../../src/swarm/data-dir/identity.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { takeOverProject } from '../../../src/swarm/hosting/take-over.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { connectSwarm, crdt, type Swarm } from '#index.ts';
+import { forgetRemoval, noteRemoval } from '#swarm/data-dir/identity.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { takeOverProject } from '#swarm/hosting/take-over.ts';
 import type { BusySwarmFacts } from '../../compatibility/busy-swarm.ts';
 import { git } from '../../compatibility/git-repository.ts';
 import type { ProjectRunsFacts } from '../../compatibility/project-runs.ts';

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { eventually, openProject } from '../../support/process/harness.ts';
 import { keepBusy } from '../../support/process/steady-work.ts';
 import { bringUp, killEverything } from '../../support/process/submissions.ts';

@@ -1,8 +1,8 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { openProject, ROOT } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
 import { runFolder } from '../../support/process/swarm-view.ts';

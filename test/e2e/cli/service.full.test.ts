@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import type { NodeJson } from '../../../src/swarm/client/status.ts';
-import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { NodeJson } from '#swarm/client/status.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { allGone, eventually, kill, MAIN, openProject, type Project } from '../../support/process/harness.ts';
 import { bringUp, killEverything } from '../../support/process/submissions.ts';
 import {

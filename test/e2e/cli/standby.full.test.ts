@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { supervisorOf } from '../../../src/swarm/hosting/launch.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { supervisorOf } from '#swarm/hosting/launch.ts';
 import { allGone, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
 import { bringUp } from '../../support/process/submissions.ts';
 import { standingFolder } from '../../support/process/swarm-view.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_SANDBOX } from '../../../src/work/sandbox/availability.ts';
+import { NO_SANDBOX } from '#work/sandbox/availability.ts';
 import { openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { hasCode } from '../../../src/base/errors/errors.ts';
+import { hasCode } from '#base/errors/errors.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
 import { EtcdSwarm } from '../../support/etcd/members-of-etcd.ts';
 import { leaderAmong, logContract, TestMember } from '../../support/node/log-contract.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import 'reflect-metadata';
 import { SubjectAlternativeNameExtension, X509CertificateGenerator } from '@peculiar/x509';
 import { expect, onTestFinished, test } from 'vitest';
-import { EtcdGateway } from '../../../src/consensus/etcd/gateway.ts';
+import { EtcdGateway } from '#consensus/etcd/gateway.ts';
 import { EtcdMembers, type EtcdOptions } from '../../support/etcd/cluster.ts';
 import { openProject, type Project } from '../../support/process/harness.ts';
 

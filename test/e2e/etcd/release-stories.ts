@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { stateInEtcd, unpackEtcdSwarm } from '../../compatibility/recorded-etcd.ts';
 import { releasesWith } from '../../compatibility/recording.ts';
 import { answerTo, missingAnswers } from '../../compatibility/session.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { ClusterStatus } from '../../../src/swarm/client/status.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
 import { eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 import { statusOf } from '../../support/process/swarm-view.ts';

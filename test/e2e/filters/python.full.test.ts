@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { makeClean } from '../../../src/work/worktree/open/clean-checkout.ts';
+import { makeClean } from '#work/worktree/open/clean-checkout.ts';
 import { openProject } from '../../support/process/harness.ts';
 import { bash, openTask, pathWith } from '../../support/worktree/isolation.ts';
 import { read, startedRun, write } from '../../support/worktree/repository.ts';

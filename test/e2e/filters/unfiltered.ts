@@ -1,5 +1,5 @@
-import { gitIn, type Worktree } from '../../../src/work/git/place.ts';
-import { findUnfiltered } from '../../../src/work/git/unfiltered.ts';
+import { gitIn, type Worktree } from '#work/git/place.ts';
+import { findUnfiltered } from '#work/git/unfiltered.ts';
 
 /** By path, why files that were committed since `start` have bypassed their filter. */
 export async function unfilteredIn(worktree: Worktree, start: string): Promise<Record<string, string>> {

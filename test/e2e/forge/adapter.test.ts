@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
-import { MAX_PULL_REQUEST_ITEMS } from '../../../src/base/limits/tasks.ts';
-import type { Comment, Reply } from '../../../src/integrations/forge.ts';
-import { openGitHub } from '../../../src/integrations/github/forge.ts';
-import { toolNamed } from '../../../src/integrations/import/tool.ts';
+import { MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts';
+import type { Comment, Reply } from '#integrations/forge.ts';
+import { openGitHub } from '#integrations/github/forge.ts';
+import { toolNamed } from '#integrations/import/tool.ts';
 import { hostedRepository } from '../../support/forge/followed-project.ts';
 import { BAD_GATEWAY } from '../../support/forge/github-server.ts';
 import { FORBIDDEN } from '../../support/forge/resolvers.ts';

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
-import { runPlan, type Work } from '../../../src/index.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { runPlan, type Work } from '#index.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { FollowedProject } from '../../support/forge/followed-project.ts';
 import { BAD_GATEWAY } from '../../support/forge/github-server.ts';

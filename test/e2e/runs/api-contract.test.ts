@@ -1,8 +1,8 @@
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { commandFor } from '../../../src/consensus/tasks/task/decision.ts';
-import type { OpenRunOptions, Run } from '../../../src/index.ts';
+import { commandFor } from '#consensus/tasks/task/decision.ts';
+import type { OpenRunOptions, Run } from '#index.ts';
 import { ROOT } from '../../support/process/harness.ts';
 import { type RunDriver, type RunSetting, runContract } from '../../support/runs/contract.ts';
 

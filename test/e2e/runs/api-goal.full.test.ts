@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type PlanGoalOptions, planGoal, runPlan, SwarmClient } from '../../../src/index.ts';
+import { type PlanGoalOptions, planGoal, runPlan, SwarmClient } from '#index.ts';
 import { eventually } from '../../support/process/harness.ts';
 import { openGoalSetting } from '../../support/runs/goal-setting.ts';
 

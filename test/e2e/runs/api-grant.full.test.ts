@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { runPlan } from '../../../src/index.ts';
+import { runPlan } from '#index.ts';
 import { writeDeniedClient } from '../../support/executors/agent-cli/denied-client.ts';
 import { allGone, openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';

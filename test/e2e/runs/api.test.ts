@@ -12,7 +12,7 @@ import {
   SwarmClient,
   type TaskPlan,
   type Work,
-} from '../../../src/index.ts';
+} from '#index.ts';
 import { allGone, openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 

@@ -1,7 +1,7 @@
-import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
-import type { StartedTask } from '../../../src/surfaces/board/task-wire.ts';
-import type { Refused } from '../../../src/surfaces/board/wire.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { StartedTask } from '#surfaces/board/task-wire.ts';
+import type { Refused } from '#surfaces/board/wire.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { runContract } from '../../support/runs/contract.ts';
 

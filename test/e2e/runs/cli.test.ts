@@ -1,5 +1,5 @@
-import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
-import type { RunHistory } from '../../../src/views/history.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunHistory } from '#views/history.ts';
 import { runContract } from '../../support/runs/contract.ts';
 
 runContract('the command line', ({ project, repository }) => {

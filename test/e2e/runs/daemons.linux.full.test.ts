@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { endMarked, findMarked } from '../../../src/base/shell/processes.ts';
+import { endMarked, findMarked } from '#base/shell/processes.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
-import { WORK_VARIABLE } from '../../../src/work/executors/port.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { WORK_VARIABLE } from '#work/executors/port.ts';
 import { allGone, eventually, json, ok, openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 

@@ -1,12 +1,12 @@
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readTimeline, timelinePath } from '../../../src/base/state/timeline.ts';
-import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
-import { openRun } from '../../../src/index.ts';
-import type { FollowUp } from '../../../src/runs/act/follow-up.ts';
-import type { TaskTranscript } from '../../../src/runs/read/transcript.ts';
-import type { RunTiming } from '../../../src/views/timing.ts';
+import { readTimeline, timelinePath } from '#base/state/timeline.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { openRun } from '#index.ts';
+import type { FollowUp } from '#runs/act/follow-up.ts';
+import type { TaskTranscript } from '#runs/read/transcript.ts';
+import type { RunTiming } from '#views/timing.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { allGone, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { TaskDetail } from '../../../src/consensus/tasks/task/task.ts';
-import { runPlan } from '../../../src/index.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { runPlan } from '#index.ts';
 import { ok } from '../../support/process/harness.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
 

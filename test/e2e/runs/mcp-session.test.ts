@@ -1,10 +1,10 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { swarmFolder } from '../../../src/base/state/state-layout.ts';
-import { NO_USAGE } from '../../../src/consensus/tasks/task/usage.ts';
-import { withClient } from '../../../src/swarm/client/client.ts';
-import { execute } from '../../../src/swarm/client/task-requests.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { withClient } from '#swarm/client/client.ts';
+import { execute } from '#swarm/client/task-requests.ts';
 import { eventually, MAIN, ok, openProject } from '../../support/process/harness.ts';
 import { connectMcp, type McpClient, type Taken } from '../../support/process/mcp-client.ts';
 import { TestRepository, write } from '../../support/worktree/repository.ts';

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { SwarmClient } from '../../../src/surfaces/api/swarm-client.ts';
+import { SwarmClient } from '#surfaces/api/swarm-client.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { watchProcess } from '../../support/process/command.ts';
 import { eventually, json, MAIN, ok, openProject } from '../../support/process/harness.ts';

@@ -1,8 +1,8 @@
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { allGone, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 import { bringUp } from '../../support/process/submissions.ts';
 import { ask, standingFolder, statusOf } from '../../support/process/swarm-view.ts';

@@ -2,9 +2,9 @@ import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { wrapBubblewrap } from '../../../src/work/executors/agent-cli/confinement/nested-bubblewrap.ts';
-import { sandboxProblem } from '../../../src/work/sandbox/availability.ts';
-import { confine } from '../../../src/work/sandbox/confine.ts';
+import { wrapBubblewrap } from '#work/executors/agent-cli/confinement/nested-bubblewrap.ts';
+import { sandboxProblem } from '#work/sandbox/availability.ts';
+import { confine } from '#work/sandbox/confine.ts';
 import { makeMachine, serve } from './machine.ts';
 
 /** A command that prints the body of `http://HOST/`, without using a proxy. */

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { customClient } from '../../../src/work/executors/agent-cli/custom/client.ts';
-import { createClientExecutor } from '../../../src/work/executors/agent-cli/executor.ts';
-import type { Execution } from '../../../src/work/executors/port.ts';
-import type { PolicyRequest } from '../../../src/work/sandbox/policy.ts';
+import { customClient } from '#work/executors/agent-cli/custom/client.ts';
+import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
+import type { Execution } from '#work/executors/port.ts';
+import type { PolicyRequest } from '#work/sandbox/policy.ts';
 import { executionOf } from '../../support/executors/execution.ts';
 import { hearing } from '../../support/shell/playground.ts';
 import { makeMachine, serve } from './machine.ts';

@@ -6,9 +6,9 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { ProgramRun } from '../../../src/base/shell/program.ts';
-import { runConfined } from '../../../src/work/sandbox/confine.ts';
-import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../../src/work/sandbox/policy.ts';
+import type { ProgramRun } from '#base/shell/program.ts';
+import { runConfined } from '#work/sandbox/confine.ts';
+import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '#work/sandbox/policy.ts';
 
 export function makeMachine() {
   const top = mkdtempSync(join(tmpdir(), 'sandbox-'));

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { PolicyRequest } from '../../../src/work/sandbox/policy.ts';
+import type { PolicyRequest } from '#work/sandbox/policy.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { openBench } from '../../support/executors/anthropic-api/tools-of.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { draftPlan } from '../../../src/runs/planning/draft.ts';
+import { draftPlan } from '#runs/planning/draft.ts';
 import { PlanningBench } from '../../support/runs/planning.ts';
 import { write } from '../../support/worktree/repository.ts';
 

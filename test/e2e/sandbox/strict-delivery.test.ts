@@ -1,7 +1,7 @@
 import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { mayWrite } from '../../../src/work/sandbox/policy.ts';
+import { mayWrite } from '#work/sandbox/policy.ts';
 import { eventually } from '../../support/process/harness.ts';
 import { PATH } from '../../support/shell/playground.ts';
 import { read, write } from '../../support/worktree/repository.ts';

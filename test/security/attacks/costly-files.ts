@@ -5,8 +5,8 @@ import {
   MAX_FRONTMATTER_DEPTH,
   MAX_FRONTMATTER_KEYS,
   MAX_FRONTMATTER_TOKENS,
-} from '../../../src/base/limits/agent-files.ts';
-import { readYaml } from '../../../src/definitions/agents/yaml.ts';
+} from '#base/limits/agent-files.ts';
+import { readYaml } from '#definitions/agents/yaml.ts';
 
 /** Files that cost as much to read as the limits allow, by what makes them slow. */
 type Costly = Readonly<Record<string, string>>;

@@ -1,17 +1,8 @@
 import { decodeStateVector } from 'yjs';
-import { SharedDocument } from '../../../src/siblings/crdt-synchronizer/document.ts';
-import {
-  type Operation,
-  parseClientRequest,
-  parseOperations,
-} from '../../../src/siblings/crdt-synchronizer/operation.ts';
-import {
-  encodePeer,
-  parseFetched,
-  parsePeerRequest,
-  parsePulled,
-} from '../../../src/siblings/crdt-synchronizer/peers.ts';
-import { pack, unpack } from '../../../src/swarm/client/wire.ts';
+import { SharedDocument } from '#siblings/crdt-synchronizer/document.ts';
+import { type Operation, parseClientRequest, parseOperations } from '#siblings/crdt-synchronizer/operation.ts';
+import { encodePeer, parseFetched, parsePeerRequest, parsePulled } from '#siblings/crdt-synchronizer/peers.ts';
+import { pack, unpack } from '#swarm/client/wire.ts';
 import { Replica } from '../../support/siblings/crdt-synchronizer/replicas.ts';
 import { refusing, type Target } from './targets.ts';
 

@@ -1,19 +1,14 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { TaskMachine } from '../../../src/consensus/tasks/machine/machine.ts';
-import { decodeRequest, encodeRequest } from '../../../src/siblings/quorum-manager/requests.ts';
-import { verifyRequest } from '../../../src/siblings/security-manager/authority.ts';
-import {
-  authorize,
-  formatJoinToken,
-  hashSecret,
-  parseJoinToken,
-} from '../../../src/siblings/security-manager/authorization.ts';
-import type { SecurityContext } from '../../../src/siblings/security-manager/own-certificate.ts';
-import { readRecords } from '../../../src/siblings/security-manager/records.ts';
-import { createRequestHandler } from '../../../src/siblings/security-manager/request-handler.ts';
-import { pack } from '../../../src/swarm/client/wire.ts';
-import type { PluginHost } from '../../../src/swarm/server/instance-plugin.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { decodeRequest, encodeRequest } from '#siblings/quorum-manager/requests.ts';
+import { verifyRequest } from '#siblings/security-manager/authority.ts';
+import { authorize, formatJoinToken, hashSecret, parseJoinToken } from '#siblings/security-manager/authorization.ts';
+import type { SecurityContext } from '#siblings/security-manager/own-certificate.ts';
+import { readRecords } from '#siblings/security-manager/records.ts';
+import { createRequestHandler } from '#siblings/security-manager/request-handler.ts';
+import { pack } from '#swarm/client/wire.ts';
+import type { PluginHost } from '#swarm/server/instance-plugin.ts';
 import { HOUR_MS, trustIn } from '../../support/siblings/security-manager/pki.ts';
 import { isClean, refusing, type Target } from './targets.ts';
 

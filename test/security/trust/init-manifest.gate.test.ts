@@ -12,9 +12,9 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { desiredStateForClaudeCode } from '../../../src/integrations/init/desired-state.ts';
-import { ABOUT, type FileRecord, fingerprintOf, MANIFEST_PATH } from '../../../src/integrations/init/manifest.ts';
-import { changeRepository, type InitOptions } from '../../../src/integrations/init/setup.ts';
+import { desiredStateForClaudeCode } from '#integrations/init/desired-state.ts';
+import { ABOUT, type FileRecord, fingerprintOf, MANIFEST_PATH } from '#integrations/init/manifest.ts';
+import { changeRepository, type InitOptions } from '#integrations/init/setup.ts';
 
 const SETTINGS = '.claude/settings.json';
 const SERVERS = '.mcp.json';

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { asData } from '../../../src/base/values/text.ts';
-import { promptOf } from '../../../src/work/executors/agent-cli/prompt.ts';
-import { resumePrompt, taskPrompt } from '../../../src/work/executors/prompt.ts';
+import { asData } from '#base/values/text.ts';
+import { promptOf } from '#work/executors/agent-cli/prompt.ts';
+import { resumePrompt, taskPrompt } from '#work/executors/prompt.ts';
 import {
   openPlayground,
   type Playground,

@@ -16,8 +16,8 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { locateProject } from '../../../src/base/state/state-layout.ts';
-import { openProject, ownershipOf, prepareStateFolder } from '../../../src/swarm/data-dir/state-folder.ts';
+import { locateProject } from '#base/state/state-layout.ts';
+import { openProject, ownershipOf, prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 
 /** A temporary folder that is a git repository, and one for what the user keeps outside of it. */
 let top: string;

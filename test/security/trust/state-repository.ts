@@ -12,15 +12,15 @@ import {
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { logIndex, type NodeId, type Term } from '../../../src/base/values/ids.ts';
-import { encodeEnvelope } from '../../../src/consensus/tasks/commands/codec.ts';
-import { TaskMachine } from '../../../src/consensus/tasks/machine/machine.ts';
-import { loadAgentFile } from '../../../src/definitions/agents/load.ts';
-import { PACKAGE_AGENTS } from '../../../src/definitions/agents/places.ts';
-import { ABOUT, fingerprintOf } from '../../../src/integrations/init/manifest.ts';
-import { publishEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import { bootstrapFrom } from '../../../src/swarm/data-dir/surviving-data.ts';
-import { planSwarm } from '../../../src/swarm/hosting/plan-swarm.ts';
+import { logIndex, type NodeId, type Term } from '#base/values/ids.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
+import { ABOUT, fingerprintOf } from '#integrations/init/manifest.ts';
+import { publishEndpoint } from '#swarm/data-dir/endpoints.ts';
+import { bootstrapFrom } from '#swarm/data-dir/surviving-data.ts';
+import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
 
 /** What a stranger has put into a repository: a swarm of one whose only task runs a command, and says where it is to be found. */
 export interface Stranger {

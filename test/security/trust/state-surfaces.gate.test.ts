@@ -2,12 +2,12 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { SwarmClient } from '../../../src/surfaces/api/swarm-client.ts';
-import { replyTo } from '../../../src/surfaces/claude-code/main.ts';
-import { bringUp } from '../../../src/surfaces/cli/commands/up.ts';
-import { exitCodeOf } from '../../../src/surfaces/cli/exit.ts';
-import { createProgram } from '../../../src/surfaces/cli/program.ts';
-import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
+import { SwarmClient } from '#surfaces/api/swarm-client.ts';
+import { replyTo } from '#surfaces/claude-code/main.ts';
+import { bringUp } from '#surfaces/cli/commands/up.ts';
+import { exitCodeOf } from '#surfaces/cli/exit.ts';
+import { createProgram } from '#surfaces/cli/program.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { recorded } from '../../support/claude-code/playground.ts';
 import { ARGUMENTS, commandsOf } from '../../support/cli/every-command.ts';
 import { connectClient } from '../../support/mcp/client.ts';

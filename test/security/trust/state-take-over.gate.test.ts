@@ -3,11 +3,11 @@ import { cpSync, existsSync, mkdtempSync, realpathSync, renameSync, rmSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { createProgram } from '../../../src/surfaces/cli/program.ts';
-import { standingSwarm } from '../../../src/swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
-import { readRefusedState, takeOverProject } from '../../../src/swarm/hosting/take-over.ts';
+import { createProgram } from '#surfaces/cli/program.ts';
+import { standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
+import { readRefusedState, takeOverProject } from '#swarm/hosting/take-over.ts';
 import { clone, layOutSwarm, strangerIn } from './state-repository.ts';
 
 let folder: string;

@@ -12,9 +12,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { SwarmError } from '../../../src/base/errors/errors.ts';
-import { git } from '../../../src/base/shell/git.ts';
-import { locateProject } from '../../../src/base/state/state-layout.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { git } from '#base/shell/git.ts';
+import { locateProject } from '#base/state/state-layout.ts';
 
 /** A repository whose configuration names a command, and hooks that leave a trace as well. */
 let top: string;

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFil
 import { basename, join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { makeTemporaryFolder, removeAbandonedFolders } from '../../../src/base/shell/files.ts';
+import { makeTemporaryFolder, removeAbandonedFolders } from '#base/shell/files.ts';
 import { eventually, killAll, openProject } from '../../support/process/harness.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 

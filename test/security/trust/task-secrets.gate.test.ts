@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { decodeEnvelope, encodeEnvelope } from '../../../src/consensus/tasks/commands/codec.ts';
-import { isKnownAt, LATEST_LEVEL } from '../../../src/consensus/tasks/commands/level.ts';
-import { parseCommand } from '../../../src/consensus/tasks/commands/schema.ts';
-import { lackingVariable, takenVariables } from '../../../src/definitions/hooks/environment.ts';
-import { checkVariables, parseTaskFile } from '../../../src/definitions/task-file/task-file.ts';
-import { secretWarning } from '../../../src/views/secrets.ts';
+import { decodeEnvelope, encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import { isKnownAt, LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { lackingVariable, takenVariables } from '#definitions/hooks/environment.ts';
+import { checkVariables, parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { secretWarning } from '#views/secrets.ts';
 import { eventually, openProject } from '../../support/process/harness.ts';
 
 const SECRET = 'k7Xq-not-in-the-log-92';

@@ -1,5 +1,5 @@
-import type { AgentDefinition } from '../../../src/definitions/agents/definition.ts';
-import { lintAgent } from '../../../src/definitions/agents/load.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { lintAgent } from '#definitions/agents/load.ts';
 
 /** One text linted, its diagnostics as short lines: `3:14 warning quoted-scalar`. */
 export function lint(text: string): { definition: AgentDefinition | undefined; remarks: string[] } {

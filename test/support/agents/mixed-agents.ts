@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
-import { loadAgentFile } from '../../../src/definitions/agents/load.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { openProject } from '../process/harness.ts';
 import { runFolder } from '../process/swarm-view.ts';
 import type { AgentWithHooks } from './with-hooks.ts';

@@ -216,9 +216,18 @@ function importViolations(source: Source, paths: ReadonlySet<string>): readonly 
   return source.imports.flatMap(({ line, name }) => {
     const target = resolveImport(source.path, name);
     if (target === undefined) return [];
-    const why = paths.has(target) ? forbidden(source.path, target) : 'no such file under src/';
+    const why = paths.has(target)
+      ? (forbidden(source.path, target) ?? wrongForm(source.path, { name, target }))
+      : 'no such file under src/';
     return why === undefined ? [] : [`${source.path}:${line}: imports ${target}: ${why}`];
   });
+}
+
+/** Imports across the top-level directories start with `#`, so that the layers can be read from them. */
+function wrongForm(from: string, { name, target }: Record<'name' | 'target', string>): string | undefined {
+  const isAcross = from.split('/')[1] !== target.split('/')[1];
+  if (isAcross === name.startsWith('#')) return undefined;
+  return isAcross ? `write it as ${target.replace('src/', '#')}` : 'write it as a relative path';
 }
 
 /** Why `from` may not import `target`; `undefined` if it may. */

@@ -69,8 +69,9 @@ function importedBy({ importClause, moduleSpecifier }: ts.ImportDeclaration): re
   return [...(isWhole ? ['*'] : []), ...names].map((name) => `${module}#${name}`);
 }
 
-/** The file a relative import means; `undefined` for packages. */
+/** The file an import means; `undefined` for packages. */
 export function resolveImport(from: string, specifier: string): string | undefined {
+  if (specifier.startsWith('#')) return `src/${specifier.slice(1)}`;
   if (!specifier.startsWith('.')) return undefined;
   return posix.join(posix.dirname(from), specifier);
 }

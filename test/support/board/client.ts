@@ -1,6 +1,6 @@
 /** Talks to a board over HTTP, as its page does. */
 import { onTestFinished } from 'vitest';
-import type { BoardMessage, Card, Foot, Refused } from '../../../src/surfaces/board/wire.ts';
+import type { BoardMessage, Card, Foot, Refused } from '#surfaces/board/wire.ts';
 import { eventually, type Project } from '../process/harness.ts';
 import { jsonLines } from './json-lines.ts';
 

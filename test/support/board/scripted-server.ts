@@ -11,8 +11,8 @@ import type {
   OpenedTask,
   OutputLine,
   ReviewedChanges,
-} from '../../../src/surfaces/board/task-wire.ts';
-import type { BoardMessage, Card, Foot, NewTask, PageManifest, RunEntry } from '../../../src/surfaces/board/wire.ts';
+} from '#surfaces/board/task-wire.ts';
+import type { BoardMessage, Card, Foot, NewTask, PageManifest, RunEntry } from '#surfaces/board/wire.ts';
 
 const PAGE = fileURLToPath(new URL('../../../dist/board/', import.meta.url));
 const TOKEN = 'scripted-token';

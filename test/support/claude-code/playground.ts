@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { onTestFinished, vi } from 'vitest';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { type RunningInstance, startInstance } from '../../../src/compose.ts';
-import { loadAgentFile } from '../../../src/definitions/agents/load.ts';
-import { PACKAGE_AGENTS } from '../../../src/definitions/agents/places.ts';
-import { replyTo } from '../../../src/surfaces/claude-code/main.ts';
-import { ClusterClient } from '../../../src/swarm/client/client.ts';
-import { createSwarmFolder } from '../../../src/swarm/data-dir/roster.ts';
-import { openProject, type ProjectFolder, prepareStateFolder } from '../../../src/swarm/data-dir/state-folder.ts';
-import { planSwarm } from '../../../src/swarm/hosting/plan-swarm.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { type RunningInstance, startInstance } from '#compose.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
+import { replyTo } from '#surfaces/claude-code/main.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { createSwarmFolder } from '#swarm/data-dir/roster.ts';
+import { openProject, type ProjectFolder, prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
+import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
 
 const FIXTURE = new URL('../../fixtures/claude-code/hook-events.json', import.meta.url);
 /** The folder of the recorded session. */

@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isCode } from '../../../src/base/errors/errors.ts';
+import { isCode } from '#base/errors/errors.ts';
 import { type Ended, type Project, ROOT } from '../process/harness.ts';
 import { waitFor } from '../waits.ts';
 

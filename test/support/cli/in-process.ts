@@ -3,8 +3,8 @@ import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { Script } from 'node:vm';
 import { TestRunner } from 'vitest';
-import type { CommandContext } from '../../../src/surfaces/cli/command-context.ts';
-import type * as commands from '../../../src/surfaces/cli/entries/commands.ts';
+import type { CommandContext } from '#surfaces/cli/command-context.ts';
+import type * as commands from '#surfaces/cli/entries/commands.ts';
 import type { Ended } from '../process/command.ts';
 import { waitFor } from '../waits.ts';
 

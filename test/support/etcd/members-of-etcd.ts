@@ -1,8 +1,8 @@
-import { configuration, type SnapshotMeta } from '../../../src/base/protocol/state.ts';
-import { type ClusterId, clusterId, type NodeId } from '../../../src/base/values/ids.ts';
-import { EtcdNode } from '../../../src/consensus/etcd/node.ts';
-import { openEtcdLog } from '../../../src/consensus/etcd/open.ts';
-import type { ReplicatedLog } from '../../../src/consensus/node/replicated-log.ts';
+import { configuration, type SnapshotMeta } from '#base/protocol/state.ts';
+import { type ClusterId, clusterId, type NodeId } from '#base/values/ids.ts';
+import { EtcdNode } from '#consensus/etcd/node.ts';
+import { openEtcdLog } from '#consensus/etcd/open.ts';
+import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
 import { BOOTSTRAP, FOUNDERS, type LogUnderTest, type MemberParts } from '../node/log-contract.ts';
 
 type NodeSettings = Partial<ConstructorParameters<typeof EtcdNode<string>>[0]>;

@@ -1,8 +1,8 @@
-import { noTasks } from '../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../src/consensus/tasks/task/usage.ts';
-import { lintAgent } from '../../../src/definitions/agents/load.ts';
-import type { TaskHistory, WorkEntry } from '../../../src/work/executors/history.ts';
-import type { Checkpoint, Execution, SavedTurn, SwarmTools } from '../../../src/work/executors/port.ts';
+import { noTasks } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { lintAgent } from '#definitions/agents/load.ts';
+import type { TaskHistory, WorkEntry } from '#work/executors/history.ts';
+import type { Checkpoint, Execution, SavedTurn, SwarmTools } from '#work/executors/port.ts';
 import { PATH } from '../shell/playground.ts';
 
 const AGENT = `---

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import type { Check, Comment, Forge, PullRequestState, Reply } from '../../../src/integrations/forge.ts';
+import type { Check, Comment, Forge, PullRequestState, Reply } from '#integrations/forge.ts';
 import { read, type TestRepository } from '../worktree/repository.ts';
 import { check, comment, PULL } from './readings.ts';
 

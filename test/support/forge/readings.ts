@@ -1,7 +1,7 @@
 /** Values of the port, for the tests that need no server. */
 
-import type { FollowStatus } from '../../../src/consensus/tasks/run/follow.ts';
-import type { Check, Comment, PullRequestState } from '../../../src/integrations/forge.ts';
+import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { Check, Comment, PullRequestState } from '#integrations/forge.ts';
 
 export const HEAD = 'a'.repeat(40);
 const URL = 'https://github.com/acme/app/pull/7';

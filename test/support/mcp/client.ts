@@ -1,12 +1,12 @@
 import { type CallToolResult, Client } from '@modelcontextprotocol/client';
 import { InMemoryTransport } from '@modelcontextprotocol/server';
 import { onTestFinished } from 'vitest';
-import { SwarmError } from '../../../src/base/errors/errors.ts';
-import { Membership } from '../../../src/surfaces/mcp/membership.ts';
-import { createServer } from '../../../src/surfaces/mcp/server.ts';
-import { Session } from '../../../src/surfaces/mcp/session.ts';
-import { SwarmLink } from '../../../src/surfaces/mcp/swarm-link.ts';
-import type { ProjectFolder } from '../../../src/swarm/data-dir/state-folder.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { Membership } from '#surfaces/mcp/membership.ts';
+import { createServer } from '#surfaces/mcp/server.ts';
+import { Session } from '#surfaces/mcp/session.ts';
+import { SwarmLink } from '#surfaces/mcp/swarm-link.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import type { Playground } from '../claude-code/playground.ts';
 
 interface ClientOptions {

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Outcome } from '../../../src/base/errors/errors.ts';
-import { MAX_COMMAND_BYTES } from '../../../src/base/limits/log.ts';
-import { configuration, type Entry } from '../../../src/base/protocol/state.ts';
-import { settled } from '../../../src/base/time/request-retry.ts';
-import { type LogIndex, type NodeId, nodeId } from '../../../src/base/values/ids.ts';
-import type { Applied, NodeListener, StateMachine } from '../../../src/consensus/node/port.ts';
-import type { AppendCondition, ReplicatedLog } from '../../../src/consensus/node/replicated-log.ts';
+import type { Outcome } from '#base/errors/errors.ts';
+import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
+import { configuration, type Entry } from '#base/protocol/state.ts';
+import { settled } from '#base/time/request-retry.ts';
+import { type LogIndex, type NodeId, nodeId } from '#base/values/ids.ts';
+import type { Applied, NodeListener, StateMachine } from '#consensus/node/port.ts';
+import type { AppendCondition, ReplicatedLog } from '#consensus/node/replicated-log.ts';
 
 /** What a member of the log under test is made of. */
 export interface MemberParts {

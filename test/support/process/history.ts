@@ -1,13 +1,13 @@
 import { expect } from 'vitest';
-import { type Entry, majority } from '../../../src/base/protocol/state.ts';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { ClusterId, NodeId } from '../../../src/base/values/ids.ts';
-import { openWal } from '../../../src/consensus/storage/wal.ts';
-import { decodeEnvelope } from '../../../src/consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '../../../src/consensus/tasks/commands/command.ts';
-import { TaskMachine } from '../../../src/consensus/tasks/machine/machine.ts';
-import { bareId } from '../../../src/consensus/tasks/task/task-id.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import { type Entry, majority } from '#base/protocol/state.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { ClusterId, NodeId } from '#base/values/ids.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 
 interface Refusal {
   readonly command: TaskCommand;

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { eventually, type Project } from './harness.ts';
 import { bringUp } from './submissions.ts';
 import { coordinatorOf, type Found } from './swarm-view.ts';

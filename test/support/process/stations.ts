@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { type SwarmFolder, swarmFolder } from '../../../src/base/state/state-layout.ts';
-import { ClusterClient } from '../../../src/swarm/client/client.ts';
-import { fetchClusterStatus } from '../../../src/swarm/client/fetch-status.ts';
-import type { ClusterStatus } from '../../../src/swarm/client/status.ts';
-import { findSwarmOrJoined } from '../../../src/swarm/data-dir/discovery.ts';
-import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import { findSwarmOrJoined } from '#swarm/data-dir/discovery.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { type Cables, connectMachines } from './cables.ts';
 import { type Command, type Ended, eventually, type Project, ROOT } from './harness.ts';
 

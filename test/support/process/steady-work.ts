@@ -1,7 +1,7 @@
-import { SwarmError } from '../../../src/base/errors/errors.ts';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
-import { parseCommand } from '../../../src/consensus/tasks/commands/schema.ts';
-import { ClusterClient } from '../../../src/swarm/client/client.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
 import { eventually } from './harness.ts';
 
 const CLIENTS = 3;

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { allGone, eventually, kill, openProject, type Project } from './harness.ts';
 import { expectEachCompletedOnce, readHistory } from './history.ts';
 import { keepBusy, type SteadyWork } from './steady-work.ts';

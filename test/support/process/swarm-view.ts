@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { type SwarmFolder, swarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
-import { ClusterClient } from '../../../src/swarm/client/client.ts';
-import { fetchClusterStatus } from '../../../src/swarm/client/fetch-status.ts';
-import type { ClusterStatus } from '../../../src/swarm/client/status.ts';
-import { type Endpoint, findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import type { Answers, Query } from '../../../src/swarm/port.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import { type Endpoint, findEndpoint } from '#swarm/data-dir/endpoints.ts';
+import type { Answers, Query } from '#swarm/port.ts';
 import { waitFor } from '../waits.ts';
 import { eventually, PATIENCE_MS, type Project } from './harness.ts';
 

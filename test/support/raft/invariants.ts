@@ -1,10 +1,10 @@
-import { invariant } from '../../../src/base/errors/errors.ts';
-import { entrySize, isVoter, members } from '../../../src/base/protocol/state.ts';
-import type { LogIndex, NodeId, Term } from '../../../src/base/values/ids.ts';
-import { mayCampaign } from '../../../src/consensus/raft/candidacy.ts';
-import { type Core, hasCommittedInTerm, type Leader, type Role } from '../../../src/consensus/raft/core.ts';
-import type { Progress } from '../../../src/consensus/raft/progress.ts';
-import { quorumValue } from '../../../src/consensus/raft/quorum.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { entrySize, isVoter, members } from '#base/protocol/state.ts';
+import type { LogIndex, NodeId, Term } from '#base/values/ids.ts';
+import { mayCampaign } from '#consensus/raft/candidacy.ts';
+import { type Core, hasCommittedInTerm, type Leader, type Role } from '#consensus/raft/core.ts';
+import type { Progress } from '#consensus/raft/progress.ts';
+import { quorumValue } from '#consensus/raft/quorum.ts';
 
 /**
  * Invariants of one node between two steps. Walks the whole log: for tests and simulations only.

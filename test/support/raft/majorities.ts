@@ -1,5 +1,5 @@
-import { type Configuration, haveMajority } from '../../../src/base/protocol/state.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
+import { type Configuration, haveMajority } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
 
 /** What decides whether a set of nodes is a live majority. */
 export interface Membership {

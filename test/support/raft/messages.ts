@@ -9,9 +9,9 @@ import type {
   TimeoutNow,
   VoteRequest,
   VoteResponse,
-} from '../../../src/base/protocol/message.ts';
-import { type Entry, NO_DATA } from '../../../src/base/protocol/state.ts';
-import { logIndex, nodeId, term } from '../../../src/base/values/ids.ts';
+} from '#base/protocol/message.ts';
+import { type Entry, NO_DATA } from '#base/protocol/state.ts';
+import { logIndex, nodeId, term } from '#base/values/ids.ts';
 
 /** Builders for messages with plain numbers and names, and defaults for everything else. */
 

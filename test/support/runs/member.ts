@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import type { Invitation } from '../../../src/runs/machines/invite.ts';
+import type { Invitation } from '#runs/machines/invite.ts';
 import { watchProcess } from '../process/command.ts';
 import { json, MAIN, ok, type Project } from '../process/harness.ts';
 import type { TestRepository } from '../worktree/repository.ts';

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { type BashRun, runBash } from '../../../src/base/shell/bash.ts';
-import type { ProgramResult } from '../../../src/base/shell/program.ts';
+import { type BashRun, runBash } from '#base/shell/bash.ts';
+import type { ProgramResult } from '#base/shell/program.ts';
 
 /** A temporary folder that is deleted after the test. */
 export function ownFolder(): string {

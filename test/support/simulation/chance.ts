@@ -1,4 +1,4 @@
-import { createRandom, type Random } from '../../../src/consensus/raft/random.ts';
+import { createRandom, type Random } from '#consensus/raft/random.ts';
 
 /** Seeded random choices. Each part of a run has its own stream, so that a choice more in one changes no other. */
 export class Chance {

@@ -1,4 +1,4 @@
-import { createRandom } from '../../../src/consensus/raft/random.ts';
+import { createRandom } from '#consensus/raft/random.ts';
 import type { Operation } from './linearizability.ts';
 import { KEYED_STRING, type KeyedInput } from './recorded-history.ts';
 

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../src/base/time/clock.ts';
-import type { Millis, NodeId } from '../../../src/base/values/ids.ts';
+import type { Clock } from '#base/time/clock.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import { EventQueue } from './event-queue.ts';
 
 export interface Event {

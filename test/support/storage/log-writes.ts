@@ -6,10 +6,10 @@ import {
   type LogPosition,
   type LogWrite,
   type SnapshotMeta,
-} from '../../../src/base/protocol/state.ts';
-import { clusterId, logIndex, nodeId, term } from '../../../src/base/values/ids.ts';
-import type { LogStorage } from '../../../src/consensus/storage/port.ts';
-import type { ReplayedLog } from '../../../src/consensus/storage/reconcile.ts';
+} from '#base/protocol/state.ts';
+import { clusterId, logIndex, nodeId, term } from '#base/values/ids.ts';
+import type { LogStorage } from '#consensus/storage/port.ts';
+import type { ReplayedLog } from '#consensus/storage/reconcile.ts';
 
 export const OWNER = { clusterId: clusterId('cluster-a'), nodeId: nodeId('n1') };
 

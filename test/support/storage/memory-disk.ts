@@ -1,4 +1,4 @@
-import { invariant } from '../../../src/base/errors/errors.ts';
+import { invariant } from '#base/errors/errors.ts';
 import {
   type Entry,
   type HardState,
@@ -6,10 +6,10 @@ import {
   type LogPosition,
   type LogWrite,
   type SnapshotMeta,
-} from '../../../src/base/protocol/state.ts';
-import { type LogIndex, TERM_ZERO } from '../../../src/base/values/ids.ts';
-import type { RecoveredLog } from '../../../src/consensus/storage/port.ts';
-import { LOG_START, lastPosition, reconcile } from '../../../src/consensus/storage/reconcile.ts';
+} from '#base/protocol/state.ts';
+import { type LogIndex, TERM_ZERO } from '#base/values/ids.ts';
+import type { RecoveredLog } from '#consensus/storage/port.ts';
+import { LOG_START, lastPosition, reconcile } from '#consensus/storage/reconcile.ts';
 
 interface SavedSnapshot {
   readonly meta: SnapshotMeta;

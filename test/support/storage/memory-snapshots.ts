@@ -1,20 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { invariant, type Outcome, SwarmError } from '../../../src/base/errors/errors.ts';
-import type { SnapshotMeta } from '../../../src/base/protocol/state.ts';
-import type { ClusterId } from '../../../src/base/values/ids.ts';
-import type {
-  SnapshotReader,
-  SnapshotReceipt,
-  SnapshotSource,
-  SnapshotStore,
-} from '../../../src/consensus/storage/port.ts';
-import { SnapshotDecoder, SnapshotEncoder } from '../../../src/consensus/storage/snapshot-file.ts';
-import {
-  discardedError,
-  mismatchError,
-  noSnapshotError,
-  tooLongError,
-} from '../../../src/consensus/storage/snapshot-folder.ts';
+import { invariant, type Outcome, SwarmError } from '#base/errors/errors.ts';
+import type { SnapshotMeta } from '#base/protocol/state.ts';
+import type { ClusterId } from '#base/values/ids.ts';
+import type { SnapshotReader, SnapshotReceipt, SnapshotSource, SnapshotStore } from '#consensus/storage/port.ts';
+import { SnapshotDecoder, SnapshotEncoder } from '#consensus/storage/snapshot-file.ts';
+import { discardedError, mismatchError, noSnapshotError, tooLongError } from '#consensus/storage/snapshot-folder.ts';
 import type { MemoryDisk } from './memory-disk.ts';
 
 interface MemorySnapshotsOptions {

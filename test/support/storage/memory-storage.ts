@@ -1,8 +1,8 @@
-import { invariant, type SwarmError } from '../../../src/base/errors/errors.ts';
-import type { LogWrite } from '../../../src/base/protocol/state.ts';
-import type { LogIndex } from '../../../src/base/values/ids.ts';
-import type { LogStorage, RecoveredLog, StorageListener } from '../../../src/consensus/storage/port.ts';
-import { compactableTo, requireRecovered } from '../../../src/consensus/storage/reconcile.ts';
+import { invariant, type SwarmError } from '#base/errors/errors.ts';
+import type { LogWrite } from '#base/protocol/state.ts';
+import type { LogIndex } from '#base/values/ids.ts';
+import type { LogStorage, RecoveredLog, StorageListener } from '#consensus/storage/port.ts';
+import { compactableTo, requireRecovered } from '#consensus/storage/reconcile.ts';
 import type { MemoryDisk } from './memory-disk.ts';
 import { MemorySnapshots } from './memory-snapshots.ts';
 

@@ -1,11 +1,6 @@
-import type { Outcome } from '../../../src/base/errors/errors.ts';
-import type { SnapshotMeta } from '../../../src/base/protocol/state.ts';
-import type {
-  SnapshotReader,
-  SnapshotReceipt,
-  SnapshotSource,
-  SnapshotStore,
-} from '../../../src/consensus/storage/port.ts';
+import type { Outcome } from '#base/errors/errors.ts';
+import type { SnapshotMeta } from '#base/protocol/state.ts';
+import type { SnapshotReader, SnapshotReceipt, SnapshotSource, SnapshotStore } from '#consensus/storage/port.ts';
 
 /** Chunks that contain their number, so that a mix-up is detected. */
 export function pieces(count: number, size = 1_000): readonly Buffer[] {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type OpenWalFile, openWalFile } from '../../../src/consensus/storage/wal-file.ts';
+import { type OpenWalFile, openWalFile } from '#consensus/storage/wal-file.ts';
 
 /** Temporary data folders of one test. */
 export class Folders {

@@ -3,17 +3,17 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import { type RunningInstance, startInstance } from '../../../src/compose.ts';
-import { LATEST_LEVEL } from '../../../src/consensus/tasks/commands/level.ts';
-import { loadAgentFile } from '../../../src/definitions/agents/load.ts';
-import { PACKAGE_AGENTS } from '../../../src/definitions/agents/places.ts';
-import { ClusterClient } from '../../../src/swarm/client/client.ts';
-import { createSwarmFolder, type Roster } from '../../../src/swarm/data-dir/roster.ts';
-import { planSwarm } from '../../../src/swarm/hosting/plan-swarm.ts';
-import type { Notice } from '../../../src/swarm/port.ts';
-import type { Executor } from '../../../src/work/executors/port.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { type RunningInstance, startInstance } from '#compose.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { createSwarmFolder, type Roster } from '#swarm/data-dir/roster.ts';
+import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
+import type { Notice } from '#swarm/port.ts';
+import type { Executor } from '#work/executors/port.ts';
 import { waitFor } from '../waits.ts';
 
 interface Founding {

@@ -1,5 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises';
-import type { Clock } from '../../../src/base/time/clock.ts';
+import type { Clock } from '#base/time/clock.ts';
 
 /** A clock that moves when told to, with one timer. */
 export class ManualClock implements Clock {

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SwarmFolder } from '../../../src/base/state/state-layout.ts';
-import type { ClusterId, NodeId } from '../../../src/base/values/ids.ts';
-import { SnapshotDecoder, SnapshotEncoder } from '../../../src/consensus/storage/snapshot-file.ts';
-import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { ClusterId, NodeId } from '#base/values/ids.ts';
+import { SnapshotDecoder, SnapshotEncoder } from '#consensus/storage/snapshot-file.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 
 /** What no disk does by accident: the state says something else, and every checksum of the file fits. */
 export function tamper(folder: SwarmFolder, name: NodeId, [from, to]: readonly [string, string]): void {

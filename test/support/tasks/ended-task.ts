@@ -1,6 +1,6 @@
-import type { RunJson } from '../../../src/consensus/tasks/run/run.ts';
-import { noTasks, type TaskJson } from '../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../src/consensus/tasks/task/usage.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { noTasks, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 
 export const TASK: TaskJson = {
   id: 'pack',

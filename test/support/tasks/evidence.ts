@@ -1,5 +1,5 @@
-import type { Evidence, Review, Verification } from '../../../src/consensus/tasks/task/evidence.ts';
-import type { TaskJson } from '../../../src/consensus/tasks/task/task.ts';
+import type { Evidence, Review, Verification } from '#consensus/tasks/task/evidence.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { TASK } from './ended-task.ts';
 
 export const VERIFICATION: Verification = {

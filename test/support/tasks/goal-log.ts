@@ -1,8 +1,8 @@
-import type { TaskFence } from '../../../src/consensus/tasks/commands/command.ts';
-import { dueCheck } from '../../../src/consensus/tasks/goal/status.ts';
-import { leaseOf, toJson } from '../../../src/consensus/tasks/task/task.ts';
-import { unusedId } from '../../../src/consensus/tasks/task/task-id.ts';
-import { UNATTENDED_LEVEL } from '../../../src/consensus/tasks/task/unattended-level.ts';
+import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import { dueCheck } from '#consensus/tasks/goal/status.ts';
+import { leaseOf, toJson } from '#consensus/tasks/task/task.ts';
+import { unusedId } from '#consensus/tasks/task/task-id.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { BASE, MergeLog } from './merge-log.ts';
 import { PLAN } from './run-log.ts';
 

@@ -1,15 +1,10 @@
-import type { Entry } from '../../../src/base/protocol/state.ts';
-import { logIndex, term } from '../../../src/base/values/ids.ts';
-import { encodeEnvelope } from '../../../src/consensus/tasks/commands/codec.ts';
-import type {
-  Envelope,
-  ResultValues,
-  SessionStamp,
-  TaskCommand,
-} from '../../../src/consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../../src/consensus/tasks/commands/schema.ts';
-import { type ApplyResult, TaskMachine } from '../../../src/consensus/tasks/machine/machine.ts';
-import type { TaskRecord } from '../../../src/consensus/tasks/task/task.ts';
+import type { Entry } from '#base/protocol/state.ts';
+import { logIndex, term } from '#base/values/ids.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { Envelope, ResultValues, SessionStamp, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { type ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 
 type Body = { readonly kind: TaskCommand['kind'] } & Readonly<Record<string, unknown>>;
 

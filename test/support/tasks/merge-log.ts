@@ -1,8 +1,8 @@
-import type { TaskFence } from '../../../src/consensus/tasks/commands/command.ts';
-import type { QueueFence, Rejection } from '../../../src/consensus/tasks/commands/queue-command.ts';
-import type { RequestStatus } from '../../../src/consensus/tasks/queue/queue-record.ts';
-import type { QueueView } from '../../../src/consensus/tasks/queue/queue-view.ts';
-import { leaseOf, PROMPT_WORK, WORKTREE_WORK } from '../../../src/consensus/tasks/task/task.ts';
+import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { QueueFence, Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import type { RequestStatus } from '#consensus/tasks/queue/queue-record.ts';
+import type { QueueView } from '#consensus/tasks/queue/queue-view.ts';
+import { leaseOf, PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import type { Log } from './log.ts';
 import { RunLog } from './run-log.ts';
 

@@ -1,6 +1,6 @@
-import type { RunFence } from '../../../src/consensus/tasks/commands/command.ts';
-import { RUN_LEVEL, type RunJson } from '../../../src/consensus/tasks/run/run.ts';
-import type { RunPhase } from '../../../src/consensus/tasks/run/run-record.ts';
+import type { RunFence } from '#consensus/tasks/commands/command.ts';
+import { RUN_LEVEL, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunPhase } from '#consensus/tasks/run/run-record.ts';
 import { Log } from './log.ts';
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -1,10 +1,10 @@
-import type { QueueFence } from '../../../src/consensus/tasks/commands/queue-command.ts';
-import type { ApplyResult } from '../../../src/consensus/tasks/machine/machine.ts';
-import { leaseOf, type TaskJson, toJson } from '../../../src/consensus/tasks/task/task.ts';
-import { noticeOfRun } from '../../../src/swarm/client/run-view.ts';
-import { unpackNotice } from '../../../src/swarm/client/wire.ts';
-import type { Notice } from '../../../src/swarm/port.ts';
-import { Watchers } from '../../../src/swarm/server/service.ts';
+import type { QueueFence } from '#consensus/tasks/commands/queue-command.ts';
+import type { ApplyResult } from '#consensus/tasks/machine/machine.ts';
+import { leaseOf, type TaskJson, toJson } from '#consensus/tasks/task/task.ts';
+import { noticeOfRun } from '#swarm/client/run-view.ts';
+import { unpackNotice } from '#swarm/client/wire.ts';
+import type { Notice } from '#swarm/port.ts';
+import { Watchers } from '#swarm/server/service.ts';
 import { RunLog } from './run-log.ts';
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type NodeId, nodeId } from '../../../src/base/values/ids.ts';
-import type { Transport } from '../../../src/consensus/transport/port.ts';
+import { type NodeId, nodeId } from '#base/values/ids.ts';
+import type { Transport } from '#consensus/transport/port.ts';
 import { append, heartbeat } from './messages.ts';
 import { TransportRecorder } from './recorder.ts';
 

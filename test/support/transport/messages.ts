@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import type { Outcome } from '../../../src/base/errors/errors.ts';
-import type { Message } from '../../../src/base/protocol/message.ts';
-import type { Entry, EntryKind, Standing } from '../../../src/base/protocol/state.ts';
-import { type LogIndex, logIndex, type NodeId, nodeId, type Term, term } from '../../../src/base/values/ids.ts';
+import type { Outcome } from '#base/errors/errors.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { Entry, EntryKind, Standing } from '#base/protocol/state.ts';
+import { type LogIndex, logIndex, type NodeId, nodeId, type Term, term } from '#base/values/ids.ts';
 
 export const FROM = nodeId('n1');
 export const TO = nodeId('n2');

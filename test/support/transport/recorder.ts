@@ -1,6 +1,6 @@
-import type { Message } from '../../../src/base/protocol/message.ts';
-import type { NodeId } from '../../../src/base/values/ids.ts';
-import type { TransportListener } from '../../../src/consensus/transport/port.ts';
+import type { Message } from '#base/protocol/message.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { TransportListener } from '#consensus/transport/port.ts';
 
 /** Records events and resolves promises that wait for them, so that tests need no sleeps. */
 export class Recorder<Item> {

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type ClientOptions, type RawData, WebSocket, WebSocketServer } from 'ws';
-import { decodeHello, encodeHello, type Identity, type LinkKind } from '../../../src/consensus/transport/hello.ts';
-import { type Sequences, sequencesOf } from '../../../src/consensus/transport/sequence.ts';
+import { decodeHello, encodeHello, type Identity, type LinkKind } from '#consensus/transport/hello.ts';
+import { type Sequences, sequencesOf } from '#consensus/transport/sequence.ts';
 import { Recorder } from './recorder.ts';
 
 /** A raw WebSocket for tests that break our protocol. */

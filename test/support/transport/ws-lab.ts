@@ -1,15 +1,11 @@
-import { SwarmError } from '../../../src/base/errors/errors.ts';
-import type { Ballot, Misconduct } from '../../../src/base/protocol/message.ts';
-import { clusterId, type NodeId, nodeId } from '../../../src/base/values/ids.ts';
-import { createRandom } from '../../../src/consensus/raft/random.ts';
-import type { ClientConnection, ClientHandlers } from '../../../src/consensus/transport/client-connection.ts';
-import type { Identity } from '../../../src/consensus/transport/hello.ts';
-import type { LinkCredentials, LinkSecurity } from '../../../src/consensus/transport/port.ts';
-import {
-  openTransportServer,
-  type TransportServer,
-  type TransportServerOptions,
-} from '../../../src/consensus/transport/server.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { Ballot, Misconduct } from '#base/protocol/message.ts';
+import { clusterId, type NodeId, nodeId } from '#base/values/ids.ts';
+import { createRandom } from '#consensus/raft/random.ts';
+import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
+import type { Identity } from '#consensus/transport/hello.ts';
+import type { LinkCredentials, LinkSecurity } from '#consensus/transport/port.ts';
+import { openTransportServer, type TransportServer, type TransportServerOptions } from '#consensus/transport/server.ts';
 import { SEED } from '../seed.ts';
 import type { LabNode, TransportLab } from './contract.ts';
 import { Recorder } from './recorder.ts';

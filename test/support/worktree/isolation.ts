@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished } from 'vitest';
-import { runVerify } from '../../../src/work/checks/verify.ts';
-import { executorEnvironment } from '../../../src/work/worktree/isolation/environment.ts';
-import { runSetup } from '../../../src/work/worktree/steps/step.ts';
-import { openWorktree } from '../../../src/work/worktree/worktree.ts';
+import { runVerify } from '#work/checks/verify.ts';
+import { executorEnvironment } from '#work/worktree/isolation/environment.ts';
+import { runSetup } from '#work/worktree/steps/step.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import type { TestRepository } from './repository.ts';
 
 type Variables = Readonly<Record<string, string>>;

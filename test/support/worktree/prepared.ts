@@ -2,9 +2,9 @@
 import { rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { lockOneOf } from '../../../src/work/git/locks.ts';
-import type { Worktree } from '../../../src/work/git/place.ts';
-import { openWorktree, type TaskWorktree } from '../../../src/work/worktree/worktree.ts';
+import { lockOneOf } from '#work/git/locks.ts';
+import type { Worktree } from '#work/git/place.ts';
+import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
 import { type DirectoryCopy, readCopy, writeCopy } from './directory-copy.ts';
 import { startedRun, type TestRepository, write } from './repository.ts';
 

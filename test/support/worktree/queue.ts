@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { RunPlace, Worktree } from '../../../src/work/git/place.ts';
-import { openCheckout } from '../../../src/work/worktree/open/merge-checkout.ts';
+import type { RunPlace, Worktree } from '#work/git/place.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import type { TestRepository } from './repository.ts';
 
 /** Commits files on top of `parent` without moving a branch. Null deletes a file. */

@@ -3,13 +3,13 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
-import { commitOf, gitAt, type RunPlace, resultBranch } from '../../../src/work/git/place.ts';
-import { type CommitOutcome, commitTask } from '../../../src/work/worktree/commit/commit.ts';
-import { openCheckout } from '../../../src/work/worktree/open/merge-checkout.ts';
-import { readResultTip } from '../../../src/work/worktree/result/result-branch.ts';
-import { stackWork } from '../../../src/work/worktree/result/stack.ts';
-import { ownStart, taskOf } from '../../../src/work/worktree/task-start.ts';
-import { openWorktree, type TaskWorktree } from '../../../src/work/worktree/worktree.ts';
+import { commitOf, gitAt, type RunPlace, resultBranch } from '#work/git/place.ts';
+import { type CommitOutcome, commitTask } from '#work/worktree/commit/commit.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { readResultTip } from '#work/worktree/result/result-branch.ts';
+import { stackWork } from '#work/worktree/result/stack.ts';
+import { ownStart, taskOf } from '#work/worktree/task-start.ts';
+import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
 import { type DirectoryCopy, readCopy, writeCopy } from './directory-copy.ts';
 
 type Files = Readonly<Record<string, string>>;

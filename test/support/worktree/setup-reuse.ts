@@ -1,9 +1,9 @@
 import { expect, onTestFinished } from 'vitest';
-import type { Worktree } from '../../../src/work/git/place.ts';
-import { makeClean } from '../../../src/work/worktree/open/clean-checkout.ts';
-import { openCheckout } from '../../../src/work/worktree/open/merge-checkout.ts';
-import { runSetup, type Step } from '../../../src/work/worktree/steps/step.ts';
-import { openWorktree } from '../../../src/work/worktree/worktree.ts';
+import type { Worktree } from '#work/git/place.ts';
+import { makeClean } from '#work/worktree/open/clean-checkout.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { runSetup, type Step } from '#work/worktree/steps/step.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { bash, pathWith } from './isolation.ts';
 import { startedRun } from './repository.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { asksNothing } from '../../../src/integrations/remarks.ts';
+import { asksNothing } from '#integrations/remarks.ts';
 
 const BOTS = ['Helper[bot]'];
 

@@ -25,7 +25,7 @@ test('src imports only packages in dependencies, apart from the page of the boar
   const imported = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts') && !path.startsWith('surfaces/board/page/'))
     .flatMap((path) => readSource(path, read(`src/${path}`)).imports.map(({ name }) => packageOf(name)))
-    .filter((name) => !name.startsWith('.') && !name.startsWith('node:'));
+    .filter((name) => !/^(\.|#|node:)/.test(name));
   const isOnlyTypes = (name: string): boolean => name === 'mdast';
   expect(imported.filter((name) => !(name in manifest.dependencies) && !isOnlyTypes(name))).toEqual([]);
 });

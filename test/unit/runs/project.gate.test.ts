@@ -1,10 +1,10 @@
 /** The runs of one project, side by side, and its default run. */
 import { expect, test } from 'vitest';
-import { isSettled } from '../../../src/consensus/tasks/task/task.ts';
-import { cancelRun } from '../../../src/runs/act/cancel.ts';
-import { decideTask } from '../../../src/runs/act/decide.ts';
-import { addFollowUp } from '../../../src/runs/act/follow-up.ts';
-import { submitTasks } from '../../../src/runs/submit/submit.ts';
+import { isSettled } from '#consensus/tasks/task/task.ts';
+import { cancelRun } from '#runs/act/cancel.ts';
+import { decideTask } from '#runs/act/decide.ts';
+import { addFollowUp } from '#runs/act/follow-up.ts';
+import { submitTasks } from '#runs/submit/submit.ts';
 import { ASKS, HostedProject, statesOf, task } from '../../support/runs/hosted-project.ts';
 import { until } from '../../support/swarm/instances.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';

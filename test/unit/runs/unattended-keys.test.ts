@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { withSupportedReview } from '../../../src/runs/act/delegated-plan.ts';
-import { checkUnattendedKeys } from '../../../src/runs/unattended-keys.ts';
-import type { Swarm } from '../../../src/swarm/port.ts';
+import { withSupportedReview } from '#runs/act/delegated-plan.ts';
+import { checkUnattendedKeys } from '#runs/unattended-keys.ts';
+import type { Swarm } from '#swarm/port.ts';
 
 /** Answers with these levels in turn, and then stays at the last. */
 const logAt = (...levels: number[]) =>

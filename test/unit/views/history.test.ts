@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '../../../src/consensus/tasks/task/usage.ts';
-import { describeTask, diffstatText } from '../../../src/views/history.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { describeTask, diffstatText } from '#views/history.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
 
 const usage = { ...NO_USAGE, turns: 1, inputTokens: 100, costMicros: 1_500_000 };

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../../../base/errors/errors.ts';
+import type { ErrorCode } from '#base/errors/errors.ts';
 import type { RunGoal, TaskRole } from '../goal/goal.ts';
 import type { FollowRecord } from '../run/follow.ts';
 import type { RunResult } from '../run/run-result.ts';

@@ -15,8 +15,8 @@ import {
   MAX_STATEMENT_CHARS,
   MAX_TASK_FILES,
   MAX_WORK_CHARS,
-} from '../../../base/limits/tasks.ts';
-import { clip } from '../../../base/values/text.ts';
+} from '#base/limits/tasks.ts';
+import { clip } from '#base/values/text.ts';
 import { CRITERION_STATUSES, ROLES } from '../goal/goal.ts';
 import { normalisePattern } from '../machine/glob.ts';
 import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_CONDITIONS, REVIEW_VERDICTS } from '../task/evidence.ts';

@@ -1,11 +1,6 @@
 /** Validates the record in `follow-run`. */
 import * as z from 'zod';
-import {
-  MAX_FOLLOW_ITEMS,
-  MAX_FOLLOW_JOURNAL_CHARS,
-  MAX_LINE_CHARS,
-  MAX_NOTE_CHARS,
-} from '../../../base/limits/tasks.ts';
+import { MAX_FOLLOW_ITEMS, MAX_FOLLOW_JOURNAL_CHARS, MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { CHECK_STATES, COMMENT_STATES, FOLLOW_STATES, MERGEABILITIES } from '../run/follow.ts';
 import { objectId } from './evidence-schema.ts';
 

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';

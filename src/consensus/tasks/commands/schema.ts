@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { MAX_ARCHIVED_PATHS } from '../../../base/limits/local.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_ARCHIVED_PATHS } from '#base/limits/local.ts';
 import {
   MAX_ATTEMPTS,
   MAX_BATCH,
@@ -35,9 +35,9 @@ import {
   MAX_USAGE,
   MAX_WORK_CHARS,
   MIN_LEASE_MS,
-} from '../../../base/limits/tasks.ts';
-import { ID_PATTERN } from '../../../base/values/ids.ts';
-import { clip } from '../../../base/values/text.ts';
+} from '#base/limits/tasks.ts';
+import { ID_PATTERN } from '#base/values/ids.ts';
+import { clip } from '#base/values/text.ts';
 import { GRANT_SCOPES, MAX_DENIALS, MAX_GRANTED_CHARS } from '../task/denial.ts';
 import { isDirectoryPath } from '../task/directory.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE, SANDBOX_MODES } from '../task/sandbox.ts';

@@ -1,6 +1,6 @@
 /** What commands do in addition in a run with a goal. Each step is one log entry, so a crash cannot split it. */
-import { MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
-import { clip } from '../../../base/values/text.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { clip } from '#base/values/text.ts';
 import type { CommandOf, TaskResult } from '../commands/command.ts';
 import { accept, type Change, findHeld, refuse, type TaskEvent } from '../machine/change.ts';
 import { tasksOfRun } from '../run/run.ts';

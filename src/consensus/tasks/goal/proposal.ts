@@ -1,5 +1,5 @@
 /** Turns what the planner of a running run proposes into tasks. It chooses their work and agent, never their settings. */
-import { present } from '../../../base/values/present.ts';
+import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '../commands/command.ts';
 import { cyclesIn } from '../task/cycles.ts';
 import { isFinished, isPrompt, type TaskRecord } from '../task/task.ts';

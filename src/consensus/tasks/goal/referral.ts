@@ -1,6 +1,6 @@
 /** Sends a task that cannot continue to the planner instead of to a user, and applies the answer. */
-import { MAX_GOAL_ROUNDS, MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
-import { clip, listText, oneLine } from '../../../base/values/text.ts';
+import { MAX_GOAL_ROUNDS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { clip, listText, oneLine } from '#base/values/text.ts';
 import type { CommandOf, TaskSpec } from '../commands/command.ts';
 import { extendChains } from '../machine/chain.ts';
 import { addNote, type Change, putTask } from '../machine/change.ts';

@@ -1,5 +1,5 @@
 /** The length of the longest chain of tasks that wait for a task. Among equal priorities, the longest goes first. */
-import { MAX_CHAIN_LENGTH } from '../../../base/limits/tasks.ts';
+import { MAX_CHAIN_LENGTH } from '#base/limits/tasks.ts';
 import { type Change, putTask } from './change.ts';
 
 /** First level that orders ready tasks by their chains. */

@@ -1,12 +1,7 @@
-import type { ErrorCode } from '../../../base/errors/errors.ts';
-import {
-  MAX_FINISHED_TASKS,
-  MAX_HISTORY_CHARS,
-  MAX_NOTE_CHARS,
-  MAX_QUEUE_NOTICES,
-} from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
-import { clip } from '../../../base/values/text.ts';
+import type { ErrorCode } from '#base/errors/errors.ts';
+import { MAX_FINISHED_TASKS, MAX_HISTORY_CHARS, MAX_NOTE_CHARS, MAX_QUEUE_NOTICES } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
 import type { AccountHold, Refusal, TaskFence } from '../commands/command.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import type { RunPhase, RunRecord } from '../run/run-record.ts';

@@ -1,4 +1,4 @@
-import { present } from '../../../base/values/present.ts';
+import { present } from '#base/values/present.ts';
 import type { AccountHold, CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import { hasEnded, runExhaustion, usageWithoutRuns } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';

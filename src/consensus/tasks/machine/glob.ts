@@ -1,4 +1,4 @@
-import { MAX_PATTERN_CHARS } from '../../../base/limits/tasks.ts';
+import { MAX_PATTERN_CHARS } from '#base/limits/tasks.ts';
 
 /**
  * Path patterns of reservations, and whether two patterns can match the same path.

@@ -1,5 +1,5 @@
-import { invariant } from '../../../base/errors/errors.ts';
-import type { Entry } from '../../../base/protocol/state.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { Entry } from '#base/protocol/state.ts';
 import { decodeEnvelope } from '../commands/codec.ts';
 import type { AccountHold, CommandOf, Envelope, TaskCommand, TaskResult } from '../commands/command.ts';
 import { isKnownAt, raiseLevel } from '../commands/level.ts';

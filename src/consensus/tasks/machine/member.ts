@@ -1,5 +1,5 @@
-import { MAX_INSTANCES } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
+import { MAX_INSTANCES } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import type { CommandOf, TaskResult } from '../commands/command.ts';
 import { releaseQueuesOf } from '../queue/queue-lease.ts';
 import { loseLease, returnLease } from '../task/lease.ts';

@@ -1,6 +1,6 @@
 /** What an agent is told about the plan around its task. */
-import { present } from '../../../base/values/present.ts';
-import { shortened, withoutMiddle } from '../../../base/values/text.ts';
+import { present } from '#base/values/present.ts';
+import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { concernsOf } from '../goal/concerns.ts';
 import type { PlanContext } from '../task/planned.ts';
 import { isPrompt, type TaskRecord, toJson } from '../task/task.ts';

@@ -1,4 +1,4 @@
-import { MAX_RESERVATIONS } from '../../../base/limits/tasks.ts';
+import { MAX_RESERVATIONS } from '#base/limits/tasks.ts';
 import type { CommandOf, Refusal, TaskFence, TaskResult } from '../commands/command.ts';
 import { accept, type Change, dropReservation, findHeld, putReservation, refuse } from './change.ts';
 import { MERGE, patternsOverlap } from './glob.ts';

@@ -1,4 +1,4 @@
-import { MAX_BATCH } from '../../../base/limits/tasks.ts';
+import { MAX_BATCH } from '#base/limits/tasks.ts';
 import type { CommandOf, NextTask, Refusal, ResultValues, TaskFence, TaskResult } from '../commands/command.ts';
 import { grantCapacity } from '../queue/capacity.ts';
 import { isInQueue } from '../queue/queue-record.ts';

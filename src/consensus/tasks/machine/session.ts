@@ -1,4 +1,4 @@
-import { MAX_SESSION_RESULTS, MAX_SESSIONS } from '../../../base/limits/tasks.ts';
+import { MAX_SESSION_RESULTS, MAX_SESSIONS } from '#base/limits/tasks.ts';
 import type { CommandOf, Refusal, SessionStamp, TaskResult } from '../commands/command.ts';
 import { accept, type Change, refuse } from './change.ts';
 import type { MachineState, Session } from './state.ts';

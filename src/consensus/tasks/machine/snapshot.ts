@@ -1,8 +1,8 @@
 import { Packr } from 'msgpackr/pack';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { MAX_SNAPSHOT_PIECE_BYTES } from '../../../base/limits/log.ts';
-import { checkFormat } from '../../../base/protocol/stored-format.ts';
-import { present } from '../../../base/values/present.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_SNAPSHOT_PIECE_BYTES } from '#base/limits/log.ts';
+import { checkFormat } from '#base/protocol/stored-format.ts';
+import { present } from '#base/values/present.ts';
 import { isWellFormed } from '../commands/codec.ts';
 import type { AccountHold, ResultValues, TaskResult } from '../commands/command.ts';
 import { checkLevel } from '../commands/level.ts';

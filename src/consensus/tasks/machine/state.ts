@@ -1,4 +1,4 @@
-import { DEFAULT_ATTEMPTS, DEFAULT_LEASE_MS, MAX_LIVE_TASKS, MAX_REMEMBERED } from '../../../base/limits/tasks.ts';
+import { DEFAULT_ATTEMPTS, DEFAULT_LEASE_MS, MAX_LIVE_TASKS, MAX_REMEMBERED } from '#base/limits/tasks.ts';
 import type { AccountHold, ResultValues, TaskResult } from '../commands/command.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import type { RunRecord } from '../run/run-record.ts';

@@ -1,5 +1,5 @@
-import { invariant } from '../../../base/errors/errors.ts';
-import { MAX_CHAIN_LENGTH } from '../../../base/limits/tasks.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { MAX_CHAIN_LENGTH } from '#base/limits/tasks.ts';
 import type { Priority } from '../commands/command.ts';
 import { MergeIndex } from '../queue/merge-index.ts';
 import { isInQueue } from '../queue/queue-record.ts';

@@ -1,7 +1,7 @@
 /** Decides which attempts in worktrees use the capacity of an instance. */
 
-import { WAITING_FOR_AGENT } from '../../../base/errors/reasons.ts';
-import { present } from '../../../base/values/present.ts';
+import { WAITING_FOR_AGENT } from '#base/errors/reasons.ts';
+import { present } from '#base/values/present.ts';
 import type { CommandOf, TaskResult } from '../commands/command.ts';
 import { accept, type Change, findHeld, putTask, refuse } from '../machine/change.ts';
 import { countUsage } from '../machine/controls.ts';

@@ -1,7 +1,7 @@
 /** The commands with which the holder of a merge queue decides: merge, reject and land. */
-import { MAX_NOTE_CHARS } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
-import { clip } from '../../../base/values/text.ts';
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import type { RequestId, Rewrite } from '../commands/queue-command.ts';
 import { isGoalOpen } from '../goal/goal.ts';

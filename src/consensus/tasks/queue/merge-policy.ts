@@ -1,9 +1,9 @@
 /** Chooses what the holder of a merge queue verifies or rejects next. */
 
-import { hasHeldPort } from '../../../base/errors/reasons.ts';
-import { MAX_MERGE_BATCH } from '../../../base/limits/tasks.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import { present } from '../../../base/values/present.ts';
+import { hasHeldPort } from '#base/errors/reasons.ts';
+import { MAX_MERGE_BATCH } from '#base/limits/tasks.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
 import type { Rejection } from '../commands/queue-command.ts';
 import type { SandboxSpec } from '../task/sandbox.ts';
 import type { CheckedTask, QueueView, RequestView } from './queue-view.ts';

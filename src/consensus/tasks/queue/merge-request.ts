@@ -1,7 +1,7 @@
 /** The commands with which an attempt enters and leaves the merge queue, and the return of rejected work. */
-import { MAX_OUTPUT_CHARS } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
-import { clip } from '../../../base/values/text.ts';
+import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import type { Rejection } from '../commands/queue-command.ts';
 import { accept, type Change, findHeld, putTask, refuse } from '../machine/change.ts';

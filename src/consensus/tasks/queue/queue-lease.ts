@@ -1,7 +1,7 @@
 /** The commands that create a merge queue and give it a holder. */
-import { MAX_PROGRESS_CHARS, MAX_QUEUE_LEASE_MS } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
-import { clip } from '../../../base/values/text.ts';
+import { MAX_PROGRESS_CHARS, MAX_QUEUE_LEASE_MS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import type { QueueFence } from '../commands/queue-command.ts';
 import { accept, type Change, findHeld, putQueue, putTask, refuse } from '../machine/change.ts';

@@ -1,7 +1,7 @@
 /** What readers of the log see of a merge queue. */
 
-import { isOutageReason } from '../../../base/errors/reasons.ts';
-import { present } from '../../../base/values/present.ts';
+import { isOutageReason } from '#base/errors/reasons.ts';
+import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '../commands/command.ts';
 import type { RequestId } from '../commands/queue-command.ts';
 import { MERGE } from '../machine/glob.ts';

@@ -2,8 +2,8 @@
  * Lets tasks repair conflicts one at a time. A task whose work conflicts with the head gets a turn, during which other work
  * on its files is deferred. Nothing can then spoil the repair, so N tasks need at most N-1 rounds.
  */
-import { MAX_LINE_CHARS, REPAIR_TURN_MS } from '../../../base/limits/tasks.ts';
-import { clip, listText } from '../../../base/values/text.ts';
+import { MAX_LINE_CHARS, REPAIR_TURN_MS } from '#base/limits/tasks.ts';
+import { clip, listText } from '#base/values/text.ts';
 import type { Rejection } from '../commands/queue-command.ts';
 import { addNote, type Change, putTask } from '../machine/change.ts';
 import { exhaustionOf } from '../machine/controls.ts';

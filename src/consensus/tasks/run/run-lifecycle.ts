@@ -1,13 +1,8 @@
 /** The commands that start, stop, cancel and delete runs. */
 
-import { isOutageReason } from '../../../base/errors/reasons.ts';
-import {
-  MAX_ENDED_RUN_CHARS,
-  MAX_ENDED_RUN_TASKS,
-  MAX_ENDED_RUNS,
-  MAX_UNFINISHED_RUNS,
-} from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
+import { isOutageReason } from '#base/errors/reasons.ts';
+import { MAX_ENDED_RUN_CHARS, MAX_ENDED_RUN_TASKS, MAX_ENDED_RUNS, MAX_UNFINISHED_RUNS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import type { CommandOf, Refusal, RunFence, TaskResult } from '../commands/command.ts';
 import { dueCheck } from '../goal/status.ts';
 import { accept, type Change, dropQueue, forgetTask, putRun, putTask, refuse, unknownRun } from '../machine/change.ts';

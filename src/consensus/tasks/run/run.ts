@@ -1,7 +1,7 @@
 /** A run: a set of tasks with its own workers, branches and budget. */
 
-import { isOutageReason } from '../../../base/errors/reasons.ts';
-import { present } from '../../../base/values/present.ts';
+import { isOutageReason } from '#base/errors/reasons.ts';
+import { present } from '#base/values/present.ts';
 import type { GoalJson, RunGoal } from '../goal/goal.ts';
 import { toGoalJson } from '../goal/status.ts';
 import type { MachineState } from '../machine/state.ts';

@@ -1,6 +1,6 @@
 /** Which instances work for a run. A shared run also has the workers of other machines. From log level 7. */
 
-import type { Millis } from '../../../base/values/ids.ts';
+import type { Millis } from '#base/values/ids.ts';
 
 /** What a host says about a run whose branches go through a remote. */
 export interface Sharing {

@@ -1,5 +1,5 @@
 /** Shell commands that an agent was denied, and which of them a user can grant. */
-import { MAX_NOTE_CHARS } from '../../../base/limits/tasks.ts';
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 
 /** A denied command that a grant would not allow. */
 export interface Ungrantable {

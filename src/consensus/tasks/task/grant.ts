@@ -1,5 +1,5 @@
 /** The `grant` command: a user allows commands that an agent was denied. */
-import { asData } from '../../../base/values/text.ts';
+import { asData } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import { accept, type Change, putRun, putTask, refuse, unknownTask } from '../machine/change.ts';
 import { tasksOfRun } from '../run/run.ts';

@@ -3,9 +3,9 @@ import {
   MAX_KEPT_STATE_BYTES,
   MAX_NAMED_BLOB_BYTES,
   MAX_PROGRESS_CHARS,
-} from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
-import { clip } from '../../../base/values/text.ts';
+} from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskFence, TaskResult } from '../commands/command.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from '../machine/change.ts';
 import { countUsage, holdAccount, taskExhaustion } from '../machine/controls.ts';

@@ -1,6 +1,6 @@
 /** The commands with which a user sends a message to the agent of a task, and its attempt records the delivery. */
-import { MAX_UNDELIVERED_CHARS, MAX_UNDELIVERED_MESSAGES } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
+import { MAX_UNDELIVERED_CHARS, MAX_UNDELIVERED_MESSAGES } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';

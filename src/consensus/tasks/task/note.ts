@@ -1,5 +1,5 @@
 /** The notes of a task: remarks of its agents, and the messages that users send to them. */
-import { MAX_NOTES } from '../../../base/limits/tasks.ts';
+import { MAX_NOTES } from '#base/limits/tasks.ts';
 
 export interface Note {
   /** Wall clock in ms. */

@@ -1,7 +1,7 @@
 /** Records reviews, and keeps work that needs one out of the merge queue until it is approved. */
-import { MAX_EVIDENCE_ITEMS, MAX_OUTPUT_CHARS } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
-import { clip } from '../../../base/values/text.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskResult, TaskSpec } from '../commands/command.ts';
 import type { RequestedWork } from '../commands/queue-command.ts';
 import { accept, type Change, findHeld, type Held, putTask, refuse } from '../machine/change.ts';

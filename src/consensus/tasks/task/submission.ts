@@ -1,5 +1,5 @@
-import { MAX_LIVE_TASKS } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
+import { MAX_LIVE_TASKS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import type { CommandOf, Refusal, TaskResult, TaskSpec } from '../commands/command.ts';
 import { extendChains } from '../machine/chain.ts';
 import { accept, type Change, forgetTask, refuse } from '../machine/change.ts';

@@ -1,5 +1,5 @@
-import { MAX_EARLIER_ATTEMPTS } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
+import { MAX_EARLIER_ATTEMPTS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from '../commands/command.ts';
 import type { GoalMarks, TaskRole } from '../goal/goal.ts';
 import {

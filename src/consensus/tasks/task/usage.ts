@@ -1,4 +1,4 @@
-import { clip } from '../../../base/values/text.ts';
+import { clip } from '#base/values/text.ts';
 
 /** What a model has used. Integers; within one attempt they only increase. */
 export interface Usage {

@@ -1,7 +1,7 @@
 /** Rust packages and workspaces. */
 import { posix } from 'node:path';
-import { upwardsFrom } from '../../../base/shell/parent-directories.ts';
-import { tableAt } from '../../../base/values/table.ts';
+import { upwardsFrom } from '#base/shell/parent-directories.ts';
+import { tableAt } from '#base/values/table.ts';
 import {
   type Ecosystem,
   type Findings,

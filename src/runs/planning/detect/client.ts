@@ -1,5 +1,5 @@
 /** Chooses the executor for a user who has named none. No client is started, so its login is not checked. */
-import { createExecutor } from '../../../work/executors/registry.ts';
+import { createExecutor } from '#work/executors/registry.ts';
 import type { Choice } from './choice.ts';
 
 /** In order of preference. */

@@ -1,11 +1,11 @@
 /** Chooses `setup` and `verify` from the committed files of a repository. Nothing in it is executed. */
 import { existsSync, realpathSync } from 'node:fs';
 import { join, posix, relative } from 'node:path';
-import { upwardsFrom } from '../../../base/shell/parent-directories.ts';
-import { findProgram } from '../../../base/shell/parent-shell.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { absolutePath } from '../../../base/shell/program.ts';
-import { findRepository } from '../../../work/worktree/open/check.ts';
+import { upwardsFrom } from '#base/shell/parent-directories.ts';
+import { findProgram } from '#base/shell/parent-shell.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { absolutePath } from '#base/shell/program.ts';
+import { findRepository } from '#work/worktree/open/check.ts';
 import { cargo } from './cargo.ts';
 import type { Choice } from './choice.ts';
 import { AUXILIARY, findUntestedParts, type TestedProject } from './coverage.ts';

@@ -1,6 +1,6 @@
 /** Finds the parts of a repository that the detected tests leave out. */
 import { posix } from 'node:path';
-import { upwardsFrom } from '../../../base/shell/parent-directories.ts';
+import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import type { Tree } from './tree.ts';
 
 /** The names of each language's source files and manifests, whether or not its commands can be detected. */

@@ -2,7 +2,7 @@
 
 import { posix } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
-import type { Table } from '../../../base/values/table.ts';
+import type { Table } from '#base/values/table.ts';
 import type { Language } from './coverage.ts';
 import type { Tree } from './tree.ts';
 

@@ -1,6 +1,6 @@
 /** Go modules and workspaces. */
 import { posix } from 'node:path';
-import { shellWord } from '../../../base/shell/processes.ts';
+import { shellWord } from '#base/shell/processes.ts';
 import {
   type Ecosystem,
   type Findings,

@@ -1,5 +1,5 @@
 /** Finds the script of a package that runs its tests once. */
-import { type Table, tableAt } from '../../../base/values/table.ts';
+import { type Table, tableAt } from '#base/values/table.ts';
 
 export type TestScript =
   | { readonly kind: 'found'; readonly name: string; readonly needsCi: boolean; readonly note: string }

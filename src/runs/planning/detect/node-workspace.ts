@@ -1,8 +1,8 @@
 /** Reads `package.json` files, and the workspaces that they form. */
 import { posix } from 'node:path';
 import { parseDocument } from 'yaml';
-import { upwardsFrom } from '../../../base/shell/parent-directories.ts';
-import { stringsIn, type Table, tableAt } from '../../../base/values/table.ts';
+import { upwardsFrom } from '#base/shell/parent-directories.ts';
+import { stringsIn, type Table, tableAt } from '#base/values/table.ts';
 import type { Tree } from './tree.ts';
 
 /** Undefined if the file is missing or is not a JSON object. */

@@ -1,6 +1,6 @@
 /** npm, pnpm and Yarn. */
 import { posix } from 'node:path';
-import { type Table, tableAt } from '../../../base/values/table.ts';
+import { type Table, tableAt } from '#base/values/table.ts';
 import {
   type Ecosystem,
   type Finding,

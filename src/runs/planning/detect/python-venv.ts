@@ -1,7 +1,7 @@
 /** Installs a Python project into `.venv` in the worktree, with pip or Poetry. */
 import { posix } from 'node:path';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { type Table, tableAt } from '../../../base/values/table.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { type Table, tableAt } from '#base/values/table.ts';
 import { type Finding, found, manifestPath, type Site } from './ecosystem.ts';
 
 export const VENV_PYTHON = '.venv/bin/python';

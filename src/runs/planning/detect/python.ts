@@ -1,8 +1,8 @@
 /** Python projects that uv, Poetry or pip installs. */
 import { posix } from 'node:path';
-import { upwardsFrom } from '../../../base/shell/parent-directories.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { stringsIn, type Table, tableAt } from '../../../base/values/table.ts';
+import { upwardsFrom } from '#base/shell/parent-directories.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { stringsIn, type Table, tableAt } from '#base/values/table.ts';
 import {
   type Ecosystem,
   type Findings,

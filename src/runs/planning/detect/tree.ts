@@ -1,8 +1,8 @@
 /** The files of the commit that worktrees start from. Untracked and modified files are not in them. */
 import { randomUUID } from 'node:crypto';
 import { posix } from 'node:path';
-import { runGit } from '../../../base/shell/git.ts';
-import { isOmitted, omittedPaths } from '../../../work/git/omitted-paths.ts';
+import { runGit } from '#base/shell/git.ts';
+import { isOmitted, omittedPaths } from '#work/git/omitted-paths.ts';
 
 interface Entry {
   readonly mode: string;

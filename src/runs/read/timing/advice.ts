@@ -1,9 +1,9 @@
 /** Chooses the setting that would shorten a run most. No advice removes a check. Pure. */
 
-import { MAX_LOCAL_INSTANCES } from '../../../base/limits/local.ts';
-import { elapsed } from '../../../base/values/duration.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import type { RunTiming } from '../../../views/timing.ts';
+import { MAX_LOCAL_INSTANCES } from '#base/limits/local.ts';
+import { elapsed } from '#base/values/duration.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { RunTiming } from '#views/timing.ts';
 import type { Breakdown } from './breakdown.ts';
 import type { CriticalPath } from './critical-path.ts';
 import type { RecordedRun } from './periods.ts';

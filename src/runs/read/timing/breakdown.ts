@@ -1,9 +1,9 @@
 /** Assigns each moment of a run to one part, by what the task on the critical path was doing. Pure. */
 
-import type { Activity } from '../../../base/state/timeline.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import { isFinished } from '../../../consensus/tasks/task/task.ts';
-import { TIME_PARTS, type TimePart } from '../../../views/timing.ts';
+import type { Activity } from '#base/state/timeline.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { isFinished } from '#consensus/tasks/task/task.ts';
+import { TIME_PARTS, type TimePart } from '#views/timing.ts';
 import { type CriticalPath, HANDOVER_MS, type Leg } from './critical-path.ts';
 import type { ClosedTimeline, Interval, RecordedRun } from './periods.ts';
 

@@ -1,8 +1,8 @@
 /** Follows a run backwards from the attempt that ended last, through whatever each attempt waited for. Pure. */
 
-import type { Activity } from '../../../base/state/timeline.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import type { AttemptJson, TaskJson } from '../../../consensus/tasks/task/task.ts';
+import type { Activity } from '#base/state/timeline.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { AttemptJson, TaskJson } from '#consensus/tasks/task/task.ts';
 import type { ClosedTimeline, Interval } from './periods.ts';
 
 /** An attempt, up to the time at which the path leaves it. */

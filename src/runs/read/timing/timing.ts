@@ -1,8 +1,8 @@
 /** Tells where the time of a run went. No swarm needs to be running. */
-import { ifSwarmError, orElse } from '../../../base/errors/errors.ts';
-import { readTimeline, timelinePath } from '../../../base/state/timeline.ts';
-import type { TaskJson } from '../../../consensus/tasks/task/task.ts';
-import type { RunTiming } from '../../../views/timing.ts';
+import { ifSwarmError, orElse } from '#base/errors/errors.ts';
+import { readTimeline, timelinePath } from '#base/state/timeline.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { RunTiming } from '#views/timing.ts';
 import { settingsOf } from '../../host/settings.ts';
 import type { NamedRun } from '../../run.ts';
 import { adviceFor, type SpeedSettings } from './advice.ts';

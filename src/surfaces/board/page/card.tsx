@@ -2,8 +2,8 @@
 import { computed, type ReadonlySignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { counted } from '../../../base/values/text.ts';
-import { hasFailedVerification } from '../../../views/failed-verification.ts';
+import { counted } from '#base/values/text.ts';
+import { hasFailedVerification } from '#views/failed-verification.ts';
 import type { Card, Choice } from '../wire.ts';
 import { amount, cost, duration, statusText, visible } from './format.ts';
 import { CHOICE_KEYS, choose, focusPanel } from './keys.ts';

@@ -1,6 +1,6 @@
 /** How the work of a task was checked: the lines of `task show`, and the output of `setup` and `verify`. */
 import type { JSX } from 'preact';
-import { hasFailedVerification } from '../../../views/failed-verification.ts';
+import { hasFailedVerification } from '#views/failed-verification.ts';
 import type { Checks, EvidenceLine, OpenedTask } from '../task-wire.ts';
 import type { Card } from '../wire.ts';
 import { Fold, Verbatim } from './fold.tsx';

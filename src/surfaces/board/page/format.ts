@@ -1,8 +1,8 @@
 /** Formats times, amounts and untrusted text for display. This module does not depend on the DOM. */
 
-import { isOutageReason } from '../../../base/errors/reasons.ts';
-import { durationText } from '../../../base/values/duration.ts';
-import { counted, listText } from '../../../base/values/text.ts';
+import { isOutageReason } from '#base/errors/reasons.ts';
+import { durationText } from '#base/values/duration.ts';
+import { counted, listText } from '#base/values/text.ts';
 import type { Card, Foot, MergeQueue } from '../wire.ts';
 
 /** Formats a duration, rounded down to whole seconds with a minimum of one. */

@@ -1,6 +1,6 @@
 /** Criteria, assumptions and concerns, as a plan, a run and a task show them. */
 import type { JSX } from 'preact';
-import type { GoalSection } from '../../../views/goal-report.ts';
+import type { GoalSection } from '#views/goal-report.ts';
 import { Prose } from './fold.tsx';
 import { capitalized, visible } from './format.ts';
 import { StatusLabel } from './status-label.tsx';

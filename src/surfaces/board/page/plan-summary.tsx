@@ -1,7 +1,7 @@
 /** What a plan would achieve and run: its criteria, its client, its commands, and its tasks in order. */
 
 import type { JSX } from 'preact';
-import { type AgentAssignment, hooksOf, modelText, type PlannedTask } from '../../../runs/planning/planned-task.ts';
+import { type AgentAssignment, hooksOf, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
 import type { DraftedPlan } from '../plan-wire.ts';
 import { cost, visible } from './format.ts';
 import { GoalList } from './goal.tsx';

@@ -2,7 +2,7 @@
 
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { isGoalOpen } from '../../../consensus/tasks/goal/goal.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import type { ResumeRequest, RunEntry } from '../wire.ts';
 import { capitalized, visible } from './format.ts';
 import { closeDialog, DialogError, Modal, useSubmission } from './modal.tsx';

@@ -2,7 +2,7 @@
 
 import { computed } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
-import { type RunTiming, timingLines } from '../../../views/timing.ts';
+import { type RunTiming, timingLines } from '#views/timing.ts';
 import type { Budget, RunEntry } from '../wire.ts';
 import { Fold, Verbatim } from './fold.tsx';
 import { amount, capitalized, clock, cost, dollars, duration, visible } from './format.ts';

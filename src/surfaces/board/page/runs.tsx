@@ -2,7 +2,7 @@
 
 import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
-import { followStateText } from '../../../views/follow.ts';
+import { followStateText } from '#views/follow.ts';
 import type { RunEntry } from '../wire.ts';
 import { clock, cost, visible } from './format.ts';
 import { closeDialog, Modal } from './modal.tsx';

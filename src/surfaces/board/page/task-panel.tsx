@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { hasFailedVerification } from '../../../views/failed-verification.ts';
+import { hasFailedVerification } from '#views/failed-verification.ts';
 import type { OpenedTask } from '../task-wire.ts';
 import type { Card, Priority } from '../wire.ts';
 import { PRIORITIES } from './arrange.ts';

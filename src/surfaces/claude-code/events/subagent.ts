@@ -1,11 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { parseJson } from '../../../base/protocol/stored-format.ts';
-import { present } from '../../../base/values/present.ts';
-import { asData, DATA_NOTICE } from '../../../base/values/text.ts';
-import { releaseLeases } from '../../../runs/act/leases.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { present } from '#base/values/present.ts';
+import { asData, DATA_NOTICE } from '#base/values/text.ts';
+import { releaseLeases } from '#runs/act/leases.ts';
 import {
   beginSubagent,
   endSubagent,
@@ -19,8 +19,8 @@ import {
   type Subagent,
   subagentName,
   takeCall,
-} from '../../../swarm/data-dir/claude-session.ts';
-import { prepareStateFolder } from '../../../swarm/data-dir/state-folder.ts';
+} from '#swarm/data-dir/claude-session.ts';
+import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { fileWithHooks } from '../agent-file.ts';
 import { coordinatorLine, heldLine, readyLine, reservedLine } from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, teamOf, textOf } from '../hook-format.ts';

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import { MAX_LINE_CHARS, MAX_WORK_CHARS } from '../../../base/limits/tasks.ts';
-import { isId } from '../../../base/values/ids.ts';
-import { asData } from '../../../base/values/text.ts';
-import type { TaskDetail } from '../../../consensus/tasks/task/task.ts';
-import { awaitsMerge, completeEntry, submitEntry, type TaskListEntry } from '../../../runs/act/task-list-entry.ts';
-import { hasPaused, offerOnce } from '../../../swarm/data-dir/claude-session.ts';
+import { MAX_LINE_CHARS, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import { isId } from '#base/values/ids.ts';
+import { asData } from '#base/values/text.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { awaitsMerge, completeEntry, submitEntry, type TaskListEntry } from '#runs/act/task-list-entry.ts';
+import { hasPaused, offerOnce } from '#swarm/data-dir/claude-session.ts';
 import { type Answer, type HookInput, NOTHING, teamOf, textOf } from '../hook-format.ts';
 import { briefFor, namesIn, READ_TIMEOUT, type Session, WRITE_TIMEOUT } from '../session.ts';
 import { releaseLost } from './subagent.ts';
@@ -14,7 +14,7 @@ export async function onTaskCreated(input: HookInput, session: Session): Promise
   const entry = entryOf(input, session.environment);
   if (entry === undefined) return NOTHING;
   await session.withNode(WRITE_TIMEOUT, async (node) => {
-    const { sessionTaskDefaults } = await import('../../../runs/config/project-file.ts');
+    const { sessionTaskDefaults } = await import('#runs/config/project-file.ts');
     const defaults = await sessionTaskDefaults({ cwd: session.project.project, environment: session.environment });
     await submitEntry(node, { ...entry, defaults });
   });

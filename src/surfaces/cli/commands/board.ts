@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { loadSpawn } from '../../../base/shell/spawn.ts';
-import { openProject } from '../../../swarm/data-dir/state-folder.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { loadSpawn } from '#base/shell/spawn.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { serveBoard } from '../../board/main.ts';
 import { EXIT, Interrupts, reportError } from '../exit.ts';
 import { type PlaceOptions, parseInteger, readGiven, withPlace } from '../options.ts';

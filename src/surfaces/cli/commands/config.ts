@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { PROJECT_FILE_NAME } from '../../../definitions/task-file/project-keys.ts';
-import { type EffectiveConfig, effectiveConfig, type Setting } from '../../../runs/config/effective.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import { type EffectiveConfig, effectiveConfig, type Setting } from '#runs/config/effective.ts';
 import { printable, warn } from '../exit.ts';
 import { jsonOption, type PlaceOptions, parseExecutor } from '../options.ts';
 import type { InitFlags } from '../plan/project-init.ts';

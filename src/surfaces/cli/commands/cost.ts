@@ -1,15 +1,7 @@
 import { type Command, Option } from 'commander';
-import { isNothing } from '../../../consensus/tasks/task/usage.ts';
-import { readProjectCosts } from '../../../runs/read/costs.ts';
-import {
-  type CostRow,
-  costRows,
-  costUsdOf,
-  GROUPINGS,
-  type Grouping,
-  lastDays,
-  totalOf,
-} from '../../../views/cost-rows.ts';
+import { isNothing } from '#consensus/tasks/task/usage.ts';
+import { readProjectCosts } from '#runs/read/costs.ts';
+import { type CostRow, costRows, costUsdOf, GROUPINGS, type Grouping, lastDays, totalOf } from '#views/cost-rows.ts';
 import { EXIT, warn } from '../exit.ts';
 import { parseInteger, type ReachOptions, withReach } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';

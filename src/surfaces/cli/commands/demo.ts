@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { type DemoEvent, runDemo } from '../../../runs/demo/demo.ts';
-import { copySample } from '../../../runs/demo/sample.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { type DemoEvent, runDemo } from '#runs/demo/demo.ts';
+import { copySample } from '#runs/demo/sample.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';
 import { ownCommand, packageVersion } from '../own-package.ts';
 import { OPERATOR, printLines } from '../reach.ts';
@@ -58,7 +58,7 @@ async function demo({ keep = false }: { readonly keep?: boolean }): Promise<void
   try {
     const result = await runDemo(sample, {
       identity: { name: OPERATOR, version: packageVersion() },
-      removeLog: async (roster) => (await import('../../../compose.ts')).removeLog(roster),
+      removeLog: async (roster) => (await import('#compose.ts')).removeLog(roster),
       haltSignal: interrupts.signal,
       onEvent,
     });

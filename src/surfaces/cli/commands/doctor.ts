@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { plain, plainLines } from '../../../base/shell/plain-text.ts';
-import { examineProject } from '../../../runs/config/readiness.ts';
-import { openProject } from '../../../swarm/data-dir/state-folder.ts';
-import { type Checkup, examine } from '../../../swarm/health/doctor.ts';
-import { type Finding, note, type Remark, wrong } from '../../../swarm/health/doctor-instance.ts';
-import { isSandboxDisabled, sandboxProblem } from '../../../work/sandbox/availability.ts';
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { examineProject } from '#runs/config/readiness.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
+import { type Checkup, examine } from '#swarm/health/doctor.ts';
+import { type Finding, note, type Remark, wrong } from '#swarm/health/doctor-instance.ts';
+import { isSandboxDisabled, sandboxProblem } from '#work/sandbox/availability.ts';
 import { EXIT } from '../exit.ts';
 import { jsonOption, type PlaceOptions } from '../options.ts';
 import { nodeRange } from '../own-package.ts';

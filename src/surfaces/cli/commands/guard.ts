@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
-import { hasCode, messageOf, SwarmError } from '../../../base/errors/errors.ts';
-import { type Conflict, checkReservations, type GuardResult } from '../../../integrations/init/guard.ts';
-import { stagedPaths } from '../../../integrations/init/staged-paths.ts';
-import { openProject, type ProjectFolder } from '../../../swarm/data-dir/state-folder.ts';
+import { hasCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { type Conflict, checkReservations, type GuardResult } from '#integrations/init/guard.ts';
+import { stagedPaths } from '#integrations/init/staged-paths.ts';
+import { openProject, type ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { EXIT, exitCodeOf, warn } from '../exit.ts';
 import { parseTime, type ReachOptions, withPlace } from '../options.ts';
 import { identityOf, printJson } from '../reach.ts';

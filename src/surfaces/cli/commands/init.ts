@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { Extent } from '../../../integrations/init/desired-state.ts';
-import { currentExtent, initRepository } from '../../../integrations/init/setup.ts';
+import type { Extent } from '#integrations/init/desired-state.ts';
+import { currentExtent, initRepository } from '#integrations/init/setup.ts';
 import { askExtent } from '../init-prompt.ts';
 import { jsonOption } from '../options.ts';
 import { ownCommand, packageVersion } from '../own-package.ts';

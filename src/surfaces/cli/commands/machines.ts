@@ -1,10 +1,10 @@
 import { type Command, Option } from 'commander';
-import { plain } from '../../../base/shell/plain-text.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { durationText } from '../../../base/values/duration.ts';
-import type { InviteOptions } from '../../../runs/machines/invite.ts';
-import type { Joined, JoinOptions } from '../../../runs/machines/join.ts';
-import { agentsByMachine, TRUST_NOTICE } from '../../../views/machines.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { durationText } from '#base/values/duration.ts';
+import type { InviteOptions } from '#runs/machines/invite.ts';
+import type { Joined, JoinOptions } from '#runs/machines/join.ts';
+import { agentsByMachine, TRUST_NOTICE } from '#views/machines.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { Interrupts, warn } from '../exit.ts';
 import { engineOption, type PlaceOptions, parseInteger, parseTime, withPlace } from '../options.ts';
@@ -55,7 +55,7 @@ that other machines host. Each invitation admits one machine.`,
 
 async function executeInvite(options: InviteOptions & PlaceOptions): Promise<void> {
   await askToTrustProject();
-  const { invite } = await import('../../../runs/machines/invite.ts');
+  const { invite } = await import('#runs/machines/invite.ts');
   const invitation = await invite(options, await runContext(options));
   warn(TRUST_NOTICE);
   warn(`run this line in a clone on the other machine, once and within ${durationText(options.life)}; add --agents N:`);
@@ -89,7 +89,7 @@ async function executeJoin(
   options: Omit<JoinOptions, 'signal' | 'token' | 'url'> & PlaceOptions,
 ): Promise<void> {
   await askToTrustProject();
-  const { joinMachine } = await import('../../../runs/machines/join.ts');
+  const { joinMachine } = await import('#runs/machines/join.ts');
   const context = await runContext(options);
   const interrupts = new Interrupts();
   const joined = await joinMachine({ ...options, signal: interrupts.signal, token, url }, context).finally(() =>

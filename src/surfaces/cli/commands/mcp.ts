@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
-import { present } from '../../../base/values/present.ts';
-import type { WorkerChoice } from '../../../runs/act/delegated-plan.ts';
-import type { CompactOptions } from '../../../swarm/data-dir/etcd-retention.ts';
-import { openProject } from '../../../swarm/data-dir/state-folder.ts';
+import { present } from '#base/values/present.ts';
+import type { WorkerChoice } from '#runs/act/delegated-plan.ts';
+import type { CompactOptions } from '#swarm/data-dir/etcd-retention.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { compactOption } from '../compact-etcd.ts';
 import { collect, dirOption, engineOption, type PlaceOptions, parseExecutor } from '../options.ts';
 import { packageVersion } from '../own-package.ts';

@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
 import { pino } from 'pino';
-import { hasCode, messageOf, SwarmError } from '../../../base/errors/errors.ts';
-import { sendToParent } from '../../../base/shell/parent-channel.ts';
-import { reportSessions } from '../../../base/shell/processes.ts';
-import type { NodeId } from '../../../base/values/ids.ts';
-import { startInstance } from '../../../compose.ts';
-import { findSwarm } from '../../../swarm/data-dir/discovery.ts';
-import { openProject } from '../../../swarm/data-dir/state-folder.ts';
-import { loadAssignment } from '../../../swarm/hosting/assignment.ts';
-import type { ChildOrder, ChildWord } from '../../../swarm/hosting/child.ts';
-import { asDiskFull, INSTANCE_EXIT, instanceExitCode } from '../../../swarm/server/exit-codes.ts';
+import { hasCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { sendToParent } from '#base/shell/parent-channel.ts';
+import { reportSessions } from '#base/shell/processes.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { startInstance } from '#compose.ts';
+import { findSwarm } from '#swarm/data-dir/discovery.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
+import { loadAssignment } from '#swarm/hosting/assignment.ts';
+import type { ChildOrder, ChildWord } from '#swarm/hosting/child.ts';
+import { asDiskFull, INSTANCE_EXIT, instanceExitCode } from '#swarm/server/exit-codes.ts';
 import { HeldOutput } from '../held-output.ts';
 import { type InstanceOptions, packageVersion } from '../own-package.ts';
 

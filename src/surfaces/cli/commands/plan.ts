@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { EXECUTOR_NAMES } from '../../../definitions/agents/executor-name.ts';
-import { fieldOf, keysOf } from '../../../definitions/task-file/fields.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { EXECUTOR_NAMES } from '#definitions/agents/executor-name.ts';
+import { fieldOf, keysOf } from '#definitions/task-file/fields.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { withKeyFlags } from '../key-flags.ts';
 import { parseExecutor, parseTime, withPlace } from '../options.ts';

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { detachFollower, type FollowJob, followDetached } from '../../../runs/follow/detach.ts';
-import { type HostRequest, hostDetached, type RunJob } from '../../../runs/host/detach.ts';
-import { Project } from '../../../runs/project.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { detachFollower, type FollowJob, followDetached } from '#runs/follow/detach.ts';
+import { type HostRequest, hostDetached, type RunJob } from '#runs/host/detach.ts';
+import { Project } from '#runs/project.ts';
 import { followInTerminal } from '../follow-in-terminal.ts';
 import { ownCommand } from '../own-package.ts';
 import { printLine } from '../reach.ts';

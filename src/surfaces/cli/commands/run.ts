@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { ifSwarmError, SwarmError } from '../../../base/errors/errors.ts';
-import { DEFAULT_PLAN_FILE } from '../../../base/state/state-layout.ts';
-import type { PlanOptions } from '../../../runs/host/plan.ts';
-import { planRun, previewOf } from '../../../runs/host/plan.ts';
-import { planResume } from '../../../runs/host/resume.ts';
-import { Project } from '../../../runs/project.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
+import type { PlanOptions } from '#runs/host/plan.ts';
+import { planRun, previewOf } from '#runs/host/plan.ts';
+import { planResume } from '#runs/host/resume.ts';
+import { Project } from '#runs/project.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';

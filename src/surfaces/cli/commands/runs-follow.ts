@@ -1,9 +1,9 @@
 import { Command } from 'commander';
-import { plain } from '../../../base/shell/plain-text.ts';
-import { present } from '../../../base/values/present.ts';
-import { publicRun } from '../../../consensus/tasks/run/run.ts';
-import { detachFollower } from '../../../runs/follow/detach.ts';
-import { Project } from '../../../runs/project.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { present } from '#base/values/present.ts';
+import { publicRun } from '#consensus/tasks/run/run.ts';
+import { detachFollower } from '#runs/follow/detach.ts';
+import { Project } from '#runs/project.ts';
 import { followInTerminal } from '../follow-in-terminal.ts';
 import { withKeyFlags } from '../key-flags.ts';
 import { budgetOf, budgetOptions, detachOption, type ReachOptions, withReach } from '../options.ts';
@@ -34,7 +34,7 @@ export function followCommand(): Command {
 }
 
 async function follow(name: string | undefined, flags: Flags): Promise<void> {
-  const { followPullRequest, runToFollow } = await import('../../../runs/follow/start.ts');
+  const { followPullRequest, runToFollow } = await import('#runs/follow/start.ts');
   const run = await runToFollow(await new Project(await runContext(flags)).runFor('follow', name));
   const options = { budget: budgetOf(flags), ...present({ followBots: flags.followBots, notify: flags.notify }) };
   const [command, { id }] = [ownCommand(), run.record];

@@ -1,13 +1,13 @@
 import { Command, Option } from 'commander';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { plainLines } from '../../../base/shell/plain-text.ts';
-import { publicRun, RUN_STATES, type RunJson, type RunState } from '../../../consensus/tasks/run/run.ts';
-import type { ResumeOptions } from '../../../runs/host/resume.ts';
-import { planResume } from '../../../runs/host/resume.ts';
-import type { LandOptions } from '../../../runs/land/land-ended.ts';
-import { Project } from '../../../runs/project.ts';
-import { describeRun } from '../../../views/history.ts';
-import { interruptionLines } from '../../../views/interruption.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { plainLines } from '#base/shell/plain-text.ts';
+import { publicRun, RUN_STATES, type RunJson, type RunState } from '#consensus/tasks/run/run.ts';
+import type { ResumeOptions } from '#runs/host/resume.ts';
+import { planResume } from '#runs/host/resume.ts';
+import type { LandOptions } from '#runs/land/land-ended.ts';
+import { Project } from '#runs/project.ts';
+import { describeRun } from '#views/history.ts';
+import { interruptionLines } from '#views/interruption.ts';
 import { compactOption } from '../compact-etcd.ts';
 import { Interrupts, warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';
@@ -131,7 +131,7 @@ async function showRun(name: string | undefined, options: ReachOptions): Promise
   if (run === undefined) {
     throw new SwarmError('UNKNOWN_RUN', `this project has no runs; start one with "${ownCommand()} run FILE"`);
   }
-  const { readTiming } = await import('../../../runs/read/timing/timing.ts');
+  const { readTiming } = await import('#runs/read/timing/timing.ts');
   const tasks = await run.tasks();
   const history = { ...describeRun({ run: run.record, tasks }), timing: readTiming(run, tasks) };
   const view = { command: ownCommand(), now: Date.now(), ...tableOptions() };
@@ -149,7 +149,7 @@ async function projectToChange(options: ReachOptions): Promise<Project> {
 }
 
 async function cancelAction(name: string | undefined, options: ReachOptions): Promise<void> {
-  const { cancelRun } = await import('../../../runs/act/cancel.ts');
+  const { cancelRun } = await import('#runs/act/cancel.ts');
   const project = await projectToChange(options);
   const run = await cancelRun(await project.runFor('cancel', name), claimantName(undefined));
   const hasWork = run.branch !== null && run.counts.completed > 0 && run.result?.into == null;
@@ -161,7 +161,7 @@ async function landRun(
   name: string | undefined,
   options: ReachOptions & Pick<LandOptions, 'into' | 'pr' | 'prePush' | 'withBase'>,
 ): Promise<void> {
-  const { landEndedRun } = await import('../../../runs/land/land-ended.ts');
+  const { landEndedRun } = await import('#runs/land/land-ended.ts');
   const project = await projectToChange(options);
   const run = await project.runFor('land', name);
   if (name === undefined && !options.json) printLine(`landing run ${run.id}`);
@@ -188,7 +188,7 @@ async function landRun(
 }
 
 async function deleteAction(name: string, options: ReachOptions): Promise<void> {
-  const { deleteRun } = await import('../../../runs/act/delete.ts');
+  const { deleteRun } = await import('#runs/act/delete.ts');
   const project = await projectToChange(options);
   const run = await deleteRun(await project.run(name));
   printResult(options, publicRun(run), () => [`run ${run.id} is deleted`, ...remainsOf(run)]);

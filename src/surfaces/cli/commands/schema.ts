@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { schemaText } from '../../../definitions/task-file/json-schema.ts';
+import { schemaText } from '#definitions/task-file/json-schema.ts';
 
 const HELP = `
 Editors with yaml-language-server validate and complete a task file that starts

@@ -1,20 +1,20 @@
 import { existsSync, statSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
-import { hasCode, ifSwarmError, SwarmError } from '../../../base/errors/errors.ts';
-import { DEFAULT_PLAN_FILE, type SwarmFolder } from '../../../base/state/state-layout.ts';
-import { publicRun } from '../../../consensus/tasks/run/run.ts';
-import { noTasks } from '../../../consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../consensus/tasks/task/usage.ts';
-import { Project } from '../../../runs/project.ts';
-import { type Agenda, readAgenda } from '../../../runs/read/agenda.ts';
-import { crdt } from '../../../siblings/crdt-synchronizer/client.ts';
-import type { BlackboardJson } from '../../../siblings/crdt-synchronizer/operation.ts';
-import type { ClusterStatus } from '../../../swarm/client/status.ts';
-import { isUp as mayRespond, runFolders } from '../../../swarm/data-dir/discovery.ts';
-import { hasLostHost, keyOfRun } from '../../../swarm/data-dir/run-folder.ts';
-import type { Overview } from '../../../swarm/port.ts';
-import { interruptionLine, shownQueue } from '../../../views/interruption.ts';
+import { hasCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_PLAN_FILE, type SwarmFolder } from '#base/state/state-layout.ts';
+import { publicRun } from '#consensus/tasks/run/run.ts';
+import { noTasks } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { Project } from '#runs/project.ts';
+import { type Agenda, readAgenda } from '#runs/read/agenda.ts';
+import { crdt } from '#siblings/crdt-synchronizer/client.ts';
+import type { BlackboardJson } from '#siblings/crdt-synchronizer/operation.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import { isUp as mayRespond, runFolders } from '#swarm/data-dir/discovery.ts';
+import { hasLostHost, keyOfRun } from '#swarm/data-dir/run-folder.ts';
+import type { Overview } from '#swarm/port.ts';
+import { interruptionLine, shownQueue } from '#views/interruption.ts';
 import { EXIT, warn } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
@@ -110,7 +110,7 @@ async function agendaOf(options: ReachOptions, overview: Overview | undefined): 
 /** Replaces what the coordinator reported about the space of etcd with what etcd says now. */
 async function withEtcdChecked(status: ClusterStatus): Promise<ClusterStatus> {
   if (status.engine === null) return status;
-  const { checkEtcd } = await import('../../../swarm/health/etcd-health.ts');
+  const { checkEtcd } = await import('#swarm/health/etcd-health.ts');
   return { ...status, etcd: (await checkEtcd(status.engine, status.etcd)).health };
 }
 

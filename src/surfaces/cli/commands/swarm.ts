@@ -1,8 +1,8 @@
 import { Command } from 'commander';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { hasEnded } from '../../../consensus/tasks/run/run.ts';
-import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '../../../consensus/tasks/task/usage.ts';
-import type { Project } from '../../../runs/project.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
+import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '#consensus/tasks/task/usage.ts';
+import type { Project } from '#runs/project.ts';
 import {
   type BudgetOptions,
   budgetOf,

@@ -1,13 +1,8 @@
 import { Argument, Command } from 'commander';
-import {
-  PRIORITIES,
-  type Priority,
-  type ResultValues,
-  type TaskCommand,
-} from '../../../consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../../consensus/tasks/commands/schema.ts';
-import { changeTask } from '../../../runs/act/change-task.ts';
-import { checkSender } from '../../../runs/act/own-work.ts';
+import { PRIORITIES, type Priority, type ResultValues, type TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { changeTask } from '#runs/act/change-task.ts';
+import { checkSender } from '#runs/act/own-work.ts';
 import { warn } from '../exit.ts';
 import { type RunChoice, runOption, TASK_NAME, withExamples } from '../options.ts';
 import { ownCommand } from '../own-package.ts';

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { Project } from '../../../runs/project.ts';
+import { Project } from '#runs/project.ts';
 import { EXIT, warn } from '../exit.ts';
 import { warnOfInterruptions } from '../interrupted-runs.ts';
 import { type ReachOptions, type RunChoice, runOption } from '../options.ts';
@@ -44,7 +44,7 @@ export function historyCommands(): Command[] {
 }
 
 async function showLogs(id: string, options: ReachOptions): Promise<void> {
-  const { readTranscript } = await import('../../../runs/read/transcript.ts');
+  const { readTranscript } = await import('#runs/read/transcript.ts');
   const project = readProject(options);
   const found = await project.task(id);
   const transcript = readTranscript(found);
@@ -53,7 +53,7 @@ async function showLogs(id: string, options: ReachOptions): Promise<void> {
 }
 
 async function showDiff(id: string, options: RunChoice): Promise<void> {
-  const { readTaskPatch } = await import('../../../runs/read/task-patch.ts');
+  const { readTaskPatch } = await import('#runs/read/task-patch.ts');
   const { isTTY } = process.stdout;
   const found = await readProject(options).task(id, { run: options.run });
   const patch = await readTaskPatch(found, isTTY ? 'terminal' : 'other');
@@ -66,7 +66,7 @@ async function followUpAction(
   text: string,
   options: ReachOptions & { readonly id?: string },
 ): Promise<void> {
-  const { addFollowUp } = await import('../../../runs/act/follow-up.ts');
+  const { addFollowUp } = await import('#runs/act/follow-up.ts');
   const project = new Project(await runContext(options));
   const added = await addFollowUp(project, { task, text: await textOf(text), id: options.id });
   for (const warning of added.warnings) warn(warning);
@@ -76,8 +76,8 @@ async function followUpAction(
 }
 
 async function revert(task: string, options: RunChoice & { readonly wait: boolean }): Promise<void> {
-  const { planRevert } = await import('../../../runs/act/revert-plan.ts');
-  const { awaitRevert, startRevert } = await import('../../../runs/act/revert.ts');
+  const { planRevert } = await import('#runs/act/revert-plan.ts');
+  const { awaitRevert, startRevert } = await import('#runs/act/revert.ts');
   const project = new Project(await runContext(options));
   const started = await startRevert(project, await planRevert(project, task, options.run));
   const { dependents, reverts, taskId, warnings } = started;

@@ -1,6 +1,6 @@
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
-import { MAX_TASKS_PER_SUBMISSION } from '../../../base/limits/tasks.ts';
-import type { Selection } from '../../../integrations/import/github.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
+import type { Selection } from '#integrations/import/github.ts';
 import type { BeadsOptions, ImportOptions, MarkdownOptions, TaskMasterOptions } from '../import-tasks.ts';
 import { collect, parseInteger, withExamples, withReach } from '../options.ts';
 import { withSteps } from '../worktree-options.ts';

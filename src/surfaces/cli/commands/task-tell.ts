@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { plain } from '../../../base/shell/plain-text.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { plain } from '#base/shell/plain-text.ts';
 import { type RunChoice, runOption } from '../options.ts';
 import { printResult } from '../reach.ts';
 import { readProject } from '../run-context.ts';
@@ -23,7 +23,7 @@ export function tellCommand(): Command {
         throw new SwarmError('BAD_INPUT', `missing message; run: raft-manager task tell ${id} "TEXT"`);
       }
       const { as, interrupt, run } = options;
-      const { tellTask } = await import('../../../runs/act/tell.ts');
+      const { tellTask } = await import('#runs/act/tell.ts');
       const request = { text: await textOf(given ?? '-'), by: claimantName(as), interrupt, run };
       const told = await tellTask(readProject(options), id, request);
       printResult(options, told, plain(told.message));

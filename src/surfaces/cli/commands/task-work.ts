@@ -1,15 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Command } from 'commander';
-import { hasCode, reworded, SwarmError } from '../../../base/errors/errors.ts';
-import { plain, plainLines } from '../../../base/shell/plain-text.ts';
-import { present } from '../../../base/values/present.ts';
-import type { ClaimCommand, ResultValues } from '../../../consensus/tasks/commands/command.ts';
-import type { TaskDetail } from '../../../consensus/tasks/task/task.ts';
-import { keptMessage } from '../../../definitions/agents/long-message.ts';
-import type { ClaimContext } from '../../../runs/act/claim-worktree.ts';
-import type { Run } from '../../../runs/run.ts';
-import { recordOf } from '../../../swarm/client/task-requests.ts';
+import { hasCode, reworded, SwarmError } from '#base/errors/errors.ts';
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { present } from '#base/values/present.ts';
+import type { ClaimCommand, ResultValues } from '#consensus/tasks/commands/command.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { keptMessage } from '#definitions/agents/long-message.ts';
+import type { ClaimContext } from '#runs/act/claim-worktree.ts';
+import type { Run } from '#runs/run.ts';
+import { recordOf } from '#swarm/client/task-requests.ts';
 import { Interrupts } from '../exit.ts';
 import { collect, parseInteger, parseTime, type ReachOptions } from '../options.ts';
 import { printResult } from '../reach.ts';
@@ -85,7 +85,7 @@ async function claimTask(id: string | undefined, options: ClaimOptions): Promise
   const claimant = { id: claimantName(options.as), capabilities: options.capabilities ?? [] };
   const wanted = { claimant, ...present({ taskId: id, leaseMs: options.lease }) };
   await inCurrentRun(options, async (run) => {
-    const { openClaim, worktreeHint } = await import('../../../runs/act/claim.ts');
+    const { openClaim, worktreeHint } = await import('#runs/act/claim.ts');
     const { taskId, fence } = await claimWithin(run, wanted, options.wait ?? 0).catch(async (error: unknown) => {
       if (!hasCode(error, 'NOTHING_READY')) throw error;
       const hint = await worktreeHint(run, claimant.capabilities);
@@ -165,7 +165,7 @@ interface EndOptions extends FenceOptions {
 }
 
 async function completeTask(id: string, options: EndOptions): Promise<void> {
-  const { claimedTask, completeClaim } = await import('../../../runs/act/claim.ts');
+  const { claimedTask, completeClaim } = await import('#runs/act/claim.ts');
   const result = await resultOf(options);
   await inCurrentRun(options, async (run) => {
     const claim = { taskId: id, fence: options.fence };

@@ -1,26 +1,20 @@
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, isSystemError, messageOf, SwarmError } from '../../../base/errors/errors.ts';
-import { sendToParent } from '../../../base/shell/parent-channel.ts';
-import type { SwarmFolder } from '../../../base/state/state-layout.ts';
-import { present } from '../../../base/values/present.ts';
-import type { ClusterStatus } from '../../../swarm/client/status.ts';
-import { standingSwarm } from '../../../swarm/data-dir/discovery.ts';
-import type { ProjectFolder } from '../../../swarm/data-dir/state-folder.ts';
-import {
-  isTemporary,
-  keeperOf,
-  keepingOf,
-  markTemporary,
-  unmarkTemporary,
-} from '../../../swarm/hosting/background-swarm.ts';
-import type { StartupMessage } from '../../../swarm/hosting/detach.ts';
-import { waitForLeader } from '../../../swarm/hosting/first-leader.ts';
-import { Keeper, type KeeperOptions } from '../../../swarm/hosting/keeper.ts';
-import { withStartLock } from '../../../swarm/hosting/start-lock.ts';
-import { withoutRepeatedWarnings } from '../../../swarm/hosting/supervisor.ts';
-import { IdleTimer } from '../../../swarm/server/demand.ts';
-import { asDiskFull } from '../../../swarm/server/exit-codes.ts';
+import { hasCode, isSystemError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { sendToParent } from '#base/shell/parent-channel.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { present } from '#base/values/present.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
+import { standingSwarm } from '#swarm/data-dir/discovery.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import { isTemporary, keeperOf, keepingOf, markTemporary, unmarkTemporary } from '#swarm/hosting/background-swarm.ts';
+import type { StartupMessage } from '#swarm/hosting/detach.ts';
+import { waitForLeader } from '#swarm/hosting/first-leader.ts';
+import { Keeper, type KeeperOptions } from '#swarm/hosting/keeper.ts';
+import { withStartLock } from '#swarm/hosting/start-lock.ts';
+import { withoutRepeatedWarnings } from '#swarm/hosting/supervisor.ts';
+import { IdleTimer } from '#swarm/server/demand.ts';
+import { asDiskFull } from '#swarm/server/exit-codes.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';
 import { type PlaceOptions, parseTime } from '../options.ts';
 import { packageVersion } from '../own-package.ts';

@@ -1,24 +1,18 @@
 import { type Command, Option } from 'commander';
-import { ifCode, reworded, SwarmError } from '../../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../../base/state/state-layout.ts';
-import { pickFields } from '../../../definitions/task-file/fields.ts';
-import { loadProjectFile } from '../../../runs/config/project-file.ts';
-import { standingSwarm } from '../../../swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../../swarm/data-dir/roster.ts';
-import type { ProjectFolder, Where } from '../../../swarm/data-dir/state-folder.ts';
-import {
-  alreadyRunning,
-  isTemporary,
-  keeperOf,
-  keepingOf,
-  unmarkTemporary,
-} from '../../../swarm/hosting/background-swarm.ts';
-import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '../../../swarm/hosting/bootstrap.ts';
-import { type GivenOptions, hasOtherRoleFiles, namesWorkers } from '../../../swarm/hosting/change-roster.ts';
-import { detachKeeper } from '../../../swarm/hosting/detach.ts';
-import { prepareAndStart } from '../../../swarm/hosting/prepare-start.ts';
-import { takeOverProject } from '../../../swarm/hosting/take-over.ts';
-import { WORK_VARIABLE } from '../../../work/executors/port.ts';
+import { ifCode, reworded, SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { pickFields } from '#definitions/task-file/fields.ts';
+import { loadProjectFile } from '#runs/config/project-file.ts';
+import { standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import type { ProjectFolder, Where } from '#swarm/data-dir/state-folder.ts';
+import { alreadyRunning, isTemporary, keeperOf, keepingOf, unmarkTemporary } from '#swarm/hosting/background-swarm.ts';
+import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '#swarm/hosting/bootstrap.ts';
+import { type GivenOptions, hasOtherRoleFiles, namesWorkers } from '#swarm/hosting/change-roster.ts';
+import { detachKeeper } from '#swarm/hosting/detach.ts';
+import { prepareAndStart } from '#swarm/hosting/prepare-start.ts';
+import { takeOverProject } from '#swarm/hosting/take-over.ts';
+import { WORK_VARIABLE } from '#work/executors/port.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { printable, warn } from '../exit.ts';
 import { parseTime, withPlace } from '../options.ts';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { plain } from '../../../base/shell/plain-text.ts';
-import { megabytes } from '../../../base/values/text.ts';
-import { type CleanedRuns, cleanRuns } from '../../../runs/act/clean-branches.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { megabytes } from '#base/values/text.ts';
+import { type CleanedRuns, cleanRuns } from '#runs/act/clean-branches.ts';
 import {
   archivesText,
   discardLines,
@@ -9,11 +9,11 @@ import {
   type KeptArchives,
   keptArchives,
   keptRunLine,
-} from '../../../runs/act/remains.ts';
-import { openProject } from '../../../swarm/data-dir/state-folder.ts';
-import { archiveText } from '../../../views/archived-files.ts';
-import { listWorktrees, sizesOf, type WorktreeEntry } from '../../../work/worktree/cleanup/clean-up.ts';
-import { findRepository } from '../../../work/worktree/open/check.ts';
+} from '#runs/act/remains.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
+import { archiveText } from '#views/archived-files.ts';
+import { listWorktrees, sizesOf, type WorktreeEntry } from '#work/worktree/cleanup/clean-up.ts';
+import { findRepository } from '#work/worktree/open/check.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
 import { contextOf } from '../run-context.ts';

@@ -1,7 +1,7 @@
 /** The launcher of a confined command. It is a separate bundle, so no other process loads the sandbox runtime. */
-import { messageOf } from '../../../base/errors/errors.ts';
-import { LAUNCH_FAILED, LAUNCH_VARIABLE, type Launch } from '../../../work/sandbox/launch.ts';
-import { runLaunch } from '../../../work/sandbox/launcher.ts';
+import { messageOf } from '#base/errors/errors.ts';
+import { LAUNCH_FAILED, LAUNCH_VARIABLE, type Launch } from '#work/sandbox/launch.ts';
+import { runLaunch } from '#work/sandbox/launcher.ts';
 
 const stop = new AbortController();
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => stop.abort());

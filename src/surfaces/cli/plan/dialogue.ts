@@ -1,5 +1,5 @@
 /** The question that `plan --run` asks: run, edit, revise or quit. */
-import { SwarmError } from '../../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 
 export interface PlanTerminal {
   print(lines: readonly string[]): void;

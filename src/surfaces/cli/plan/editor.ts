@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { spawnSync } from '../../../base/shell/spawn.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { spawnSync } from '#base/shell/spawn.ts';
 
 /**
  * Opens a file in the user's editor and waits for it. As in git, the variable is a shell command, such as `code --wait`.

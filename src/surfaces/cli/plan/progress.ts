@@ -1,7 +1,7 @@
 /** Shows what the planner does, on standard error. */
 
-import { plain } from '../../../base/shell/plain-text.ts';
-import type { PlanningEvent } from '../../../runs/planning/goal-plan.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import type { PlanningEvent } from '#runs/planning/goal-plan.ts';
 import { warn } from '../exit.ts';
 import { choiceLines } from '../view/plan.ts';
 import { cut } from '../view/table.ts';

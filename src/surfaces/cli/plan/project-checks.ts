@@ -1,15 +1,15 @@
 /** The questions that `plan` asks in a terminal about the checks of the project. */
 
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { plain } from '../../../base/shell/plain-text.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import { present } from '../../../base/values/present.ts';
-import type { ExecutorName } from '../../../definitions/agents/executor-name.ts';
-import { PROJECT_FILE_NAME } from '../../../definitions/task-file/project-keys.ts';
-import { isInsideTask } from '../../../runs/act/own-work.ts';
-import { locateProjectFile } from '../../../runs/config/project-file.ts';
-import type { RunContext } from '../../../runs/context.ts';
-import { whyNoVerify } from '../../../runs/planning/draft.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import { isInsideTask } from '#runs/act/own-work.ts';
+import { locateProjectFile } from '#runs/config/project-file.ts';
+import type { RunContext } from '#runs/context.ts';
+import { whyNoVerify } from '#runs/planning/draft.ts';
 import { warn } from '../exit.ts';
 import { askText } from '../prompt.ts';
 import { type InitFlags, initProject, outcomeLine } from './project-init.ts';

@@ -1,9 +1,9 @@
 /** The dialogue of `config --init`: show the project file, and try, edit or discard it. */
-import { ifBadInput, SwarmError } from '../../../base/errors/errors.ts';
-import { plain } from '../../../base/shell/plain-text.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { allowProjectFile, type ProjectFile } from '../../../runs/config/project-file.ts';
-import type { RunContext } from '../../../runs/context.ts';
+import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { allowProjectFile, type ProjectFile } from '#runs/config/project-file.ts';
+import type { RunContext } from '#runs/context.ts';
 import {
   discardDraft,
   draftProjectFile,
@@ -11,8 +11,8 @@ import {
   type InitRequest,
   type ProjectDraft,
   readDraft,
-} from '../../../runs/init/draft.ts';
-import { type Trial, tryAndAllow } from '../../../runs/init/trial.ts';
+} from '#runs/init/draft.ts';
+import { type Trial, tryAndAllow } from '#runs/init/trial.ts';
 import { EXIT, Interrupts, printable, warn } from '../exit.ts';
 import type { PlaceOptions } from '../options.ts';
 import { ownCommand } from '../own-package.ts';

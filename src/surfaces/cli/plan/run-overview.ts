@@ -1,13 +1,13 @@
 /** What will apply to a run, taken from the validated run and not from the flags. */
 
-import { usdText } from '../../../consensus/tasks/task/usage.ts';
-import { agentFilesOfRun } from '../../../runs/config/agent-files.ts';
-import type { PlannedRun } from '../../../runs/host/plan.ts';
-import { loadRosterAgents } from '../../../swarm/data-dir/node-agents.ts';
-import { executorOf } from '../../../swarm/data-dir/roster.ts';
-import { confinesUnderAuto } from '../../../work/executors/port.ts';
-import { sandboxModeOf } from '../../../work/executors/trust/sandbox-trust.ts';
-import { sandboxProblem } from '../../../work/sandbox/availability.ts';
+import { usdText } from '#consensus/tasks/task/usage.ts';
+import { agentFilesOfRun } from '#runs/config/agent-files.ts';
+import type { PlannedRun } from '#runs/host/plan.ts';
+import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
+import { executorOf } from '#swarm/data-dir/roster.ts';
+import { confinesUnderAuto } from '#work/executors/port.ts';
+import { sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
+import { sandboxProblem } from '#work/sandbox/availability.ts';
 import { type Setting, targetSetting } from '../view/plan.ts';
 
 export async function runSettings(run: PlannedRun, environment: NodeJS.ProcessEnv): Promise<readonly Setting[]> {

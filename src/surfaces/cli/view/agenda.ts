@@ -1,13 +1,13 @@
 /** The start of `status`: the runs, what needs the user, and the next command. */
 
-import { plain } from '../../../base/shell/plain-text.ts';
-import { clip } from '../../../base/values/text.ts';
-import { isGoalOpen } from '../../../consensus/tasks/goal/goal.ts';
-import { awaitsLanding, type RunJson } from '../../../consensus/tasks/run/run.ts';
-import type { Agenda } from '../../../runs/read/agenda.ts';
-import { followNeedsUser, followSummary } from '../../../views/follow.ts';
-import { goalHeadline } from '../../../views/goal-report.ts';
-import { interruptionLine, resumeArguments } from '../../../views/interruption.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { clip } from '#base/values/text.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { Agenda } from '#runs/read/agenda.ts';
+import { followNeedsUser, followSummary } from '#views/follow.ts';
+import { goalHeadline } from '#views/goal-report.ts';
+import { interruptionLine, resumeArguments } from '#views/interruption.ts';
 import { checkHints } from './goal.ts';
 import { type RunViewOptions, runTable } from './runs.ts';
 import { section } from './task-record.ts';

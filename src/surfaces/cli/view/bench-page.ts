@@ -1,4 +1,4 @@
-import type { Distribution } from '../../../siblings/performance-benchmarker/measure.ts';
+import type { Distribution } from '#siblings/performance-benchmarker/measure.ts';
 import {
   type BenchReport,
   conditionsText,

@@ -1,9 +1,9 @@
-import { durationText } from '../../../base/values/duration.ts';
-import type { BenchRow, Change, ComparedRow, Comparison } from '../../../siblings/performance-benchmarker/bench.ts';
-import { medianOf } from '../../../siblings/performance-benchmarker/measure.ts';
-import { PHASES } from '../../../siblings/performance-benchmarker/requests.ts';
-import type { Interruption } from '../../../siblings/performance-benchmarker/temporary-swarm.ts';
-import type { Traces } from '../../../siblings/performance-benchmarker/workloads.ts';
+import { durationText } from '#base/values/duration.ts';
+import type { BenchRow, Change, ComparedRow, Comparison } from '#siblings/performance-benchmarker/bench.ts';
+import { medianOf } from '#siblings/performance-benchmarker/measure.ts';
+import { PHASES } from '#siblings/performance-benchmarker/requests.ts';
+import type { Interruption } from '#siblings/performance-benchmarker/temporary-swarm.ts';
+import type { Traces } from '#siblings/performance-benchmarker/workloads.ts';
 import type { Column } from './table.ts';
 
 export interface ReportedRow extends BenchRow {

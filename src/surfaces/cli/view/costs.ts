@@ -1,5 +1,5 @@
-import { costText, tokensOf, type Usage } from '../../../consensus/tasks/task/usage.ts';
-import type { CostRow, Grouping } from '../../../views/cost-rows.ts';
+import { costText, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
+import type { CostRow, Grouping } from '#views/cost-rows.ts';
 import type { Column } from './table.ts';
 
 /** For a column with the title COST. */

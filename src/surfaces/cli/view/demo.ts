@@ -1,14 +1,14 @@
 /** The output of `demo`: one line for each step that the log or the supervisor has reported. */
 
-import { isConflictReason } from '../../../base/errors/reasons.ts';
-import { plain, plainLines } from '../../../base/shell/plain-text.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { isSettled, type TaskJson } from '../../../consensus/tasks/task/task.ts';
-import type { DemoEvent, DemoResult } from '../../../runs/demo/demo.ts';
-import { NO_LEADERSHIP, observeLeader } from '../../../runs/read/leadership.ts';
-import type { SupervisorEvent } from '../../../swarm/hosting/supervisor.ts';
-import type { Notice } from '../../../swarm/port.ts';
-import { isMerging } from '../../../views/queue-text.ts';
+import { isConflictReason } from '#base/errors/reasons.ts';
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import type { DemoEvent, DemoResult } from '#runs/demo/demo.ts';
+import { NO_LEADERSHIP, observeLeader } from '#runs/read/leadership.ts';
+import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';
+import type { Notice } from '#swarm/port.ts';
+import { isMerging } from '#views/queue-text.ts';
 import { PhaseEvents } from './phase-events.ts';
 import { supervisorWarning } from './supervisor.ts';
 import type { Paint, Style } from './table.ts';

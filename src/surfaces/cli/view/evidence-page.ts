@@ -1,10 +1,10 @@
 /** The evidence for the goal and of tasks, for the HTML report. */
 
-import type { GoalJson } from '../../../consensus/tasks/goal/goal.ts';
-import type { TaskJson } from '../../../consensus/tasks/task/task.ts';
-import { summarizeEvidence } from '../../../views/evidence-summary.ts';
-import { type EvidenceLine, fullEvidenceLines, verifyText } from '../../../views/evidence-text.ts';
-import { goalSections } from '../../../views/goal-report.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { summarizeEvidence } from '#views/evidence-summary.ts';
+import { type EvidenceLine, fullEvidenceLines, verifyText } from '#views/evidence-text.ts';
+import { goalSections } from '#views/goal-report.ts';
 import { html, type Markup } from './html-page.ts';
 
 export const EVIDENCE_STYLE = `

@@ -1,10 +1,10 @@
 /** The evidence of tasks, for a terminal. */
 
-import { plain, plainLines } from '../../../base/shell/plain-text.ts';
-import { shortened } from '../../../base/values/text.ts';
-import type { TaskJson } from '../../../consensus/tasks/task/task.ts';
-import { summarizeEvidence } from '../../../views/evidence-summary.ts';
-import { type EvidenceLine, namesText, verifyText } from '../../../views/evidence-text.ts';
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { shortened } from '#base/values/text.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { summarizeEvidence } from '#views/evidence-summary.ts';
+import { type EvidenceLine, namesText, verifyText } from '#views/evidence-text.ts';
 
 /** These keep the report of 200 tasks readable. */
 const MAX_COMMANDS = 5;

@@ -1,7 +1,7 @@
 /** The state of a followed pull request, for a terminal. */
-import { plain, plainLines } from '../../../base/shell/plain-text.ts';
-import type { CheckState, CommentState, FollowItems, FollowStatus } from '../../../consensus/tasks/run/follow.ts';
-import { followStateText, ITEM_TEXTS, itemCountsText, mergeText } from '../../../views/follow.ts';
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import type { CheckState, CommentState, FollowItems, FollowStatus } from '#consensus/tasks/run/follow.ts';
+import { followStateText, ITEM_TEXTS, itemCountsText, mergeText } from '#views/follow.ts';
 import { section } from './task-record.ts';
 
 export function followLines(status: FollowStatus | undefined): readonly string[] {

@@ -1,10 +1,10 @@
 /** The goal of a run and the decisions on its check, for a terminal. */
-import { plain, plainLines } from '../../../base/shell/plain-text.ts';
-import { type GoalJson, isGoalOpen } from '../../../consensus/tasks/goal/goal.ts';
-import { waitsForPerson } from '../../../consensus/tasks/task/decision.ts';
-import type { TaskJson } from '../../../consensus/tasks/task/task.ts';
-import { bareId } from '../../../consensus/tasks/task/task-id.ts';
-import { type GoalItem, goalHeadline, goalSections, goalTitle } from '../../../views/goal-report.ts';
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { type GoalJson, isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { type GoalItem, goalHeadline, goalSections, goalTitle } from '#views/goal-report.ts';
 import { labelledLines } from './evidence.ts';
 import { noColours, type Paint } from './table.ts';
 import { section } from './task-record.ts';

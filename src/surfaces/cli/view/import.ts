@@ -1,10 +1,10 @@
-import { plain } from '../../../base/shell/plain-text.ts';
-import type { PruneResult } from '../../../integrations/import/apply.ts';
-import type { ImportResult } from '../../../integrations/import/import-work.ts';
-import type { FollowResult } from '../../../integrations/import/marking.ts';
-import type { ImportPlan } from '../../../integrations/import/plan.ts';
-import { type ParsedSource, sourceOf } from '../../../integrations/import/source.ts';
-import { namesText } from '../../../views/evidence-text.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import type { PruneResult } from '#integrations/import/apply.ts';
+import type { ImportResult } from '#integrations/import/import-work.ts';
+import type { FollowResult } from '#integrations/import/marking.ts';
+import type { ImportPlan } from '#integrations/import/plan.ts';
+import { type ParsedSource, sourceOf } from '#integrations/import/source.ts';
+import { namesText } from '#views/evidence-text.ts';
 import { type Column, type TableOptions, table } from './table.ts';
 
 const NOTHING_ENDED: PruneResult = { completed: [], cancelled: [], kept: [] };

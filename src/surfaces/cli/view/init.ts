@@ -1,8 +1,8 @@
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
-import { plain } from '../../../base/shell/plain-text.ts';
-import type { Extent } from '../../../integrations/init/desired-state.ts';
-import type { Change } from '../../../integrations/init/plan.ts';
-import type { InitResult } from '../../../integrations/init/setup.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import type { Extent } from '#integrations/init/desired-state.ts';
+import type { Change } from '#integrations/init/plan.ts';
+import type { InitResult } from '#integrations/init/setup.ts';
 
 /** The output of `init --json`. */
 export function initJson(

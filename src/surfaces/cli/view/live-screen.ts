@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { plain } from '../../../base/shell/plain-text.ts';
-import type { Clock } from '../../../base/time/clock.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import type { Clock } from '#base/time/clock.ts';
 import { width } from './table.ts';
 
 export interface FrameSize {

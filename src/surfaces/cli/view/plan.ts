@@ -1,11 +1,11 @@
 /** A plan as the user sees it before deciding to run it. Titles and prompts come from a model. */
 
-import { plain, plainLines } from '../../../base/shell/plain-text.ts';
-import { costText, isNothing } from '../../../consensus/tasks/task/usage.ts';
-import { visibleCommand } from '../../../consensus/tasks/task/visible-command.ts';
-import type { Choice } from '../../../runs/planning/detect/choice.ts';
-import type { GoalPlan } from '../../../runs/planning/goal-plan.ts';
-import { hooksOf, modelText, type PlannedTask } from '../../../runs/planning/planned-task.ts';
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { costText, isNothing } from '#consensus/tasks/task/usage.ts';
+import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import type { Choice } from '#runs/planning/detect/choice.ts';
+import type { GoalPlan } from '#runs/planning/goal-plan.ts';
+import { hooksOf, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
 import { type Column, pad, type TableOptions, table } from './table.ts';
 import { section } from './task-record.ts';
 

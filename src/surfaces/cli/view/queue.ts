@@ -1,10 +1,10 @@
 /** A merge queue in `status` and `runs show`. */
 
-import { plain } from '../../../base/shell/plain-text.ts';
-import { listText } from '../../../base/values/text.ts';
-import type { QueueJson } from '../../../consensus/tasks/queue/queue-view.ts';
-import { bareId } from '../../../consensus/tasks/task/task-id.ts';
-import { currentNotices, QUEUE_LISTS, queueSummary } from '../../../views/queue-text.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { listText } from '#base/values/text.ts';
+import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { currentNotices, QUEUE_LISTS, queueSummary } from '#views/queue-text.ts';
 
 const MAX_IDS = 8;
 

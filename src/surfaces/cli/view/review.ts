@@ -1,17 +1,17 @@
 /** The output of `review`. */
 
-import { plain, plainLines } from '../../../base/shell/plain-text.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import type { GoalJson } from '../../../consensus/tasks/goal/goal.ts';
-import { type Choice, choicesOf, type Decision, HELD_BACK } from '../../../consensus/tasks/task/decision.ts';
-import { grantableCommands, whyUngrantable } from '../../../consensus/tasks/task/denial.ts';
-import type { TaskDetail } from '../../../consensus/tasks/task/task.ts';
-import { bareId } from '../../../consensus/tasks/task/task-id.ts';
-import { visibleCommand } from '../../../consensus/tasks/task/visible-command.ts';
-import { fullEvidenceLines } from '../../../views/evidence-text.ts';
-import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '../../../views/failed-verification.ts';
-import type { TaskChanges } from '../../../work/worktree/diff/task-diff.ts';
-import type { ShownWork } from '../../../work/worktree/diff/task-work.ts';
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { type Choice, choicesOf, type Decision, HELD_BACK } from '#consensus/tasks/task/decision.ts';
+import { grantableCommands, whyUngrantable } from '#consensus/tasks/task/denial.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import { fullEvidenceLines } from '#views/evidence-text.ts';
+import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '#views/failed-verification.ts';
+import type { TaskChanges } from '#work/worktree/diff/task-diff.ts';
+import type { ShownWork } from '#work/worktree/diff/task-work.ts';
 import { labelledLines } from './evidence.ts';
 import { checkHints } from './goal.ts';
 import { lastLines, noColours, type Paint } from './table.ts';

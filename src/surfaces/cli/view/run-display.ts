@@ -1,7 +1,7 @@
-import { plain } from '../../../base/shell/plain-text.ts';
-import { systemClock } from '../../../base/time/clock.ts';
-import type { RunEvent } from '../../../runs/host/events.ts';
-import type { ClusterStatus } from '../../../swarm/client/status.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { systemClock } from '#base/time/clock.ts';
+import type { RunEvent } from '#runs/host/events.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
 import { warn } from '../exit.ts';
 import { LiveScreen } from './live-screen.ts';
 import { runFrame } from './run-frame.ts';

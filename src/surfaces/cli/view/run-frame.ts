@@ -1,8 +1,8 @@
 /** One frame of the live view of a run. */
 
-import { plain } from '../../../base/shell/plain-text.ts';
-import { elapsed } from '../../../base/values/duration.ts';
-import { costText, tokensOf } from '../../../consensus/tasks/task/usage.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { elapsed } from '#base/values/duration.ts';
+import { costText, tokensOf } from '#consensus/tasks/task/usage.ts';
 import type { FrameSize } from './live-screen.ts';
 import { idsText } from './queue.ts';
 import { outputLabel } from './run-lines.ts';

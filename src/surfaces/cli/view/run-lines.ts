@@ -1,5 +1,5 @@
-import { plain } from '../../../base/shell/plain-text.ts';
-import { elapsed } from '../../../base/values/duration.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { elapsed } from '#base/values/duration.ts';
 import type { Batched } from './phase-events.ts';
 import { idsText } from './queue.ts';
 import type { ProgressEvent } from './run-progress.ts';

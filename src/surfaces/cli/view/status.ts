@@ -1,17 +1,17 @@
-import { type Configuration, isJoint } from '../../../base/protocol/state.ts';
-import { plain } from '../../../base/shell/plain-text.ts';
-import { durationText } from '../../../base/values/duration.ts';
-import type { EtcdHealth } from '../../../consensus/etcd/port.ts';
-import type { QueueJson } from '../../../consensus/tasks/queue/queue-view.ts';
-import { hasEnded, type RunJson } from '../../../consensus/tasks/run/run.ts';
-import { countsText, type TaskJson } from '../../../consensus/tasks/task/task.ts';
-import { costText, isNothing, microsOf, tokensOf, type Usage, usdText } from '../../../consensus/tasks/task/usage.ts';
-import type { BlackboardJson } from '../../../siblings/crdt-synchronizer/operation.ts';
-import { holdLines } from '../../../swarm/client/account-holds.ts';
-import type { ClusterStatus, NodeJson } from '../../../swarm/client/status.ts';
-import type { Overview } from '../../../swarm/port.ts';
-import { agentsByMachine } from '../../../views/machines.ts';
-import { isQueueIdle, queueProblems, queueSummary, stateAndPhase } from '../../../views/queue-text.ts';
+import { type Configuration, isJoint } from '#base/protocol/state.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { durationText } from '#base/values/duration.ts';
+import type { EtcdHealth } from '#consensus/etcd/port.ts';
+import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { countsText, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { costText, isNothing, microsOf, tokensOf, type Usage, usdText } from '#consensus/tasks/task/usage.ts';
+import type { BlackboardJson } from '#siblings/crdt-synchronizer/operation.ts';
+import { holdLines } from '#swarm/client/account-holds.ts';
+import type { ClusterStatus, NodeJson } from '#swarm/client/status.ts';
+import type { Overview } from '#swarm/port.ts';
+import { agentsByMachine } from '#views/machines.ts';
+import { isQueueIdle, queueProblems, queueSummary, stateAndPhase } from '#views/queue-text.ts';
 import { type Column, type TableOptions, table } from './table.ts';
 
 /** The default columns, which fit a terminal that is 80 characters wide. */

@@ -1,4 +1,4 @@
-import type { SupervisorEvent } from '../../../swarm/hosting/supervisor.ts';
+import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';
 
 /** The warning that `run` and `up` print for an event of the supervisor, if any. */
 export function supervisorWarning(event: SupervisorEvent): string | undefined {

@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
 import stringWidth from 'string-width';
-import { plain } from '../../../base/shell/plain-text.ts';
+import { plain } from '#base/shell/plain-text.ts';
 
 export interface Column<Row> {
   readonly title: string;

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { asData } from '../../../base/values/text.ts';
-import { CrdtClient } from '../../../siblings/crdt-synchronizer/client.ts';
-import type { BlackboardJson, Json } from '../../../siblings/crdt-synchronizer/operation.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { asData } from '#base/values/text.ts';
+import { CrdtClient } from '#siblings/crdt-synchronizer/client.ts';
+import type { BlackboardJson, Json } from '#siblings/crdt-synchronizer/operation.ts';
 import { defineTool, type Tool } from '../tool.ts';
 
 const input = z.strictObject({

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { newId } from '../../../base/shell/random-id.ts';
-import { asData } from '../../../base/values/text.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { newId } from '#base/shell/random-id.ts';
+import { asData } from '#base/values/text.ts';
 import { LEASE_MS } from '../session.ts';
 import { defineTool, fenceSchema, pathsSchema, type Tool, taskIdSchema } from '../tool.ts';
 

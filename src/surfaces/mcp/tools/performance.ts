@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { durationText } from '../../../base/values/duration.ts';
-import { asData } from '../../../base/values/text.ts';
-import { performanceBenchmarker } from '../../../siblings/performance-benchmarker/client.ts';
-import type { WhySlow } from '../../../siblings/performance-benchmarker/why-slow.ts';
+import { durationText } from '#base/values/duration.ts';
+import { asData } from '#base/values/text.ts';
+import { performanceBenchmarker } from '#siblings/performance-benchmarker/client.ts';
+import type { WhySlow } from '#siblings/performance-benchmarker/why-slow.ts';
 import { defineTool, type Tool } from '../tool.ts';
 
 /** Clients do not wait for a tool much longer than a minute. */

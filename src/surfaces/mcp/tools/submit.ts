@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { present } from '../../../base/values/present.ts';
-import { shapeOf } from '../../../definitions/task-file/surface-schemas.ts';
+import { present } from '#base/values/present.ts';
+import { shapeOf } from '#definitions/task-file/surface-schemas.ts';
 import { withWarnings } from '../run-view.ts';
 import { defineTool, type Tool } from '../tool.ts';
 

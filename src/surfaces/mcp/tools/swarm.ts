@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { asData } from '../../../base/values/text.ts';
-import { quorumManager } from '../../../siblings/quorum-manager/client.ts';
-import { STRATEGIES } from '../../../siblings/quorum-manager/policy.ts';
-import { createJoinToken, revoke } from '../../../siblings/security-manager/manager.ts';
-import { securityState } from '../../../siblings/security-manager/status.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { asData } from '#base/values/text.ts';
+import { quorumManager } from '#siblings/quorum-manager/client.ts';
+import { STRATEGIES } from '#siblings/quorum-manager/policy.ts';
+import { createJoinToken, revoke } from '#siblings/security-manager/manager.ts';
+import { securityState } from '#siblings/security-manager/status.ts';
 import { logLines } from '../log-lines.ts';
 import { withInterruptions } from '../run-view.ts';
 import { statusOf } from '../status.ts';

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { isNoTaskNow } from '../../../base/time/request-retry.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import { present } from '../../../base/values/present.ts';
-import { asData } from '../../../base/values/text.ts';
-import type { TaskFence } from '../../../consensus/tasks/commands/command.ts';
-import type { StateCounts } from '../../../consensus/tasks/task/task.ts';
+import { isNoTaskNow } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { asData } from '#base/values/text.ts';
+import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { StateCounts } from '#consensus/tasks/task/task.ts';
 import type { Session } from '../session.ts';
 import type { SwarmEvent } from '../swarm-link.ts';
 import type { Call } from '../tool.ts';

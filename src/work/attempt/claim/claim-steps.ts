@@ -1,9 +1,9 @@
 /** The steps of an attempt for a claimant that works between them. Each may run in a new process. */
 
-import type { Millis } from '../../../base/values/ids.ts';
-import { present } from '../../../base/values/present.ts';
-import { withEscapes } from '../../../base/values/quote.ts';
-import type { AttemptResult } from '../../../consensus/tasks/commands/command.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { withEscapes } from '#base/values/quote.ts';
+import type { AttemptResult } from '#consensus/tasks/commands/command.ts';
 import { commitOf } from '../../git/place.ts';
 import { changeRecord, readRecord } from '../../worktree/record.ts';
 import { watchClaim } from '../../worktree/shared-state/guard.ts';

@@ -1,5 +1,5 @@
 /** Claimants and functions have no system prompt that explains how to report a result. */
-import { BLOCK_NOTICE } from '../../../base/values/quote.ts';
+import { BLOCK_NOTICE } from '#base/values/quote.ts';
 
 /** The words with which feedback asks for a report, and the line that gives it. */
 const MARKERS: readonly (readonly [request: RegExp, line: string])[] = [

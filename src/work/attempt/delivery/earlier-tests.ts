@@ -1,13 +1,13 @@
 /** Runs the earlier versions of the tests that a task has changed or removed against its source. */
 
 import { createHash } from 'node:crypto';
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
-import { clip, listText } from '../../../base/values/text.ts';
-import type { Failure } from '../../../consensus/tasks/queue/merge-policy.ts';
-import type { EarlierTests } from '../../../consensus/tasks/task/evidence.ts';
-import { UNATTENDED_LEVEL } from '../../../consensus/tasks/task/unattended-level.ts';
-import { ANNOUNCEMENTS } from '../../../views/failed-verification.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { clip, listText } from '#base/values/text.ts';
+import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import type { EarlierTests } from '#consensus/tasks/task/evidence.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import { ANNOUNCEMENTS } from '#views/failed-verification.ts';
 import {
   commitTree,
   findTestEdits,

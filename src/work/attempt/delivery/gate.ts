@@ -1,15 +1,15 @@
 /** Decides whether a task's commit may enter the merge queue, or needs its agent or a user first. */
 
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
-import { clip } from '../../../base/values/text.ts';
-import type { RequestedWork } from '../../../consensus/tasks/commands/queue-command.ts';
-import type { Failure } from '../../../consensus/tasks/queue/merge-policy.ts';
-import { CI_SOURCE } from '../../../consensus/tasks/run/follow.ts';
-import type { AgentResult, Checks, Hold } from '../../../consensus/tasks/task/evidence.ts';
-import { isReviewRequired } from '../../../consensus/tasks/task/review.ts';
-import type { Usage } from '../../../consensus/tasks/task/usage.ts';
-import type { WorktreeResult } from '../../../consensus/tasks/task/worktree.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
+import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
+import type { AgentResult, Checks, Hold } from '#consensus/tasks/task/evidence.ts';
+import { isReviewRequired } from '#consensus/tasks/task/review.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';
 import type { Attempt } from '../open-attempt.ts';
 import { parked } from '../outcome.ts';

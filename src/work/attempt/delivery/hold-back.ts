@@ -1,10 +1,10 @@
 /** Keeps content that must not land out of the remote and the merge queue, until it is removed or approved. */
 import { hostname } from 'node:os';
-import { MAX_NOTE_CHARS } from '../../../base/limits/tasks.ts';
-import { asBlock } from '../../../base/values/quote.ts';
-import { clip, firstItems } from '../../../base/values/text.ts';
-import { HELD_BACK } from '../../../consensus/tasks/task/decision.ts';
-import { protectedListOf } from '../../../consensus/tasks/task/task-list.ts';
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { asBlock } from '#base/values/quote.ts';
+import { clip, firstItems } from '#base/values/text.ts';
+import { HELD_BACK } from '#consensus/tasks/task/decision.ts';
+import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
 import type { Described, Finding } from '../../checks/held/inspector.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
 import { commitOf } from '../../git/place.ts';

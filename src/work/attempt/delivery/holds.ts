@@ -1,14 +1,14 @@
 /** What an approval accepts, and how holds are described to a user. */
-import { MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
-import { shortened } from '../../../base/values/text.ts';
-import type { RequestedWork } from '../../../consensus/tasks/commands/queue-command.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { shortened } from '#base/values/text.ts';
+import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import {
   type AgentResult,
   type Approval,
   type EarlierTests,
   HOLD_KINDS,
   type Hold,
-} from '../../../consensus/tasks/task/evidence.ts';
+} from '#consensus/tasks/task/evidence.ts';
 
 /**
  * The kinds of holds that users have accepted for the commit `approved`: those that they were shown. An approval from

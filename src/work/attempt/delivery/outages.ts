@@ -1,8 +1,8 @@
 /** How the steps in a task's own worktree wait for the network and for disk space. */
 
-import { hasKind } from '../../../base/errors/errors.ts';
-import { outageOfError } from '../../../base/errors/outage.ts';
-import { fullDiskError } from '../../../base/shell/full-disk.ts';
+import { hasKind } from '#base/errors/errors.ts';
+import { outageOfError } from '#base/errors/outage.ts';
+import { fullDiskError } from '#base/shell/full-disk.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { requireSpace } from '../../worktree/steps/outages.ts';
 import type { Attempt } from '../open-attempt.ts';

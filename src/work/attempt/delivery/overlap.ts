@@ -1,9 +1,9 @@
 /** An attempt's part in repairing conflicts one at a time; see `consensus/tasks/queue/repair-turns.ts`. */
 
-import { MAX_LINE_CHARS, MAX_REQUEST_FILES } from '../../../base/limits/tasks.ts';
-import { clip } from '../../../base/values/text.ts';
-import type { Rejection, RequestedWork } from '../../../consensus/tasks/commands/queue-command.ts';
-import { UNATTENDED_LEVEL } from '../../../consensus/tasks/task/unattended-level.ts';
+import { MAX_LINE_CHARS, MAX_REQUEST_FILES } from '#base/limits/tasks.ts';
+import { clip } from '#base/values/text.ts';
+import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { Objects } from '../../git/objects.ts';
 import { isMergedInto, type RunPlace } from '../../git/place.ts';
 import type { Attempt } from '../open-attempt.ts';

@@ -1,11 +1,11 @@
 /** Parks a task whose agent is blocked, has a question, or was denied a command that it needs. */
 
-import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../../base/limits/tasks.ts';
-import { plain } from '../../../base/shell/plain-text.ts';
-import { shortened } from '../../../base/values/text.ts';
-import { grantableCommands } from '../../../consensus/tasks/task/denial.ts';
-import { visibleCommand } from '../../../consensus/tasks/task/visible-command.ts';
-import { isStop } from '../../../definitions/agents/final-message.ts';
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { shortened } from '#base/values/text.ts';
+import { grantableCommands } from '#consensus/tasks/task/denial.ts';
+import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import { isStop } from '#definitions/agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { type AttemptOutcome, type CheckFailure, outcomeOfRound, parked, reportOfRound } from '../outcome.ts';
 import type { TaskLease } from '../port.ts';

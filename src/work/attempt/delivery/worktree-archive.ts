@@ -1,8 +1,8 @@
 /** The points of an attempt at which files that no commit has are saved. */
 
-import { isSystemError, SwarmError } from '../../../base/errors/errors.ts';
-import { present } from '../../../base/values/present.ts';
-import type { WorktreeResult } from '../../../consensus/tasks/task/worktree.ts';
+import { isSystemError, SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import type { Worktree } from '../../git/place.ts';
 import { archiveWork } from '../../worktree/cleanup/archive.ts';
 

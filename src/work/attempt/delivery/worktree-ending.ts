@@ -1,19 +1,19 @@
 /** Compares the result that an agent reports with the work in its worktree. */
 
-import { MAX_NOTE_CHARS } from '../../../base/limits/tasks.ts';
-import { present } from '../../../base/values/present.ts';
-import { shortened } from '../../../base/values/text.ts';
-import type { Rejection, RequestedWork } from '../../../consensus/tasks/commands/queue-command.ts';
-import { CI_SOURCE } from '../../../consensus/tasks/run/follow.ts';
-import type { AgentResult } from '../../../consensus/tasks/task/evidence.ts';
-import type { WorktreeSpec } from '../../../consensus/tasks/task/worktree.ts';
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { shortened } from '#base/values/text.ts';
+import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
+import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import {
   concernsIn,
   isStop,
   joinedConcerns,
   readFinalMessage,
   unclosedStop,
-} from '../../../definitions/agents/final-message.ts';
+} from '#definitions/agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
 import { changeRecord, readRecord } from '../../worktree/record.ts';

@@ -1,7 +1,7 @@
-import { MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
-import { asBlock, withEscapes } from '../../../base/values/quote.ts';
-import { asData, listText } from '../../../base/values/text.ts';
-import type { Rejection } from '../../../consensus/tasks/commands/queue-command.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { asBlock, withEscapes } from '#base/values/quote.ts';
+import { asData, listText } from '#base/values/text.ts';
+import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import { firstLine, outputTail } from '../../merge-queue/output.ts';
 import type { Conflict } from '../../worktree/conflicts/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../worktree/conflicts/conflict-text.ts';

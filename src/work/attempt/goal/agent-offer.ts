@@ -1,8 +1,8 @@
 /** The agents that a planner may assign to its tasks. */
 
-import { asData, oneLine, shortened } from '../../../base/values/text.ts';
-import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
-import { quoted, suggestion } from '../../../definitions/task-file/problems.ts';
+import { asData, oneLine, shortened } from '#base/values/text.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { quoted, suggestion } from '#definitions/task-file/problems.ts';
 import type { AnsweredTask } from './planner-answer.ts';
 
 /** About 5,000 tokens, which is enough for a public collection of 90 agents. */

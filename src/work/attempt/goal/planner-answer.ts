@@ -1,10 +1,10 @@
 /** Reads the tasks in a planner's answer. */
 import * as z from 'zod';
-import { invariant } from '../../../base/errors/errors.ts';
-import { MAX_OUTPUT_CHARS } from '../../../base/limits/tasks.ts';
-import { isTruncated } from '../../../base/shell/output.ts';
-import { KEYS, type KeyOf, keysOf, type Written } from '../../../definitions/task-file/fields.ts';
-import { quoted } from '../../../definitions/task-file/problems.ts';
+import { invariant } from '#base/errors/errors.ts';
+import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
+import { isTruncated } from '#base/shell/output.ts';
+import { KEYS, type KeyOf, keysOf, type Written } from '#definitions/task-file/fields.ts';
+import { quoted } from '#definitions/task-file/problems.ts';
 import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 

@@ -1,7 +1,7 @@
 /** What distinguishes the attempts of a tester and of a planner. */
 
-import type { RunGoal } from '../../../consensus/tasks/goal/goal.ts';
-import type { TaskRecord } from '../../../consensus/tasks/task/task.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { WorkEntry } from '../../executors/history.ts';
 import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
 import type { Completed, Failed } from '../outcome.ts';

@@ -1,17 +1,17 @@
 /** What the planner of a running run is asked, and how its answer is read. */
 
-import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '../../../base/limits/tasks.ts';
-import { asBlock, BLOCK_NOTICE } from '../../../base/values/quote.ts';
-import { asPath, oneLine, shortened } from '../../../base/values/text.ts';
-import { isObject } from '../../../consensus/tasks/commands/shape.ts';
-import { concernsOf } from '../../../consensus/tasks/goal/concerns.ts';
-import type { ProposedTask } from '../../../consensus/tasks/goal/goal.ts';
-import { isReplaceable, proposalErrors, subjectOf } from '../../../consensus/tasks/goal/proposal.ts';
-import { isCheck, verdictsIn } from '../../../consensus/tasks/goal/status.ts';
-import { normalisePattern } from '../../../consensus/tasks/machine/glob.ts';
-import { type TaskRecord, toJson } from '../../../consensus/tasks/task/task.ts';
-import { bareId } from '../../../consensus/tasks/task/task-id.ts';
-import { withAcceptance } from '../../../definitions/task-file/read-task.ts';
+import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '#base/limits/tasks.ts';
+import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
+import { asPath, oneLine, shortened } from '#base/values/text.ts';
+import { isObject } from '#consensus/tasks/commands/shape.ts';
+import { concernsOf } from '#consensus/tasks/goal/concerns.ts';
+import type { ProposedTask } from '#consensus/tasks/goal/goal.ts';
+import { isReplaceable, proposalErrors, subjectOf } from '#consensus/tasks/goal/proposal.ts';
+import { isCheck, verdictsIn } from '#consensus/tasks/goal/status.ts';
+import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
+import { type TaskRecord, toJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { withAcceptance } from '#definitions/task-file/read-task.ts';
 import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { type AgentOffer, assignmentErrors } from './agent-offer.ts';

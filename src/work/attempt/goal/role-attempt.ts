@@ -1,17 +1,17 @@
 /** The attempt of a tester or planner: one question in a disposable checkout of the result. */
 
-import { MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
-import { plain } from '../../../base/shell/plain-text.ts';
-import { present } from '../../../base/values/present.ts';
-import { withEscapes } from '../../../base/values/quote.ts';
-import { asData, shortened } from '../../../base/values/text.ts';
-import type { TaskSpec } from '../../../consensus/tasks/commands/command.ts';
-import type { TaskRole } from '../../../consensus/tasks/goal/goal.ts';
-import { withRunAttachments } from '../../../consensus/tasks/run/attachments.ts';
-import { NAMED_AGENT_LEVEL } from '../../../consensus/tasks/task/named-agent.ts';
-import { isUndelivered } from '../../../consensus/tasks/task/note.ts';
-import type { TaskRecord } from '../../../consensus/tasks/task/task.ts';
-import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { present } from '#base/values/present.ts';
+import { withEscapes } from '#base/values/quote.ts';
+import { asData, shortened } from '#base/values/text.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskRole } from '#consensus/tasks/goal/goal.ts';
+import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
+import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
+import { isUndelivered } from '#consensus/tasks/task/note.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { withHistoryListener } from '../../executors/history.ts';
 import type { Checkpoint, Execution, Executor, SavedTurn } from '../../executors/port.ts';
 import { findNamedAgents, searchFor } from '../../executors/trust/named-agents.ts';

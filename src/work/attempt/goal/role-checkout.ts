@@ -1,10 +1,10 @@
 /** The disposable checkout of the result in which a tester or planner works. */
 import { lstat, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifMissing } from '../../../base/errors/errors.ts';
-import { sha256Of } from '../../../base/shell/digest.ts';
-import { waitOutOutage } from '../../../base/time/outage-wait.ts';
-import { present } from '../../../base/values/present.ts';
+import { ifMissing } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { waitOutOutage } from '#base/time/outage-wait.ts';
+import { present } from '#base/values/present.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { checkSetup } from '../../merge-queue/check.ts';
 import type { CheckOutcome } from '../../merge-queue/port.ts';

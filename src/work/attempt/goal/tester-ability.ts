@@ -1,8 +1,8 @@
 /** Tells before a run starts whether its tester can run the result. */
 import { join } from 'node:path';
-import { present } from '../../../base/values/present.ts';
-import type { AgentChoice } from '../../../consensus/tasks/goal/goal.ts';
-import type { SandboxMode } from '../../../consensus/tasks/task/sandbox.ts';
+import { present } from '#base/values/present.ts';
+import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
+import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import { grantsOf, unsupportedRuleError } from '../../executors/agent-cli/grants.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';

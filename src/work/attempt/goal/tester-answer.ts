@@ -1,20 +1,15 @@
 /** Turns the answer of a tester into the end of its attempt. */
 import * as z from 'zod';
-import {
-  MAX_EVIDENCE_ITEMS,
-  MAX_LINE_CHARS,
-  MAX_OUTPUT_CHARS,
-  MAX_STATEMENT_CHARS,
-} from '../../../base/limits/tasks.ts';
-import { isTruncated } from '../../../base/shell/output.ts';
-import { asData, firstItems, keptItems, shortened } from '../../../base/values/text.ts';
-import type { Concern } from '../../../consensus/tasks/goal/concerns.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { isTruncated } from '#base/shell/output.ts';
+import { asData, firstItems, keptItems, shortened } from '#base/values/text.ts';
+import type { Concern } from '#consensus/tasks/goal/concerns.ts';
 import {
   CRITERION_STATUSES,
   type Criterion,
   type CriterionVerdict,
   type GoalCheck,
-} from '../../../consensus/tasks/goal/goal.ts';
+} from '#consensus/tasks/goal/goal.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { type Completed, type Failed, parked } from '../outcome.ts';
 import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';

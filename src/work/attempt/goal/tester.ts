@@ -1,11 +1,11 @@
 /** What the tester is told, and when its `met` counts. */
 
-import { MAX_EVIDENCE_ITEMS } from '../../../base/limits/tasks.ts';
-import { asBlock, BLOCK_NOTICE } from '../../../base/values/quote.ts';
-import { asData, asPath } from '../../../base/values/text.ts';
-import { type Concern, concernsOf } from '../../../consensus/tasks/goal/concerns.ts';
-import type { GoalCheck } from '../../../consensus/tasks/goal/goal.ts';
-import { toJson } from '../../../consensus/tasks/task/task.ts';
+import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
+import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
+import { asData, asPath } from '#base/values/text.ts';
+import { type Concern, concernsOf } from '#consensus/tasks/goal/concerns.ts';
+import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
+import { toJson } from '#consensus/tasks/task/task.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
 import { type SandboxPolicy, sandboxRules } from '../../sandbox/policy.ts';

@@ -1,19 +1,19 @@
 /** Finds the agent file of a reviewer, planner or tester, and limits it to what its role may do. */
 import { join } from 'node:path';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import type { AgentChoice } from '../../../consensus/tasks/goal/goal.ts';
-import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
-import { loadAgentFile } from '../../../definitions/agents/load.ts';
-import { PACKAGE_AGENTS } from '../../../definitions/agents/places.ts';
-import { scanAgents } from '../../../definitions/agents/registry.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
+import { scanAgents } from '#definitions/agents/registry.ts';
 import {
   findOwnAgents,
   omitsPermissions,
   packagedFile,
   withMethod,
   withRolePermissions,
-} from '../../../definitions/agents/roles.ts';
-import type { Environment } from '../../../definitions/hooks/environment.ts';
+} from '#definitions/agents/roles.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { covers, deniedRulesOf, ownModeOf, toolOf } from '../../executors/restrictions.ts';
 

@@ -2,11 +2,11 @@
 
 import { randomBytes } from 'node:crypto';
 import { isAbsolute, join, posix } from 'node:path';
-import type { Millis } from '../../../base/values/ids.ts';
-import type { TaskDetail } from '../../../consensus/tasks/task/task.ts';
-import { bareId } from '../../../consensus/tasks/task/task-id.ts';
-import { microsOf, type Usage, type UsageLimits } from '../../../consensus/tasks/task/usage.ts';
-import type { WorktreeSpec } from '../../../consensus/tasks/task/worktree.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { microsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';
 import type { TaskHistory } from '../../executors/history.ts';
 import type { Execution, ExecutionResult } from '../../executors/port.ts';

@@ -1,8 +1,8 @@
 /** What the calls of a reviewer, planner and tester have in common: a question to an agent without a swarm. */
 
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { present } from '../../../base/values/present.ts';
-import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Execution, Executor, JsonSchema, SwarmTools } from '../../executors/port.ts';
 import type { Worktree } from '../../git/place.ts';
 

@@ -1,10 +1,10 @@
 /** What the reviewer is told, and what the task's agent and the user are told about its verdict. */
-import { MAX_EVIDENCE_ITEMS } from '../../../base/limits/tasks.ts';
-import { asBlock, asBlocks, BLOCK_NOTICE } from '../../../base/values/quote.ts';
-import { asData, asPath } from '../../../base/values/text.ts';
-import type { Review, ReviewComment } from '../../../consensus/tasks/task/evidence.ts';
-import type { TaskDetail } from '../../../consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '../../../consensus/tasks/task/worktree.ts';
+import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
+import { asBlock, asBlocks, BLOCK_NOTICE } from '#base/values/quote.ts';
+import { asData, asPath } from '#base/values/text.ts';
+import type { Review, ReviewComment } from '#consensus/tasks/task/evidence.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import type { DiffExcerpt } from '../../worktree/diff/review-diff.ts';
 import type { ReviewOrder } from './port.ts';
 import { markerOf } from './verdict.ts';

@@ -1,6 +1,6 @@
 /** What the delivery of a task needs from its reviewer agent. */
-import type { AgentResult, EarlierTests, Hold, Review } from '../../../consensus/tasks/task/evidence.ts';
-import type { Usage } from '../../../consensus/tasks/task/usage.ts';
+import type { AgentResult, EarlierTests, Hold, Review } from '#consensus/tasks/task/evidence.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
 
 /** One change to review: the difference between `start` and `commit`. */
 export interface ReviewOrder {

@@ -1,17 +1,17 @@
 /** Reviews the work of one attempt: reuses or obtains a verdict, logs it, and limits the rounds. */
 
-import { hasCode } from '../../../base/errors/errors.ts';
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
-import { isGitRefusal } from '../../../base/shell/git-errors.ts';
-import { retry, tolerate } from '../../../base/time/request-retry.ts';
-import { present } from '../../../base/values/present.ts';
-import { shortened } from '../../../base/values/text.ts';
-import type { AccountHold, CommandFields, TaskFence } from '../../../consensus/tasks/commands/command.ts';
-import { review as reviewSchema } from '../../../consensus/tasks/commands/evidence-schema.ts';
-import type { Review } from '../../../consensus/tasks/task/evidence.ts';
-import type { TaskDetail } from '../../../consensus/tasks/task/task.ts';
-import { UNATTENDED_LEVEL } from '../../../consensus/tasks/task/unattended-level.ts';
-import { exhaustion, type Usage } from '../../../consensus/tasks/task/usage.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { isGitRefusal } from '#base/shell/git-errors.ts';
+import { retry, tolerate } from '#base/time/request-retry.ts';
+import { present } from '#base/values/present.ts';
+import { shortened } from '#base/values/text.ts';
+import type { AccountHold, CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
+import { review as reviewSchema } from '#consensus/tasks/commands/evidence-schema.ts';
+import type { Review } from '#consensus/tasks/task/evidence.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import { exhaustion, type Usage } from '#consensus/tasks/task/usage.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import type { Measure } from '../../merge-queue/measure.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';

@@ -1,11 +1,11 @@
 /** Reads the verdict in a reviewer's answer. Anything but one valid verdict is an error. */
 import * as z from 'zod';
-import { MAX_EVIDENCE_ITEMS, MAX_NOTE_CHARS, MAX_REVIEW_COMMENT_CHARS } from '../../../base/limits/tasks.ts';
-import { isTruncated } from '../../../base/shell/output.ts';
-import { present } from '../../../base/values/present.ts';
-import { keptItems, shortened } from '../../../base/values/text.ts';
-import { REVIEW_VERDICTS, type Review } from '../../../consensus/tasks/task/evidence.ts';
-import { joinedConcerns } from '../../../definitions/agents/final-message.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_NOTE_CHARS, MAX_REVIEW_COMMENT_CHARS } from '#base/limits/tasks.ts';
+import { isTruncated } from '#base/shell/output.ts';
+import { present } from '#base/values/present.ts';
+import { keptItems, shortened } from '#base/values/text.ts';
+import { REVIEW_VERDICTS, type Review } from '#consensus/tasks/task/evidence.ts';
+import { joinedConcerns } from '#definitions/agents/final-message.ts';
 import { MAX_VERDICT_CHARS, objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 

@@ -1,8 +1,8 @@
-import { present } from '../../../base/values/present.ts';
-import { asData } from '../../../base/values/text.ts';
-import { addUsage, NO_USAGE, type Usage } from '../../../consensus/tasks/task/usage.ts';
-import { concernsIn, joinedConcerns, lastParagraph, unclosedStop } from '../../../definitions/agents/final-message.ts';
-import { keptMessage } from '../../../definitions/agents/long-message.ts';
+import { present } from '#base/values/present.ts';
+import { asData } from '#base/values/text.ts';
+import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { concernsIn, joinedConcerns, lastParagraph, unclosedStop } from '#definitions/agents/final-message.ts';
+import { keptMessage } from '#definitions/agents/long-message.ts';
 import { FAILED } from '../../executors/failures.ts';
 import { afterSpending } from '../../executors/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';

@@ -1,4 +1,4 @@
-import { MAX_DENIALS } from '../../../consensus/tasks/task/denial.ts';
+import { MAX_DENIALS } from '#consensus/tasks/task/denial.ts';
 import { type DenialReport, reportOf } from '../../executors/denials.ts';
 import type { Execution, ExecutionResult } from '../../executors/port.ts';
 

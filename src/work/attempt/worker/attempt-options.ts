@@ -1,11 +1,11 @@
 /** The settings that all attempts of an instance share. */
 
-import type { Clock } from '../../../base/time/clock.ts';
-import type { NodeStatus } from '../../../consensus/node/port.ts';
-import type { TaskFence } from '../../../consensus/tasks/commands/command.ts';
-import type { TaskMachine } from '../../../consensus/tasks/machine/machine.ts';
-import type { TaskRecord } from '../../../consensus/tasks/task/task.ts';
-import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
+import type { Clock } from '#base/time/clock.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
+import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Executor, SwarmTools } from '../../executors/port.ts';
 import type { HookPolicy } from '../../executors/trust/hook-policy.ts';
 import type { AttemptHost, AttemptTrace, Transcript } from '../port.ts';

@@ -1,9 +1,9 @@
 /** Whether this machine has what a task of another machine's run needs. */
 
-import { hasCode, isTransient } from '../../../base/errors/errors.ts';
-import type { TaskSpec } from '../../../consensus/tasks/commands/command.ts';
-import { isExecutorName } from '../../../definitions/agents/executor-name.ts';
-import { lackingVariable } from '../../../definitions/hooks/environment.ts';
+import { hasCode, isTransient } from '#base/errors/errors.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { isExecutorName } from '#definitions/agents/executor-name.ts';
+import { lackingVariable } from '#definitions/hooks/environment.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { checkRemote } from '../../git/remote-refs.ts';
 import { findRepository } from '../../worktree/open/check.ts';

@@ -1,12 +1,12 @@
 /** The lease of a worker, which reads the state machine of its own node. The worker renews it. */
 
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { retry, tolerate } from '../../../base/time/request-retry.ts';
-import type { TaskFence } from '../../../consensus/tasks/commands/command.ts';
-import { planContextOf } from '../../../consensus/tasks/machine/plan-context.ts';
-import { withRunAttachments } from '../../../consensus/tasks/run/attachments.ts';
-import { grantsFor } from '../../../consensus/tasks/task/grant.ts';
-import { type TaskDetail, type TaskRecord, toDetail } from '../../../consensus/tasks/task/task.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { retry, tolerate } from '#base/time/request-retry.ts';
+import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
+import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
+import { grantsFor } from '#consensus/tasks/task/grant.ts';
+import { type TaskDetail, type TaskRecord, toDetail } from '#consensus/tasks/task/task.ts';
 import type { SwarmTools } from '../../executors/port.ts';
 import { MergeLock } from '../../merge-queue/merge-lock.ts';
 import type { QueueLog } from '../../merge-queue/port.ts';

@@ -1,12 +1,12 @@
 /** The agent of a task that names one. Each attempt reads its file, so an edit or a withdrawn trust applies at once. */
 
-import { messageOf } from '../../../base/errors/errors.ts';
-import { MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
-import { machineName } from '../../../base/shell/machine-name.ts';
-import { clip } from '../../../base/values/text.ts';
-import type { TaskSpec } from '../../../consensus/tasks/commands/command.ts';
-import { AGENT_UNAVAILABLE } from '../../../consensus/tasks/task/named-agent.ts';
-import { withMethod } from '../../../definitions/agents/roles.ts';
+import { messageOf } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { machineName } from '#base/shell/machine-name.ts';
+import { clip } from '#base/values/text.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { AGENT_UNAVAILABLE } from '#consensus/tasks/task/named-agent.ts';
+import { withMethod } from '#definitions/agents/roles.ts';
 import { narrowed } from '../../executors/narrowing.ts';
 import { findNamedAgents, ownModelOf, searchFor } from '../../executors/trust/named-agents.ts';
 import type { Failed } from '../outcome.ts';

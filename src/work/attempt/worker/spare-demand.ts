@@ -1,7 +1,7 @@
 /** How many spare checkouts the unstarted tasks of a result can use. */
-import type { TaskMachine } from '../../../consensus/tasks/machine/machine.ts';
-import { worksFor } from '../../../consensus/tasks/run/sharing.ts';
-import { leaseOf, type TaskRecord, WORKTREE_WORK, workPhaseOf } from '../../../consensus/tasks/task/task.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { worksFor } from '#consensus/tasks/run/sharing.ts';
+import { leaseOf, type TaskRecord, WORKTREE_WORK, workPhaseOf } from '#consensus/tasks/task/task.ts';
 
 interface SpareDemand {
   /** More spares than this cannot be used. At most the number of agents. */

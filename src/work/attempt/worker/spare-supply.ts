@@ -1,10 +1,10 @@
 /** Keeps as many spare checkouts as unstarted tasks can use. The workers of a machine share them. */
 
-import type { Clock } from '../../../base/time/clock.ts';
-import { pause, systemClock } from '../../../base/time/clock.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import type { TaskMachine } from '../../../consensus/tasks/machine/machine.ts';
-import type { TaskRecord } from '../../../consensus/tasks/task/task.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { pause, systemClock } from '#base/time/clock.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { Worktree } from '../../git/place.ts';
 import { closeWorktree } from '../../worktree/cleanup/clean-up.ts';
 import { trimSetAside } from '../../worktree/setup/store.ts';

@@ -1,9 +1,9 @@
 /** What `sandbox: strict` adds to an attempt, besides the sandbox of its executor. */
 
-import { hasCode } from '../../../base/errors/errors.ts';
-import type { TaskSpec } from '../../../consensus/tasks/commands/command.ts';
-import { filesOf } from '../../../definitions/agents/definition.ts';
-import type { HookRun } from '../../../definitions/hooks/runner.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { filesOf } from '#definitions/agents/definition.ts';
+import type { HookRun } from '#definitions/hooks/runner.ts';
 import { sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { confinementOf } from '../../executors/trust/task-confinement.ts';
 import type { Worktree } from '../../git/place.ts';

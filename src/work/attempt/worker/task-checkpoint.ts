@@ -1,10 +1,10 @@
-import { hasCode, SwarmError } from '../../../base/errors/errors.ts';
-import { MAX_TURN_STATE_BYTES } from '../../../base/limits/tasks.ts';
-import { tolerate } from '../../../base/time/request-retry.ts';
-import type { BlobName, SaveTurnCommand, TaskFence } from '../../../consensus/tasks/commands/command.ts';
-import { USAGE_LEVEL, usageAt } from '../../../consensus/tasks/commands/level.ts';
-import type { TaskMachine } from '../../../consensus/tasks/machine/machine.ts';
-import { NO_USAGE, usageSince } from '../../../consensus/tasks/task/usage.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { MAX_TURN_STATE_BYTES } from '#base/limits/tasks.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import type { BlobName, SaveTurnCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
+import { USAGE_LEVEL, usageAt } from '#consensus/tasks/commands/level.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { NO_USAGE, usageSince } from '#consensus/tasks/task/usage.ts';
 import type { Checkpoint, SavedTurn } from '../../executors/port.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 

@@ -1,26 +1,26 @@
-import { hasCode, messageOf } from '../../../base/errors/errors.ts';
-import { outageOfError } from '../../../base/errors/outage.ts';
-import { DEFAULT_TASK_TIMEOUT_MS, MAX_LINE_CHARS } from '../../../base/limits/tasks.ts';
-import { fullDiskError } from '../../../base/shell/full-disk.ts';
-import { present } from '../../../base/values/present.ts';
-import { clip } from '../../../base/values/text.ts';
-import type { HookRecord } from '../../../consensus/tasks/commands/command.ts';
-import { planContextOf } from '../../../consensus/tasks/machine/plan-context.ts';
-import { withRunAttachments } from '../../../consensus/tasks/run/attachments.ts';
-import { budgetOver, budgetOwner } from '../../../consensus/tasks/run/run.ts';
-import { STEERING_LEVEL } from '../../../consensus/tasks/task/messages.ts';
-import { hasMessageAfter } from '../../../consensus/tasks/task/note.ts';
-import { spentByAgent } from '../../../consensus/tasks/task/review.ts';
-import { isPrompt, type TaskRecord, toDetail } from '../../../consensus/tasks/task/task.ts';
-import { bareId } from '../../../consensus/tasks/task/task-id.ts';
-import { limitsOf, type Usage } from '../../../consensus/tasks/task/usage.ts';
+import { hasCode, messageOf } from '#base/errors/errors.ts';
+import { outageOfError } from '#base/errors/outage.ts';
+import { DEFAULT_TASK_TIMEOUT_MS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { fullDiskError } from '#base/shell/full-disk.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
+import type { HookRecord } from '#consensus/tasks/commands/command.ts';
+import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
+import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
+import { budgetOver, budgetOwner } from '#consensus/tasks/run/run.ts';
+import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
+import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
+import { spentByAgent } from '#consensus/tasks/task/review.ts';
+import { isPrompt, type TaskRecord, toDetail } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { limitsOf, type Usage } from '#consensus/tasks/task/usage.ts';
 import {
   type HookContext,
   hookEnvironment,
   inheritedEnvironment,
   lackingVariable,
-} from '../../../definitions/hooks/environment.ts';
-import { type HookPhase, type HookReport, type HookRun, runHook } from '../../../definitions/hooks/runner.ts';
+} from '#definitions/hooks/environment.ts';
+import { type HookPhase, type HookReport, type HookRun, runHook } from '#definitions/hooks/runner.ts';
 import { withinHardBudget } from '../../executors/hard-budget.ts';
 import { outlastingOutages } from '../../executors/model-outage.ts';
 import type { Execution, Executor } from '../../executors/port.ts';

@@ -1,9 +1,9 @@
-import type { SwarmError } from '../../../base/errors/errors.ts';
-import type { Clock } from '../../../base/time/clock.ts';
-import { bootTimeOf, pause, systemClock } from '../../../base/time/clock.ts';
-import { retry, tolerate } from '../../../base/time/request-retry.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import { present } from '../../../base/values/present.ts';
+import type { SwarmError } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { bootTimeOf, pause, systemClock } from '#base/time/clock.ts';
+import { retry, tolerate } from '#base/time/request-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
 import type {
   AttemptResult,
   CommandOf,
@@ -11,7 +11,7 @@ import type {
   FailCommand,
   ResultValues,
   TaskFence,
-} from '../../../consensus/tasks/commands/command.ts';
+} from '#consensus/tasks/commands/command.ts';
 import {
   levelOf,
   NEXT_TASK_LEVEL,
@@ -19,14 +19,14 @@ import {
   USAGE_LEVEL,
   usageAt,
   WORKTREE_LEVEL,
-} from '../../../consensus/tasks/commands/level.ts';
-import type { TaskEvent } from '../../../consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '../../../consensus/tasks/machine/machine.ts';
-import type { Reservation } from '../../../consensus/tasks/machine/state.ts';
-import { STEERING_LEVEL } from '../../../consensus/tasks/task/messages.ts';
-import { type Lease, leaseOf, type TaskRecord } from '../../../consensus/tasks/task/task.ts';
-import { UNATTENDED_LEVEL } from '../../../consensus/tasks/task/unattended-level.ts';
-import { withUnpriced } from '../../../consensus/tasks/task/usage.ts';
+} from '#consensus/tasks/commands/level.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { Reservation } from '#consensus/tasks/machine/state.ts';
+import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
+import { type Lease, leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import { withUnpriced } from '#consensus/tasks/task/usage.ts';
 import type { QueueKeeper } from '../../merge-queue/keeper.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 import { concernsQueues, LocalQueues } from '../../merge-queue/queue-log.ts';

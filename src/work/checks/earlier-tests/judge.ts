@@ -1,6 +1,6 @@
 /** Decides whether a failure of the earlier tests is caused by the task's changes to them. */
 import { stripVTControlCharacters } from 'node:util';
-import { isStepTimeout } from '../../../base/errors/reasons.ts';
+import { isStepTimeout } from '#base/errors/reasons.ts';
 import { failsAlike } from '../failure-signature.ts';
 import type { TestResults } from '../test-results/results.ts';
 

@@ -1,6 +1,6 @@
 /** Checks a task's commit before it is pushed or submitted. */
 
-import { DEFAULT_MAX_FILE_BYTES } from '../../../base/limits/tasks.ts';
+import { DEFAULT_MAX_FILE_BYTES } from '#base/limits/tasks.ts';
 import { type Change, isFile, Objects } from '../../git/objects.ts';
 import { isOmitted, type OmittedPaths, omittedPaths, withoutChanged } from '../../git/omitted-paths.ts';
 import { commitOf } from '../../git/place.ts';

@@ -1,6 +1,6 @@
 /** Picks the secret values out of a user's configuration file, and finds them in other texts. */
 
-import { escapeRegExp } from '../../../base/values/text.ts';
+import { escapeRegExp } from '#base/values/text.ts';
 import type { Match } from './tokens.ts';
 
 export interface SecretValue {

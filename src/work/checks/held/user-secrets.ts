@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { ifCode } from '../../../base/errors/errors.ts';
-import { sha256Of } from '../../../base/shell/digest.ts';
-import { gitFolderOf, runGit } from '../../../base/shell/git.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { gitFolderOf, runGit } from '#base/shell/git.ts';
 import { Pauses } from '../../git/changes.ts';
 import { withoutNul } from '../../git/objects.ts';
 import { gitFolder } from '../../git/place.ts';

@@ -2,7 +2,7 @@
 
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
-import { invariant, messageOf } from '../../../base/errors/errors.ts';
+import { invariant, messageOf } from '#base/errors/errors.ts';
 import { isBeyondLink } from '../../git/linked-paths.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { Checkout } from './checkout.ts';

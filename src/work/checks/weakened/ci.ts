@@ -1,5 +1,5 @@
 /** What a task that must make CI pass could weaken besides its own `verify`. */
-import { isObject } from '../../../consensus/tasks/commands/shape.ts';
+import { isObject } from '#consensus/tasks/commands/shape.ts';
 import { compareChecks, type Weakening } from './compare.ts';
 import { parseSettings, stringsOf, valueAt } from './documents.ts';
 import { finding } from './finding.ts';

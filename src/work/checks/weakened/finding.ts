@@ -1,5 +1,5 @@
-import { plain } from '../../../base/shell/plain-text.ts';
-import { countBefore } from '../../../base/values/sorted.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { countBefore } from '#base/values/sorted.ts';
 
 /** A position in a file of the repository. Lines count from 1. */
 export interface Location {

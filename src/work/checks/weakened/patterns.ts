@@ -1,5 +1,5 @@
 /** Decides which files an include or exclude entry selects. No regular expression is built from a repository's text. */
-import { mayMean } from '../../../consensus/tasks/machine/glob.ts';
+import { mayMean } from '#consensus/tasks/machine/glob.ts';
 
 const MAX_ALTERNATIVES = 64;
 

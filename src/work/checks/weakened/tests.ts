@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { listText } from '../../../base/values/text.ts';
+import { listText } from '#base/values/text.ts';
 import { Pauses } from '../../git/changes.ts';
 import { testFileKind } from '../earlier-tests/test-files.ts';
 import { finding, quoted } from './finding.ts';

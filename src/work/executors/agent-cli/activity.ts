@@ -1,5 +1,5 @@
 /** Tells progress from noise in the output of a client. */
-import { clip } from '../../../base/values/text.ts';
+import { clip } from '#base/values/text.ts';
 import { MAX_REASON_CHARS } from '../failures.ts';
 import type { Activity } from '../port.ts';
 import type { ParsedLine, Transcript } from './client.ts';

@@ -3,7 +3,7 @@
  * prefix is passed whole, except for what describes a session that this process may run in, or would change how the
  * client is confined and observed.
  */
-import { anyOf, NETWORK_VARIABLES } from '../../../base/shell/tool-variables.ts';
+import { anyOf, NETWORK_VARIABLES } from '#base/shell/tool-variables.ts';
 
 /** The names with `prefix`, unless one of the regular expressions `exceptions` matches the start of the rest. */
 function allExcept(prefix: string, ...exceptions: readonly string[]): string {

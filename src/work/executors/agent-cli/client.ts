@@ -1,6 +1,6 @@
 import type { Writable } from 'node:stream';
-import type { Usage } from '../../../consensus/tasks/task/usage.ts';
-import type { ExecutorName } from '../../../definitions/agents/executor-name.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Denials } from '../denials.ts';
 import type { Failure } from '../failures.ts';
 import type { WorkEntry } from '../history.ts';

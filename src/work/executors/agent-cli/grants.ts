@@ -1,4 +1,4 @@
-import type { ToolRules } from '../../../definitions/agents/fields.ts';
+import type { ToolRules } from '#definitions/agents/fields.ts';
 import { grantedCommands } from '../denials.ts';
 import type { Execution } from '../port.ts';
 import {

@@ -1,4 +1,4 @@
-import { shortened } from '../../../base/values/text.ts';
+import { shortened } from '#base/values/text.ts';
 
 /** Maximum length of a line, in UTF-16 code units. Only images in tool results are longer. */
 const MAX_LINE_CHARS = 2 * 1024 * 1024;

@@ -1,9 +1,9 @@
 /** Asks a client whether it is logged in, where that calls no model. */
 
-import { AND_RESTART } from '../../../base/errors/reasons.ts';
-import { runProgram } from '../../../base/shell/program.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import { present } from '../../../base/values/present.ts';
+import { AND_RESTART } from '#base/errors/reasons.ts';
+import { runProgram } from '#base/shell/program.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
 import { claudeCode } from './claude-code/client.ts';
 import type { Environment } from './client.ts';
 import { codex } from './codex/client.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { AND_RETRY } from '../../../base/errors/reasons.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { AND_RETRY } from '#base/errors/reasons.ts';
 import { checkoutOf, readSettingsText } from './settings-files.ts';
 
 /**

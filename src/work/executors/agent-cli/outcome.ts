@@ -1,5 +1,5 @@
-import { failureOf, type ProgramResult } from '../../../base/shell/program.ts';
-import { clip, oneLine } from '../../../base/values/text.ts';
+import { failureOf, type ProgramResult } from '#base/shell/program.ts';
+import { clip, oneLine } from '#base/values/text.ts';
 import { classify, type FailureReport, quotedIn } from '../failure-table.ts';
 import { FAILED, MAX_REASON_CHARS } from '../failures.ts';
 import type { ExecutionResult } from '../port.ts';

@@ -1,10 +1,10 @@
 import { hostname } from 'node:os';
 import * as z from 'zod';
-import { parseJson } from '../../../base/protocol/stored-format.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { present } from '../../../base/values/present.ts';
-import type { AgentSession, SavedState } from '../../../consensus/tasks/task/task.ts';
-import { NO_USAGE, type Usage } from '../../../consensus/tasks/task/usage.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { present } from '#base/values/present.ts';
+import type { AgentSession, SavedState } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 
 const count = z.number().nonnegative();
 

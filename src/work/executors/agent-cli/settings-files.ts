@@ -5,8 +5,8 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { parse as parseJsonc } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import * as z from 'zod';
-import { ifCode, isCode, messageOf, SwarmError } from '../../../base/errors/errors.ts';
-import { AND_RETRY } from '../../../base/errors/reasons.ts';
+import { ifCode, isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { AND_RETRY } from '#base/errors/reasons.ts';
 import type { Environment } from './client.ts';
 
 /** A list in a settings file; empty when it is missing. */

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import type { SavedTurn } from '../port.ts';
 
 interface TurnSaverOptions {

@@ -1,5 +1,5 @@
 /** The addresses for which commands bypass the proxy in the sandboxes of Claude Code and Codex. */
-import { isInSubnet } from '../../../base/shell/proxy.ts';
+import { isInSubnet } from '#base/shell/proxy.ts';
 
 export const LOOPBACK: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 export const PRIVATE_NETWORKS: readonly string[] = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'];

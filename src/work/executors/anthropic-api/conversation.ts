@@ -7,8 +7,8 @@ import type {
   ToolUseBlock,
 } from '@anthropic-ai/sdk/resources/messages';
 import * as z from 'zod';
-import { parseJson } from '../../../base/protocol/stored-format.ts';
-import { sha256Of } from '../../../base/shell/digest.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import type { Situation } from '../prompt.ts';
 import type { ToolOutcome } from './tools/tool.ts';
 

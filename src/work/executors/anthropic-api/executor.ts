@@ -1,8 +1,8 @@
-import { AND_RESTART } from '../../../base/errors/reasons.ts';
-import { RETRY_POLICY, type RetryPolicy } from '../../../base/errors/retry.ts';
-import { afterAwake } from '../../../base/shell/awake-timer.ts';
-import { OutputTail } from '../../../base/shell/output.ts';
-import { isBound } from '../../../consensus/tasks/task/usage.ts';
+import { AND_RESTART } from '#base/errors/reasons.ts';
+import { RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
+import { afterAwake } from '#base/shell/awake-timer.ts';
+import { OutputTail } from '#base/shell/output.ts';
+import { isBound } from '#consensus/tasks/task/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import { endingOf, keptAnswer } from '../agent-result.ts';
 import { withRelativeCalls } from '../call-line.ts';

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Message, ToolResultBlockParam } from '@anthropic-ai/sdk/resources/messages';
-import { nextRetry, RETRY_POLICY, type RetryPolicy } from '../../../base/errors/retry.ts';
-import { durationText } from '../../../base/values/duration.ts';
-import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '../../../consensus/tasks/task/usage.ts';
+import { nextRetry, RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
+import { durationText } from '#base/values/duration.ts';
+import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
 import { type Answer, endingOf, mayContinue } from '../agent-result.ts';
 import { callLine } from '../call-line.ts';
 import { type Execution, SUSPENDED } from '../port.ts';

@@ -1,8 +1,8 @@
 import Anthropic from '@anthropic-ai/sdk';
 import type { Message } from '@anthropic-ai/sdk/resources/messages';
-import { messageOf } from '../../../base/errors/errors.ts';
-import { requestFailureOf } from '../../../base/time/service-retry.ts';
-import { clip } from '../../../base/values/text.ts';
+import { messageOf } from '#base/errors/errors.ts';
+import { requestFailureOf } from '#base/time/service-retry.ts';
+import { clip } from '#base/values/text.ts';
 import { classify, classifyFinish, type FailureReport } from '../failure-table.ts';
 import { type Failure as Cause, FAILED, MAX_REASON_CHARS } from '../failures.ts';
 

@@ -1,12 +1,12 @@
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { locateProject } from '../../../base/state/state-layout.ts';
-import { trustFolder } from '../../../base/state/user-folder.ts';
-import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
-import { RELEASED_AGENTS } from '../../../definitions/agents/places.ts';
-import { hookEnvironment, inheritedEnvironment } from '../../../definitions/hooks/environment.ts';
-import { type HookReport, runHook } from '../../../definitions/hooks/runner.ts';
-import { TrustStore, type TrustVerdict } from '../../../definitions/hooks/trust.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { locateProject } from '#base/state/state-layout.ts';
+import { trustFolder } from '#base/state/user-folder.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { RELEASED_AGENTS } from '#definitions/agents/places.ts';
+import { hookEnvironment, inheritedEnvironment } from '#definitions/hooks/environment.ts';
+import { type HookReport, runHook } from '#definitions/hooks/runner.ts';
+import { TrustStore, type TrustVerdict } from '#definitions/hooks/trust.ts';
 
 /** Whether the agent's hooks may run on this machine, decided once per process. */
 export type HookPolicy =

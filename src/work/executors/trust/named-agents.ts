@@ -1,14 +1,14 @@
 /** The agents that tasks may name on this machine. */
 import { basename, join } from 'node:path';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import type { TaskSpec } from '../../../consensus/tasks/commands/command.ts';
-import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
-import { loadAgentFile } from '../../../definitions/agents/load.ts';
-import { scanAgents } from '../../../definitions/agents/registry.ts';
-import { type AgentSearch, searchPlaces } from '../../../definitions/agents/roles.ts';
-import type { TrustVerdict } from '../../../definitions/hooks/trust.ts';
-import { quoted, suggestion } from '../../../definitions/task-file/problems.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { scanAgents } from '#definitions/agents/registry.ts';
+import { type AgentSearch, searchPlaces } from '#definitions/agents/roles.ts';
+import type { TrustVerdict } from '#definitions/hooks/trust.ts';
+import { quoted, suggestion } from '#definitions/task-file/problems.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { modelOf } from '../agent-cli/client.ts';
 import { invalidModeError } from '../restrictions.ts';

@@ -1,9 +1,9 @@
 /** Whether a file of the project or the user may take the role of a worker. */
 
-import { hasCode } from '../../../base/errors/errors.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
-import { loadAgentFile } from '../../../definitions/agents/load.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
 import {
   type AgentSearch,
   findOwnAgents,
@@ -11,7 +11,7 @@ import {
   type WorkerRole,
   withMethod,
   withRolePermissions,
-} from '../../../definitions/agents/roles.ts';
+} from '#definitions/agents/roles.ts';
 import { openTrustStore } from './hook-policy.ts';
 
 export interface RoleHolder {

@@ -1,14 +1,14 @@
 /** What agent files and other files of a repository may add to a sandbox. */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { isWithin } from '../../../base/shell/files.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { foldersAround } from '../../../base/state/state-layout.ts';
-import type { TaskSpec } from '../../../consensus/tasks/commands/command.ts';
-import type { SandboxMode, SandboxSpec } from '../../../consensus/tasks/task/sandbox.ts';
-import type { AgentDefinition } from '../../../definitions/agents/definition.ts';
-import { RELEASED_AGENTS } from '../../../definitions/agents/places.ts';
-import type { Environment } from '../../../definitions/hooks/environment.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { foldersAround } from '#base/state/state-layout.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { SandboxMode, SandboxSpec } from '#consensus/tasks/task/sandbox.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { RELEASED_AGENTS } from '#definitions/agents/places.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { PUBLIC_REGISTRIES, registriesInVariables, userRegistries } from '../../sandbox/registries.ts';
 import { type RegistryFile, repositoryRegistries } from '../../sandbox/repository-registries.ts';

@@ -1,6 +1,6 @@
 /** The sandbox policy of a task, and the confinement of `setup`, `verify` and the other commands of a strict one. */
 import { join } from 'node:path';
-import { locateProject } from '../../../base/state/state-layout.ts';
+import { locateProject } from '#base/state/state-layout.ts';
 import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
 import type { Confinement } from '../../worktree/steps/confinement.ts';
 import { type HostSpec, taskHosts } from './sandbox-trust.ts';

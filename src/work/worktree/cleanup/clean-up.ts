@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { ifCode, ifMissing, isSystemError, SwarmError } from '../../../base/errors/errors.ts';
-import { rm } from '../../../base/shell/files.ts';
-import { runProgram } from '../../../base/shell/program.ts';
-import { holderOf } from '../../../consensus/storage/folder-lock.ts';
+import { ifCode, ifMissing, isSystemError, SwarmError } from '#base/errors/errors.ts';
+import { rm } from '#base/shell/files.ts';
+import { runProgram } from '#base/shell/program.ts';
+import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import { gitAt, gitFolder, headRef, idOf, refName, resultBranch, taskBranch } from '../../git/place.ts';
 import { uncommittedWork } from '../commit/provenance.ts';

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { grantAccess } from '../../../base/shell/files.ts';
-import { absolutePath, runProgram } from '../../../base/shell/program.ts';
-import { spawnPlain } from '../../../base/shell/spawn.ts';
-import type { Millis } from '../../../base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { grantAccess } from '#base/shell/files.ts';
+import { absolutePath, runProgram } from '#base/shell/program.ts';
+import { spawnPlain } from '#base/shell/spawn.ts';
+import type { Millis } from '#base/values/ids.ts';
 
 const REMOVAL_TIMEOUT_MS = 10 * 60_000;
 

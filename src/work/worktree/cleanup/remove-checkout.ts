@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ifCode, ifMissing } from '../../../base/errors/errors.ts';
-import { rename, rmdir } from '../../../base/shell/files.ts';
+import { ifCode, ifMissing } from '#base/errors/errors.ts';
+import { rename, rmdir } from '#base/shell/files.ts';
 import { gitAt, type Worktree } from '../../git/place.ts';
 import { grantTopAccess } from '../open/access.ts';
 import { releaseSharedState } from '../shared-state/guard.ts';

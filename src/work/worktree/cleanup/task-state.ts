@@ -1,7 +1,7 @@
 /** Decides whether the worktree and the branch of a task hold work that exists nowhere else. */
 import { existsSync } from 'node:fs';
-import { ifSwarmError } from '../../../base/errors/errors.ts';
-import { asLines, asPath } from '../../../base/values/text.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { asLines, asPath } from '#base/values/text.ts';
 import { gitAt, gitFolder, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { nestedWork } from '../commit/nested-repositories.ts';
 import { uncommittedWork } from '../commit/provenance.ts';

@@ -1,6 +1,6 @@
 /** Combines the start of a task with the user's commits, where no commit has both. */
 import { join } from 'node:path';
-import { makeTemporaryFolder, rm, writeFile } from '../../../base/shell/files.ts';
+import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
 import { gitIn, isAncestor, type Worktree } from '../../git/place.ts';
 import { loadIndex } from '../../git/temporary-index.ts';
 import {

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
-import { clip, oneLine, shortened } from '../../../base/values/text.ts';
-import { isMarkerLine, MAX_COMMIT_CHARS, readFinalMessage } from '../../../definitions/agents/final-message.ts';
+import { clip, oneLine, shortened } from '#base/values/text.ts';
+import { isMarkerLine, MAX_COMMIT_CHARS, readFinalMessage } from '#definitions/agents/final-message.ts';
 import { type IssueScope, withoutClosing } from './closing-keywords.ts';
 
 /** What a task contributes to its commit message. `id` is the bare id; a command has no `prompt`. */

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
-import { hasCode } from '../../../base/errors/errors.ts';
-import { rm } from '../../../base/shell/files.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import { asData, withoutMiddle } from '../../../base/values/text.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import { rm } from '#base/shell/files.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { asData, withoutMiddle } from '#base/values/text.ts';
 import { gitWithHooks, hasPreCommitHook } from '../../git/git-hooks.ts';
 import { Objects } from '../../git/objects.ts';
 import { gitIn, resultBranch, type Worktree } from '../../git/place.ts';

@@ -1,7 +1,7 @@
 import type { Stats } from 'node:fs';
 import { lstat, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifCode } from '../../../base/errors/errors.ts';
+import { ifCode } from '#base/errors/errors.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { isDependencyPath } from './dependency-folders.ts';
 import { scanFiles } from './path-scan.ts';

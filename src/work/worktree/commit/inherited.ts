@@ -8,8 +8,8 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { makeTemporaryFolder, rm, writeFile } from '../../../base/shell/files.ts';
-import { gitError } from '../../../base/shell/git-errors.ts';
+import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
+import { gitError } from '#base/shell/git-errors.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { MERGE_FILE_EXIT_CODES } from '../../git/temporary-index.ts';
 import {

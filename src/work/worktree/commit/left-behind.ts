@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
-import { ifMissing } from '../../../base/errors/errors.ts';
-import { writeFile } from '../../../base/shell/files.ts';
+import { ifMissing } from '#base/errors/errors.ts';
+import { writeFile } from '#base/shell/files.ts';
 import { commitOf, gitFolder, gitIn, isAncestor } from '../../git/place.ts';
 import { changesBetween, emptyTree, versionsInWorktree } from '../../git/versions.ts';
 import type { TaskWorktree } from '../worktree.ts';

@@ -1,6 +1,6 @@
 /** Tells the commits of others that an agent has moved to, or merged, from its own. */
 
-import { gitFolderOf, runGit } from '../../../base/shell/git.ts';
+import { gitFolderOf, runGit } from '#base/shell/git.ts';
 import { gitAt, gitIn, isAncestor, resultTip } from '../../git/place.ts';
 import { branchPrefix } from '../../git/refs.ts';
 import { emptyTree } from '../../git/versions.ts';

@@ -2,9 +2,9 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { isAbsolute, join, posix, relative, resolve } from 'node:path';
-import { ifMissing, ifSwarmError } from '../../../base/errors/errors.ts';
-import { makeTemporaryFolder, rm } from '../../../base/shell/files.ts';
-import { runGit } from '../../../base/shell/git.ts';
+import { ifMissing, ifSwarmError } from '#base/errors/errors.ts';
+import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
+import { runGit } from '#base/shell/git.ts';
 import { gitAt, gitIn, type Worktree } from '../../git/place.ts';
 import { readRecord } from '../record.ts';
 import { diesWith, gitInNested, type NestedRepository, repositoryAt } from './repository-scan.ts';

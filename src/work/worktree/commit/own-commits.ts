@@ -1,4 +1,4 @@
-import { invariant } from '../../../base/errors/errors.ts';
+import { invariant } from '#base/errors/errors.ts';
 import { gitIn } from '../../git/place.ts';
 import { type CommitSettings, commitSettings, signingOption } from '../../git/signing.ts';
 import { changeRecord, readRecord } from '../record.ts';

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { type BigIntStats, lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isCode } from '../../../base/errors/errors.ts';
-import { runGit } from '../../../base/shell/git.ts';
+import { isCode } from '#base/errors/errors.ts';
+import { runGit } from '#base/shell/git.ts';
 import type { Worktree } from '../../git/place.ts';
 import { DEPENDENCY_PATTERNS, isInOneOf, markedFolders } from './dependency-folders.ts';
 

@@ -7,7 +7,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { rm } from '../../../base/shell/files.ts';
+import { rm } from '#base/shell/files.ts';
 import { Pauses } from '../../git/changes.ts';
 import { excludeFile, type Worktree } from '../../git/place.ts';
 import { grantWorktreeAccess } from '../open/access.ts';

@@ -1,9 +1,9 @@
 /** Puts a worktree back on the task's branch and start, whatever the agent has done with git. */
 
 import { existsSync } from 'node:fs';
-import { rm, writeFile } from '../../../base/shell/files.ts';
-import { isGitRefusal } from '../../../base/shell/git-errors.ts';
-import { asData } from '../../../base/values/text.ts';
+import { rm, writeFile } from '#base/shell/files.ts';
+import { isGitRefusal } from '#base/shell/git-errors.ts';
+import { asData } from '#base/values/text.ts';
 import { commitOf, gitAt, gitIn, isAncestor } from '../../git/place.ts';
 import { commitSettings } from '../../git/signing.ts';
 import { emptyTree, readRawDiff, unmergedPaths } from '../../git/versions.ts';

@@ -1,8 +1,8 @@
 /** Reads from the reflog of a worktree's HEAD what the agent has done with git. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifMissing } from '../../../base/errors/errors.ts';
-import { gitFolderOf } from '../../../base/shell/git.ts';
+import { ifMissing } from '#base/errors/errors.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { readRecord } from '../record.ts';
 import type { TaskWorktree } from '../worktree.ts';

@@ -2,9 +2,9 @@
 import { realpathSync, statSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { ifCode, orElse } from '../../../base/errors/errors.ts';
-import { isWithin } from '../../../base/shell/files.ts';
-import { type GitRun, gitFolderOf, isGitFolder, runGit, sharedFolder } from '../../../base/shell/git.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { type GitRun, gitFolderOf, isGitFolder, runGit, sharedFolder } from '#base/shell/git.ts';
 import { isDependencyPath, MARKERS, markedFolders } from './dependency-folders.ts';
 
 export interface NestedRepository {

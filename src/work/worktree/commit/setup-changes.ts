@@ -1,6 +1,6 @@
 /** Keeps what `setup` did out of git's view of a worktree. */
 
-import { appendFileSync } from '../../../base/shell/files.ts';
+import { appendFileSync } from '#base/shell/files.ts';
 import { excludeFile, gitIn, type Worktree } from '../../git/place.ts';
 import { refreshUnchanged } from '../open/unchanged-files.ts';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { rm } from '../../../base/shell/files.ts';
-import { asLines } from '../../../base/values/text.ts';
+import { rm } from '#base/shell/files.ts';
+import { asLines } from '#base/values/text.ts';
 import { Pauses } from '../../git/changes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { refreshUnchanged } from '../open/unchanged-files.ts';

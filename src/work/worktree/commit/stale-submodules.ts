@@ -1,7 +1,7 @@
 /** Corrects the gitlinks that `git add --all` gets wrong. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifMissing } from '../../../base/errors/errors.ts';
+import { ifMissing } from '#base/errors/errors.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { staleSubmodules } from './nested-repositories.ts';
 import { repositoryAt } from './repository-scan.ts';

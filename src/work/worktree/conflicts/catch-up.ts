@@ -1,7 +1,7 @@
 /** Brings the worktree of a task up to date with the head of the result. */
 
-import { hasCode, SwarmError } from '../../../base/errors/errors.ts';
-import { gitError } from '../../../base/shell/git-errors.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { gitError } from '#base/shell/git-errors.ts';
 import { type AbortOptions, gitIn, isMergedInto, resultBranch } from '../../git/place.ts';
 import { commitSettings, signingOption } from '../../git/signing.ts';
 import { unmergedPaths } from '../../git/versions.ts';

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import * as z from 'zod';
-import { rm, writeFile } from '../../../base/shell/files.ts';
+import { rm, writeFile } from '#base/shell/files.ts';
 import { filtersOf } from '../../git/attributes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import {

@@ -1,6 +1,6 @@
 /** Describes conflicts to an agent. */
 
-import { asData, asPath } from '../../../base/values/text.ts';
+import { asData, asPath } from '#base/values/text.ts';
 import { GITLINK, isFile, modeOf, objectOf, SYMLINK, type Version } from '../../git/versions.ts';
 import type { ConflictEntry, StoredConflict } from './conflict-record.ts';
 

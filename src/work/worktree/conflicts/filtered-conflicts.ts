@@ -1,9 +1,9 @@
 /** Merges encrypted files, which are binary to git and therefore conflict whenever both sides have changed them. */
 import { lstat, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifMissing } from '../../../base/errors/errors.ts';
-import { makeTemporaryFolder, rm, writeFile } from '../../../base/shell/files.ts';
-import { gitFolderOf } from '../../../base/shell/git.ts';
+import { ifMissing } from '#base/errors/errors.ts';
+import { makeTemporaryFolder, rm, writeFile } from '#base/shell/files.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
 import { filtersOf, isGitCrypt } from '../../git/attributes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { type Git, MERGE_FILE_EXIT_CODES } from '../../git/temporary-index.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { rm } from '../../../base/shell/files.ts';
+import { rm } from '#base/shell/files.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { statIn } from '../../git/versions.ts';
 

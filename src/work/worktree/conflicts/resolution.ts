@@ -1,8 +1,8 @@
 /** Decides whether the recorded conflicts of a worktree are resolved, and applies `KEEP` lines. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseJson } from '../../../base/protocol/stored-format.ts';
-import { rm, writeFile } from '../../../base/shell/files.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { rm, writeFile } from '#base/shell/files.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import {
   GITLINK,

@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
-import { ifCode } from '../../../base/errors/errors.ts';
-import { makeTemporaryFolder, rm } from '../../../base/shell/files.ts';
-import { withEscapes } from '../../../base/values/quote.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
+import { withEscapes } from '#base/values/quote.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 import { isLockFile } from '../conflicts/lock-tools.ts';
 

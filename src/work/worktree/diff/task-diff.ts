@@ -1,7 +1,7 @@
 /** The committed changes of a task, for review in a terminal. */
 
-import { ifSwarmError } from '../../../base/errors/errors.ts';
-import { pageGit } from '../../../base/shell/git.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { pageGit } from '#base/shell/git.ts';
 import { gitAt } from '../../git/place.ts';
 import { DIFF, type ShownWork } from './task-work.ts';
 

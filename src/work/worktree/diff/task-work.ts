@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ifSwarmError } from '../../../base/errors/errors.ts';
-import { cp, makeTemporaryFolder, rm, syncFolder, withFile } from '../../../base/shell/files.ts';
-import { gitFolderOf } from '../../../base/shell/git.ts';
-import { otherMachine } from '../../../base/shell/machine-name.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import { bareId } from '../../../consensus/tasks/task/task-id.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { cp, makeTemporaryFolder, rm, syncFolder, withFile } from '#base/shell/files.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
+import { otherMachine } from '#base/shell/machine-name.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import {
   type AbortOptions,
   commitOf,

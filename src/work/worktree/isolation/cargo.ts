@@ -6,8 +6,8 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import * as z from 'zod/mini';
-import { isWithin } from '../../../base/shell/files.ts';
-import { upwardsFrom } from '../../../base/shell/parent-directories.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { canonical, readSettings } from '../../sandbox/paths.ts';
 

@@ -1,9 +1,9 @@
 /** Recognizes `setup` and `verify` commands that depend on another checkout in a way that cannot be redirected. */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { isWithin } from '../../../base/shell/files.ts';
-import { runGit } from '../../../base/shell/git.ts';
-import type { Environment } from '../../../definitions/hooks/environment.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { runGit } from '#base/shell/git.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { canonical, installedPath, pathEntries, readSettings } from '../../sandbox/paths.ts';
 import { OWN_TOOLS } from './environment.ts';
 import { checkoutPattern } from './other-checkouts.ts';

@@ -1,7 +1,7 @@
 /** The directory with the Python layer and the redirected programs of a worktree. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { rm } from '../../../base/shell/files.ts';
+import { rm } from '#base/shell/files.ts';
 import type { Worktree } from '../../git/place.ts';
 import { wrapperDirectory } from '../../git/wrapper-path.ts';
 import { removeAll } from '../cleanup/remove-all.ts';

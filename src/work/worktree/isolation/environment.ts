@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
-import { isWithin, rmSync } from '../../../base/shell/files.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import { absolutePath, type ProgramResult, type ProgramRun } from '../../../base/shell/program.ts';
+import { isWithin, rmSync } from '#base/shell/files.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import { absolutePath, type ProgramResult, type ProgramRun } from '#base/shell/program.ts';
 import type { Worktree } from '../../git/place.ts';
 import { wrapperDirectory } from '../../git/wrapper-path.ts';
 import { canonical, entriesIn, installedPath, pathEntries, unique } from '../../sandbox/paths.ts';

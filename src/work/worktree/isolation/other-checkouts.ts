@@ -1,9 +1,9 @@
 /** Translates paths in the other checkouts of a repository to a worktree. */
 import { homedir } from 'node:os';
 import { join, relative } from 'node:path';
-import { isWithin } from '../../../base/shell/files.ts';
-import { gitFolderOf } from '../../../base/shell/git.ts';
-import { escapeRegExp } from '../../../base/values/text.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
+import { escapeRegExp } from '#base/values/text.ts';
 import { listCheckouts } from '../../git/checkouts.ts';
 import type { Worktree } from '../../git/place.ts';
 import { canonical, unique } from '../../sandbox/paths.ts';

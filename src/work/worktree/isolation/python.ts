@@ -4,11 +4,11 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { failureOf, runProgram } from '../../../base/shell/program.ts';
-import { toolVariables } from '../../../base/shell/tool-variables.ts';
-import type { Millis } from '../../../base/values/ids.ts';
-import { type Environment, inheritedEnvironment } from '../../../definitions/hooks/environment.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { failureOf, runProgram } from '#base/shell/program.ts';
+import { toolVariables } from '#base/shell/tool-variables.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { type Environment, inheritedEnvironment } from '#definitions/hooks/environment.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { entriesIn, installedPath, pathEntries } from '../../sandbox/paths.ts';
 import { removeAll } from '../cleanup/remove-all.ts';

@@ -1,6 +1,6 @@
 /** Git skips a directory that it cannot read, so work in it would be neither committed nor archived. */
 
-import { grantAccess } from '../../../base/shell/files.ts';
+import { grantAccess } from '#base/shell/files.ts';
 import type { Worktree } from '../../git/place.ts';
 import { isDependencyPath } from '../commit/dependency-folders.ts';
 

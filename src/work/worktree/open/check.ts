@@ -1,11 +1,11 @@
 import { accessSync, constants, existsSync, realpathSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { ifSwarmError, isSystemError, SwarmError } from '../../../base/errors/errors.ts';
-import { DISK_RESERVE_BYTES } from '../../../base/limits/log.ts';
-import { isWithin } from '../../../base/shell/files.ts';
-import { type GitAnswer, gitSettings, isGitFolder, runGit } from '../../../base/shell/git.ts';
-import { BoundedMap } from '../../../consensus/tasks/machine/state.ts';
+import { ifSwarmError, isSystemError, SwarmError } from '#base/errors/errors.ts';
+import { DISK_RESERVE_BYTES } from '#base/limits/log.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { type GitAnswer, gitSettings, isGitFolder, runGit } from '#base/shell/git.ts';
+import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 import { checkFilters } from '../../git/filter-check.ts';
 import { readIfPresent } from '../../git/git-hooks.ts';
 import { factAbout, isCommitId } from '../../git/known-facts.ts';

@@ -5,9 +5,9 @@
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
-import { ifSwarmError } from '../../../base/errors/errors.ts';
-import { sha256Of } from '../../../base/shell/digest.ts';
-import { gitPathSetting, gitSettings } from '../../../base/shell/git.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { gitPathSetting, gitSettings } from '#base/shell/git.ts';
 import { readIfPresent } from '../../git/git-hooks.ts';
 import { gitFolder, type Worktree } from '../../git/place.ts';
 import { readStored } from '../record.ts';

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { type AbortOptions, gitFolder, gitIn, type Worktree } from '../../git/place.ts';
 import { changeRecord } from '../record.ts';
 import { setAsideOutput } from '../setup/store.ts';

@@ -3,7 +3,7 @@
  * their working directory into regular expressions, globs and URLs without escaping it.
  */
 import { basename, dirname, join, relative } from 'node:path';
-import { sha256Of } from '../../../base/shell/digest.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import { refName } from '../../git/place.ts';
 
 /** A regular expression for the directory of a merge or review checkout, also as releases before 0.4.0 named it. */

@@ -1,8 +1,8 @@
 /** The directory of a worktree in which a task's agent, `setup` and `verify` run. */
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
-import { mkdirSync } from '../../../base/shell/files.ts';
-import { gitFolderOf, runGit } from '../../../base/shell/git.ts';
+import { mkdirSync } from '#base/shell/files.ts';
+import { gitFolderOf, runGit } from '#base/shell/git.ts';
 import { isOmitted, omittedPaths } from '../../git/omitted-paths.ts';
 import { gitAt, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { ownStart } from '../task-start.ts';

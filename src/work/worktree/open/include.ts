@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { ifCode, isCode } from '../../../base/errors/errors.ts';
-import { cp, writeFile } from '../../../base/shell/files.ts';
-import { type GitRun, gitFolderOf, runGit } from '../../../base/shell/git.ts';
+import { ifCode, isCode } from '#base/errors/errors.ts';
+import { cp, writeFile } from '#base/shell/files.ts';
+import { type GitRun, gitFolderOf, runGit } from '#base/shell/git.ts';
 import type { Worktree } from '../../git/place.ts';
 import { canonical, readSettings } from '../../sandbox/paths.ts';
 import { COPY_OPTIONS } from '../isolation/shared-files.ts';

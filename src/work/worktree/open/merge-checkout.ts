@@ -1,4 +1,4 @@
-import { ifCode } from '../../../base/errors/errors.ts';
+import { ifCode } from '#base/errors/errors.ts';
 import type { AbortOptions, RunPlace, Worktree } from '../../git/place.ts';
 import { openFolder } from '../worktree.ts';
 

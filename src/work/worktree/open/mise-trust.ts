@@ -4,10 +4,10 @@
  */
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { writeFile } from '../../../base/shell/files.ts';
-import { runProgram } from '../../../base/shell/program.ts';
-import { toolVariables } from '../../../base/shell/tool-variables.ts';
-import { inheritedEnvironment } from '../../../definitions/hooks/environment.ts';
+import { writeFile } from '#base/shell/files.ts';
+import { runProgram } from '#base/shell/program.ts';
+import { toolVariables } from '#base/shell/tool-variables.ts';
+import { inheritedEnvironment } from '#definitions/hooks/environment.ts';
 import type { Worktree } from '../../git/place.ts';
 import { canonical, installedPath, readSettings, unique } from '../../sandbox/paths.ts';
 import { findNamedFiles } from './include.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { gitFolderOf, isGitFolder } from '../../../base/shell/git.ts';
+import { gitFolderOf, isGitFolder } from '#base/shell/git.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { archiveWork } from '../cleanup/archive.ts';
 import { removeAll } from '../cleanup/remove-all.ts';

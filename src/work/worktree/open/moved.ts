@@ -1,8 +1,8 @@
 /** Finds the worktrees of a repository that has moved. Git and our records have their absolute paths. */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { rm } from '../../../base/shell/files.ts';
-import { gitFolderOf } from '../../../base/shell/git.ts';
+import { rm } from '#base/shell/files.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
 import { checkoutPathOf, isConnected, listCheckouts, pathsAfterMove } from '../../git/checkouts.ts';
 import { lockOneOf, machineFolder } from '../../git/locks.ts';
 import { gitFolder } from '../../git/place.ts';

@@ -1,6 +1,6 @@
 /** A disposable checkout in which a planner reads the project. */
 import { randomBytes } from 'node:crypto';
-import { endMarked, type Mark, processStart } from '../../../base/shell/processes.ts';
+import { endMarked, type Mark, processStart } from '#base/shell/processes.ts';
 import type { RunPlace, Worktree } from '../../git/place.ts';
 import { cleanWorktrees, runsWithLeftovers } from '../cleanup/clean-up.ts';
 import { copyLocalInstructions } from './include.ts';

@@ -1,6 +1,6 @@
 /** A disposable checkout in which a reviewer reads the work of a task. */
 import { join } from 'node:path';
-import { rm } from '../../../base/shell/files.ts';
+import { rm } from '#base/shell/files.ts';
 import { gitAt, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { makeClean } from './clean-checkout.ts';
 import { copyLocalInstructions } from './include.ts';

@@ -6,9 +6,9 @@
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { cp, makeTemporaryFolder, rm } from '../../../base/shell/files.ts';
-import { gitFolderOf, gitSettings, runGit } from '../../../base/shell/git.ts';
-import { isEnabled } from '../../../base/shell/git-settings.ts';
+import { cp, makeTemporaryFolder, rm } from '#base/shell/files.ts';
+import { gitFolderOf, gitSettings, runGit } from '#base/shell/git.ts';
+import { isEnabled } from '#base/shell/git-settings.ts';
 import { Objects } from '../../git/objects.ts';
 import {
   isOmitted,

@@ -5,9 +5,9 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { utimesSync } from '../../../base/shell/files.ts';
-import { gitFolderOf } from '../../../base/shell/git.ts';
-import { asLines } from '../../../base/values/text.ts';
+import { utimesSync } from '#base/shell/files.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
+import { asLines } from '#base/values/text.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 
 type Folder = Pick<Worktree, 'path' | 'record'>;

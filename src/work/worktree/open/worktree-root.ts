@@ -4,9 +4,9 @@
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { isWithin } from '../../../base/shell/files.ts';
-import { git, gitFolderOf } from '../../../base/shell/git.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { git, gitFolderOf } from '#base/shell/git.ts';
 import { gitFolder } from '../../git/place.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { rootName } from './directory-names.ts';

@@ -1,7 +1,7 @@
 /** Separates the work of a run from the user's commits that it builds on. */
 
-import { plain } from '../../../base/shell/plain-text.ts';
-import { firstItems, shortened } from '../../../base/values/text.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { firstItems, shortened } from '#base/values/text.ts';
 import type { RunPlace } from '../../git/place.ts';
 import { type LogEntry, readLog } from '../task-start.ts';
 

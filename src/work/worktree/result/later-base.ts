@@ -1,6 +1,6 @@
 /** The git side of adding a task to a result that already exists. */
 
-import { runGit } from '../../../base/shell/git.ts';
+import { runGit } from '#base/shell/git.ts';
 import { currentBranch } from '../../git/branches.ts';
 import { operationOn } from '../../git/operation.ts';
 import { commitOf, isMergedInto, privatePrefix, type RunPlace } from '../../git/place.ts';

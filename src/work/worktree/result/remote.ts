@@ -1,5 +1,5 @@
-import { externalError } from '../../../base/errors/errors.ts';
-import { gitError } from '../../../base/shell/git-errors.ts';
+import { externalError } from '#base/errors/errors.ts';
+import { gitError } from '#base/shell/git-errors.ts';
 import { uploadLfsObjects } from '../../git/lfs.ts';
 import {
   type AbortOptions,

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
-import { externalError, ifSwarmError, SwarmError } from '../../../base/errors/errors.ts';
-import { shellWord } from '../../../base/shell/processes.ts';
-import type { MergeDecision } from '../../../consensus/tasks/queue/queue-record.ts';
-import { bareId } from '../../../consensus/tasks/task/task-id.ts';
+import { externalError, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { shellWord } from '#base/shell/processes.ts';
+import type { MergeDecision } from '#consensus/tasks/queue/queue-record.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { moveForward } from '../../git/branches.ts';
 import { operationOn } from '../../git/operation.ts';
 import {

@@ -1,6 +1,6 @@
 /** Finds what the user has done to the result branch of a run after it last followed the head. */
 
-import { ifSwarmError } from '../../../base/errors/errors.ts';
+import { ifSwarmError } from '#base/errors/errors.ts';
 import { isMergedInto, privatePrefix, type RunPlace } from '../../git/place.ts';
 import { branchPrefix, readRefs } from '../../git/refs.ts';
 import { readResultTip } from './result-branch.ts';

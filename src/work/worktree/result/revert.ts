@@ -1,8 +1,8 @@
 /** Finds the commit that added a task to a result, and reverts it in a worktree. */
 
-import { ifSwarmError, SwarmError } from '../../../base/errors/errors.ts';
-import { gitError } from '../../../base/shell/git-errors.ts';
-import type { WorktreeSpec } from '../../../consensus/tasks/task/worktree.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { gitError } from '#base/shell/git-errors.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import {
   type AbortOptions,
   commitOf,

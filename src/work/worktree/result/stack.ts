@@ -1,4 +1,4 @@
-import type { Rewrite } from '../../../consensus/tasks/commands/queue-command.ts';
+import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import { type AbortOptions, isMergedInto, type RunPlace, type Worktree } from '../../git/place.ts';
 import { type Commit, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { taskTrailer } from '../commit/trailer.ts';

@@ -1,6 +1,6 @@
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ifCode, orElse } from '../../../base/errors/errors.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import { type AbortOptions, gitIn, type RunPlace, refName, type Worktree } from '../../git/place.ts';
 import { branchPrefix, readRefs, updateRefs } from '../../git/refs.ts';

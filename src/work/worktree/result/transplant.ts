@@ -1,7 +1,7 @@
 /** Copies the work of a result onto another commit, without the commits that it builds on. */
 
-import { MAX_REWRITES } from '../../../base/limits/tasks.ts';
-import type { Rewrite } from '../../../consensus/tasks/commands/queue-command.ts';
+import { MAX_REWRITES } from '#base/limits/tasks.ts';
+import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import type { RunPlace } from '../../git/place.ts';
 import { type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { openCheckout } from '../open/merge-checkout.ts';

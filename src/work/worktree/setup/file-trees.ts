@@ -2,10 +2,10 @@
 import { randomUUID } from 'node:crypto';
 import { constants, lstatSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ifMissing, SwarmError } from '../../../base/errors/errors.ts';
-import { stampOf } from '../../../base/shell/file-stamps.ts';
-import { mkdir, rename } from '../../../base/shell/files.ts';
-import { absolutePath, failureOf, runProgram } from '../../../base/shell/program.ts';
+import { ifMissing, SwarmError } from '#base/errors/errors.ts';
+import { stampOf } from '#base/shell/file-stamps.ts';
+import { mkdir, rename } from '#base/shell/files.ts';
+import { absolutePath, failureOf, runProgram } from '#base/shell/program.ts';
 import { Pauses } from '../../git/changes.ts';
 import { removeAll } from '../cleanup/remove-all.ts';
 

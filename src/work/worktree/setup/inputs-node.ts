@@ -1,8 +1,8 @@
 /** The files that npm, pnpm, Yarn and Bun read when they install a project. */
 import { posix } from 'node:path';
 import { parse as parseYaml } from 'yaml';
-import { upwardsFrom } from '../../../base/shell/parent-directories.ts';
-import { stringsIn, type Table, tableAt } from '../../../base/values/table.ts';
+import { upwardsFrom } from '#base/shell/parent-directories.ts';
+import { stringsIn, type Table, tableAt } from '#base/values/table.ts';
 import type { Install } from './inputs-command.ts';
 import { type InputSet, nestedValues, projectName, UnknownInputs } from './inputs-set.ts';
 

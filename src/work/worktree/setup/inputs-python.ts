@@ -1,8 +1,8 @@
 /** The files that pip, uv and Poetry read when they install a project into its virtual environment. */
 import { posix } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
-import { upwardsFrom } from '../../../base/shell/parent-directories.ts';
-import { stringsIn, type Table, tableAt } from '../../../base/values/table.ts';
+import { upwardsFrom } from '#base/shell/parent-directories.ts';
+import { stringsIn, type Table, tableAt } from '#base/values/table.ts';
 import type { Install } from './inputs-command.ts';
 import { type InputSet, nestedValues, projectName, UnknownInputs } from './inputs-set.ts';
 

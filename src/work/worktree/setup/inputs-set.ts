@@ -1,9 +1,9 @@
 /** Collects the inferred inputs of `setup`. All paths are relative to the top of the checkout. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { countBefore } from '../../../base/values/sorted.ts';
-import { type Table, tableAt } from '../../../base/values/table.ts';
-import { mayMean } from '../../../consensus/tasks/machine/glob.ts';
+import { countBefore } from '#base/values/sorted.ts';
+import { type Table, tableAt } from '#base/values/table.ts';
+import { mayMean } from '#consensus/tasks/machine/glob.ts';
 
 /** The command may read any file. The message says why. */
 export class UnknownInputs extends Error {}

@@ -1,7 +1,7 @@
 /** Identifies the runs of `setup` that have the same output. */
 
-import { sha256Of } from '../../../base/shell/digest.ts';
-import { stampOf } from '../../../base/shell/file-stamps.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { stampOf } from '#base/shell/file-stamps.ts';
 import type { Worktree } from '../../git/place.ts';
 import { withoutGitWrapper } from '../../git/wrapper-path.ts';
 import { canonical, installedPath } from '../../sandbox/paths.ts';

@@ -10,9 +10,9 @@ import {
   statSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { settleStamps } from '../../../base/shell/file-stamps.ts';
-import { isWithin } from '../../../base/shell/files.ts';
-import { gitFolderOf } from '../../../base/shell/git.ts';
+import { settleStamps } from '#base/shell/file-stamps.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
 import { Pauses } from '../../git/changes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { wrapperDirectory } from '../../git/wrapper-path.ts';

@@ -1,8 +1,8 @@
 /** Decides between restoring the output of `setup`, waiting for another checkout's, and running the command. */
 import { join } from 'node:path';
-import { messageOf } from '../../../base/errors/errors.ts';
-import { type Timeline, timed } from '../../../base/state/timeline.ts';
-import type { Millis } from '../../../base/values/ids.ts';
+import { messageOf } from '#base/errors/errors.ts';
+import { type Timeline, timed } from '#base/state/timeline.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { isDependencyPath } from '../commit/dependency-folders.ts';

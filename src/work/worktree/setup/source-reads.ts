@@ -1,8 +1,8 @@
 /** Checks inferred inputs against access times, because the install script of any dependency can read the project's sources. */
 import { readFileSync, type Stats } from 'node:fs';
-import { orElse } from '../../../base/errors/errors.ts';
-import { utimesSync } from '../../../base/shell/files.ts';
-import { ifInaccessible, statsOf } from '../../../base/shell/restricted-paths.ts';
+import { orElse } from '#base/errors/errors.ts';
+import { utimesSync } from '#base/shell/files.ts';
+import { ifInaccessible, statsOf } from '#base/shell/restricted-paths.ts';
 import { Pauses } from '../../git/changes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 

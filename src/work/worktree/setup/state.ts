@@ -1,6 +1,6 @@
 /** Decides whether the output of `setup` in a checkout is current. */
 
-import { sha256Of } from '../../../base/shell/digest.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { setupInputsDigest } from './inputs.ts';
 import { outputKey, type SetupStep } from './key.ts';

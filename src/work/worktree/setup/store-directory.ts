@@ -2,10 +2,10 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
-import { ifSwarmError, isSystemError } from '../../../base/errors/errors.ts';
-import { sha256Of } from '../../../base/shell/digest.ts';
-import { mkdir, rm } from '../../../base/shell/files.ts';
-import { holderOf } from '../../../consensus/storage/folder-lock.ts';
+import { ifSwarmError, isSystemError } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { mkdir, rm } from '#base/shell/files.ts';
+import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { gitFolder, type Worktree } from '../../git/place.ts';
 import { entriesIn } from '../../sandbox/paths.ts';
 import { removeEmptyParents } from '../cleanup/remove-checkout.ts';

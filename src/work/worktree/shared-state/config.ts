@@ -1,7 +1,7 @@
 /** Restores configuration values that point into our worktrees. */
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
-import { runGit } from '../../../base/shell/git.ts';
+import { runGit } from '#base/shell/git.ts';
 import { type Comparison, changeOf, pointsInto, type Repairs } from './comparison.ts';
 import { configFiles, realPath, type Snapshot } from './snapshot.ts';
 import type { Baseline, Finding } from './store.ts';

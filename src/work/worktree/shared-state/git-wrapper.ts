@@ -6,8 +6,8 @@
  */
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { rmSync } from '../../../base/shell/files.ts';
-import { gitFolderOf } from '../../../base/shell/git.ts';
+import { rmSync } from '#base/shell/files.ts';
+import { gitFolderOf } from '#base/shell/git.ts';
 import { wrapperDirectory } from '../../git/wrapper-path.ts';
 import { readText, replaceFile } from './store.ts';
 import { wrapperScript } from './wrapper-script.ts';

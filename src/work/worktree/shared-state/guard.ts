@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { holderOf } from '../../../consensus/storage/folder-lock.ts';
+import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import { gitFolder, idOf, type RunPlace, taskBranch, type Worktree } from '../../git/place.ts';
 import { grantTopAccess } from '../open/access.ts';

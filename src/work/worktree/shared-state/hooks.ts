@@ -1,8 +1,8 @@
 /** Restores hooks that point into our worktrees. */
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { isSystemError, messageOf, SwarmError } from '../../../base/errors/errors.ts';
-import { rename, rm, symlink } from '../../../base/shell/files.ts';
+import { isSystemError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { rename, rm, symlink } from '#base/shell/files.ts';
 import { type Comparison, changeOf, pointsInto, type Repairs } from './comparison.ts';
 import { isSame, readWatched, type WatchedFile } from './snapshot.ts';
 import { draftOf, type Finding, replaceFile } from './store.ts';

@@ -1,9 +1,9 @@
 /** Reads the files that all worktrees of a repository share. */
 import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ifCode, orElse } from '../../../base/errors/errors.ts';
-import { sha256Of } from '../../../base/shell/digest.ts';
-import { globalConfigFiles } from '../../../base/shell/git-settings.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { globalConfigFiles } from '#base/shell/git-settings.ts';
 import { draftOf, type Version } from './store.ts';
 
 export interface WatchedFile extends Version {

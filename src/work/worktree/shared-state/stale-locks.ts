@@ -1,9 +1,9 @@
 /** Lock files in the git directory that all worktrees share. */
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
-import { orElse } from '../../../base/errors/errors.ts';
-import { rmSync } from '../../../base/shell/files.ts';
-import { isMountPoint, isPlaceholder } from '../../../base/shell/placeholders.ts';
+import { orElse } from '#base/errors/errors.ts';
+import { rmSync } from '#base/shell/files.ts';
+import { isMountPoint, isPlaceholder } from '#base/shell/placeholders.ts';
 import { ifUnreadable } from './snapshot.ts';
 import type { Finding } from './store.ts';
 

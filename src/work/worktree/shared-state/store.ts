@@ -5,10 +5,10 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
-import { ifMissing, orElse } from '../../../base/errors/errors.ts';
-import { parseJson } from '../../../base/protocol/stored-format.ts';
-import { sha256Of } from '../../../base/shell/digest.ts';
-import { chmodSync, mkdirSync, renameSync, rmSync, utimesSync, writeFileSync } from '../../../base/shell/files.ts';
+import { ifMissing, orElse } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { chmodSync, mkdirSync, renameSync, rmSync, utimesSync, writeFileSync } from '#base/shell/files.ts';
 import { machineFolder } from '../../git/locks.ts';
 
 const versionSchema = z.object({

@@ -2,9 +2,9 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { ifMissing } from '../../../base/errors/errors.ts';
-import { cp, mkdir, rename, rm, writeFile } from '../../../base/shell/files.ts';
-import { isDirectoryInUse } from '../../../base/shell/listening.ts';
+import { ifMissing } from '#base/errors/errors.ts';
+import { cp, mkdir, rename, rm, writeFile } from '#base/shell/files.ts';
+import { isDirectoryInUse } from '#base/shell/listening.ts';
 import { linkFilterKeys } from '../../git/filter-keys.ts';
 import { omittedPaths } from '../../git/omitted-paths.ts';
 import { type AbortOptions, gitFolder, resultTip, type Worktree } from '../../git/place.ts';

@@ -1,8 +1,8 @@
 /** Runs the commands of a task with `sandbox: strict` in the sandbox, in whichever checkout has its files. */
 
-import { SwarmError } from '../../../base/errors/errors.ts';
-import { type ProgramResult, type ProgramRun, runProgram } from '../../../base/shell/program.ts';
-import type { Environment } from '../../../definitions/hooks/environment.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
+import type { Environment } from '#definitions/hooks/environment.ts';
 import { unconfinedGitPrograms } from '../../git/git-programs.ts';
 import type { Worktree } from '../../git/place.ts';
 import { requireSandbox } from '../../sandbox/availability.ts';

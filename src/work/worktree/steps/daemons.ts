@@ -4,10 +4,10 @@
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { ifCode } from '../../../base/errors/errors.ts';
-import { sha256Of } from '../../../base/shell/digest.ts';
-import { listeningPorts } from '../../../base/shell/listening.ts';
-import { endMarked, findMarked, type Mark, variablesOf } from '../../../base/shell/processes.ts';
+import { ifCode } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { listeningPorts } from '#base/shell/listening.ts';
+import { endMarked, findMarked, type Mark, variablesOf } from '#base/shell/processes.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import type { Worktree } from '../../git/place.ts';
 import { readRecord, recordsOf } from '../record.ts';

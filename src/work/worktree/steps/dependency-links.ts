@@ -1,8 +1,8 @@
 /** Keeps `setup` from installing through a link that an agent has made to packages outside its worktree. */
 import { lstatSync, readlinkSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { ifCode, orElse } from '../../../base/errors/errors.ts';
-import { isWithin, rm } from '../../../base/shell/files.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
+import { isWithin, rm } from '#base/shell/files.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { DEPENDENCY_PATTERNS, isDependencyPath } from '../commit/dependency-folders.ts';
 

@@ -1,6 +1,6 @@
 /** Attributes the listening ports of this machine to worktrees. */
 import { basename } from 'node:path';
-import { listListeners } from '../../../base/shell/listening.ts';
+import { listListeners } from '#base/shell/listening.ts';
 import { idOf, type Worktree } from '../../git/place.ts';
 import { isMergeCheckout } from '../open/merge-checkout.ts';
 import { listActivities } from '../shared-state/guard.ts';

@@ -1,8 +1,8 @@
 /** What the disk and the output of a failed command in a worktree say about an outage. */
 
-import { externalError, SwarmError } from '../../../base/errors/errors.ts';
-import { fullDiskError, NO_SPACE } from '../../../base/shell/full-disk.ts';
-import { networkErrorIn, unresolvedHostIn } from '../../../base/shell/network-errors.ts';
+import { externalError, SwarmError } from '#base/errors/errors.ts';
+import { fullDiskError, NO_SPACE } from '#base/shell/full-disk.ts';
+import { networkErrorIn, unresolvedHostIn } from '#base/shell/network-errors.ts';
 import { excludingOmitted } from '../../git/omitted-paths.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { withSandboxCause } from '../../sandbox/blocked.ts';

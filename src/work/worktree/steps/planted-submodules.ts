@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
-import { rename } from '../../../base/shell/files.ts';
+import { rename } from '#base/shell/files.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { submoduleNames } from '../commit/local-commits.ts';
 import { findRepositories } from '../commit/repository-scan.ts';

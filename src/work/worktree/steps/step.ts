@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { timeoutReason } from '../../../base/errors/reasons.ts';
-import { runBash } from '../../../base/shell/bash.ts';
-import { failureOf, type ProgramResult } from '../../../base/shell/program.ts';
-import { type Timeline, timed } from '../../../base/state/timeline.ts';
-import { durationText } from '../../../base/values/duration.ts';
-import type { Millis } from '../../../base/values/ids.ts';
+import { timeoutReason } from '#base/errors/reasons.ts';
+import { runBash } from '#base/shell/bash.ts';
+import { failureOf, type ProgramResult } from '#base/shell/program.ts';
+import { type Timeline, timed } from '#base/state/timeline.ts';
+import { durationText } from '#base/values/duration.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { Worktree } from '../../git/place.ts';
 import { withSandboxCause } from '../../sandbox/blocked.ts';
 import { attributeRepositories } from '../commit/nested-repositories.ts';

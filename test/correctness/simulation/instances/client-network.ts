@@ -1,16 +1,16 @@
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { NO_DATA } from '../../../../src/base/protocol/state.ts';
-import type { Millis, NodeId } from '../../../../src/base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { NO_DATA } from '#base/protocol/state.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import {
   type ClientRequest,
   type ClientResponse,
   PUSH_ID,
   STATUS_LINK_CLOSED,
   STATUS_OK,
-} from '../../../../src/consensus/transport/client-codec.ts';
-import type { ClientConnection, ClientHandlers } from '../../../../src/consensus/transport/client-connection.ts';
-import type { ClientLink } from '../../../../src/consensus/transport/client-link.ts';
-import type { Dialler } from '../../../../src/swarm/client/client.ts';
+} from '#consensus/transport/client-codec.ts';
+import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
+import type { ClientLink } from '#consensus/transport/client-link.ts';
+import type { Dialler } from '#swarm/client/client.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { SimulatedNetwork } from '../network.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../../src/base/values/ids.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { Program, SimulatedSwarm } from '../swarm.ts';

@@ -1,6 +1,6 @@
-import type { Millis, NodeId } from '../../../../src/base/values/ids.ts';
-import type { WriterId } from '../../../../src/siblings/crdt-synchronizer/update-files.ts';
-import type { OpenUpdates, Updates } from '../../../../src/siblings/crdt-synchronizer/update-store.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { WriterId } from '#siblings/crdt-synchronizer/update-files.ts';
+import type { OpenUpdates, Updates } from '#siblings/crdt-synchronizer/update-store.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { End } from './client-network.ts';
 

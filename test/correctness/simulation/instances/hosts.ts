@@ -1,10 +1,10 @@
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import type { Clock } from '../../../../src/base/time/clock.ts';
-import { pause } from '../../../../src/base/time/clock.ts';
-import type { RunFence, TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
-import { hasEnded, type RunJson } from '../../../../src/consensus/tasks/run/run.ts';
-import { choicesOf, commandFor, waitsForPerson } from '../../../../src/consensus/tasks/task/decision.ts';
-import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { pause } from '#base/time/clock.ts';
+import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { choicesOf, commandFor, waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { Count } from '../clients.ts';
 import { Violation } from '../violation.ts';

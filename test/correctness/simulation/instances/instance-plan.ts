@@ -1,5 +1,5 @@
-import type { Millis } from '../../../../src/base/values/ids.ts';
-import { raftConfig } from '../../../../src/consensus/raft/config.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { raftConfig } from '#consensus/raft/config.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import { drawOutages, type PlannedOutage } from '../outages.ts';
 import { drawPlan, type Plan } from '../plan.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { CommandOf, TaskCommand } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { ApplyResult } from '../../../../src/consensus/tasks/machine/machine.ts';
+import type { CommandOf, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { ApplyResult } from '#consensus/tasks/machine/machine.ts';
 import { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import { Log } from '../../../support/tasks/log.ts';
 import { Attempts } from './attempts.ts';

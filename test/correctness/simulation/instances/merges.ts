@@ -1,15 +1,15 @@
 /** Tasks in worktrees for whole instances, on the model of git of the merge queue's simulation. */
 
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import type { Clock } from '../../../../src/base/time/clock.ts';
-import { pause } from '../../../../src/base/time/clock.ts';
-import { tolerate } from '../../../../src/base/time/request-retry.ts';
-import type { TaskCommand, TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { TaskEvent } from '../../../../src/consensus/tasks/machine/change.ts';
-import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import type { AttemptRunner } from '../../../../src/work/attempt/worker/worker-attempt.ts';
-import type { MergeSettings } from '../../../../src/work/merge-queue/keeper.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { pause } from '#base/time/clock.ts';
+import { tolerate } from '#base/time/request-retry.ts';
+import type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
+import type { AttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
+import type { MergeSettings } from '#work/merge-queue/keeper.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { Count } from '../clients.ts';

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../../src/base/time/clock.ts';
-import { createClock } from '../../../../src/base/time/clock.ts';
-import type { Millis, NodeId } from '../../../../src/base/values/ids.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { createClock } from '#base/time/clock.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
 import type { Skew, VirtualTime } from '../../../support/simulation/virtual-time.ts';
 
 export interface ProcessClockOptions {

@@ -1,15 +1,15 @@
 /** The steps of an attempt that an outage can delay. They are models, and the code that repeats them is real. */
 
-import type { Millis } from '../../../../src/base/values/ids.ts';
-import type { TaskFence } from '../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { showDelay } from '../../../../src/work/attempt/show-delay.ts';
-import { outlastingOutages } from '../../../../src/work/executors/model-outage.ts';
-import type { Execution, ExecutionResult } from '../../../../src/work/executors/port.ts';
-import { unmeasured } from '../../../../src/work/merge-queue/measure.ts';
-import { Merger } from '../../../../src/work/merge-queue/merger.ts';
-import type { QueueLog } from '../../../../src/work/merge-queue/port.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { showDelay } from '#work/attempt/show-delay.ts';
+import { outlastingOutages } from '#work/executors/model-outage.ts';
+import type { Execution, ExecutionResult } from '#work/executors/port.ts';
+import { unmeasured } from '#work/merge-queue/measure.ts';
+import { Merger } from '#work/merge-queue/merger.ts';
+import type { QueueLog } from '#work/merge-queue/port.ts';
 import type { Waiter } from '../outages.ts';
 import { Violation } from '../violation.ts';
 import type { DelayChecks } from './delay-checks.ts';

@@ -1,19 +1,19 @@
 /** An attempt whose agent is a model: it commits, waits for the verdict of the queue, and revises rejected work. */
 
-import { hasCode, SwarmError } from '../../../../src/base/errors/errors.ts';
-import { pause } from '../../../../src/base/time/clock.ts';
-import { isRetriable } from '../../../../src/base/time/request-retry.ts';
-import { present } from '../../../../src/base/values/present.ts';
-import type { TaskFence } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { Rejection, RequestedWork } from '../../../../src/consensus/tasks/commands/queue-command.ts';
-import type { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import type { RequestView } from '../../../../src/consensus/tasks/queue/queue-view.ts';
-import { isUndelivered } from '../../../../src/consensus/tasks/task/note.ts';
-import { bareId } from '../../../../src/consensus/tasks/task/task-id.ts';
-import { AttemptCapacity } from '../../../../src/work/attempt/capacity.ts';
-import type { AttemptOutcome } from '../../../../src/work/attempt/outcome.ts';
-import type { AttemptRunner } from '../../../../src/work/attempt/worker/worker-attempt.ts';
-import type { QueueLog } from '../../../../src/work/merge-queue/port.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { pause } from '#base/time/clock.ts';
+import { isRetriable } from '#base/time/request-retry.ts';
+import { present } from '#base/values/present.ts';
+import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import { isUndelivered } from '#consensus/tasks/task/note.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { AttemptCapacity } from '#work/attempt/capacity.ts';
+import type { AttemptOutcome } from '#work/attempt/outcome.ts';
+import type { AttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
+import type { QueueLog } from '#work/merge-queue/port.ts';
 import { AttemptSteps, MAX_AGENT_MS } from './attempt-steps.ts';
 import type { DelayChecks } from './delay-checks.ts';
 import { addedTask, roleAttempt } from './goal.ts';

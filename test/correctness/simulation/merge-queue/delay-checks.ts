@@ -1,12 +1,12 @@
 /** Compares the reasons that users see, and the stops of a run, with the outages that there really are. */
 
-import { isOutageReason } from '../../../../src/base/errors/reasons.ts';
-import type { Millis } from '../../../../src/base/values/ids.ts';
-import type { TaskCommand, TaskFence } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { TaskEvent } from '../../../../src/consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { isInQueue } from '../../../../src/consensus/tasks/queue/queue-record.ts';
-import { leaseOf, type TaskRecord } from '../../../../src/consensus/tasks/task/task.ts';
+import { isOutageReason } from '#base/errors/reasons.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { TaskCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
+import { leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
 import { Violation } from '../violation.ts';
 import { LEASE_MS, LOST_RESPONSE, OUTAGE_LIMIT_MS, QUEUE } from './plan.ts';
 import type { World } from './world.ts';

@@ -1,10 +1,10 @@
 /** The host of a run with a goal, and its user. The host keeps no state, and tries to land whatever the log lets it. */
-import { MAX_GOAL_ROUNDS } from '../../../../src/base/limits/tasks.ts';
-import { dueCheck } from '../../../../src/consensus/tasks/goal/status.ts';
-import { hasEnded } from '../../../../src/consensus/tasks/run/run.ts';
-import { waitsForPerson } from '../../../../src/consensus/tasks/task/decision.ts';
-import { toJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { bareId, unusedId } from '../../../../src/consensus/tasks/task/task-id.ts';
+import { MAX_GOAL_ROUNDS } from '#base/limits/tasks.ts';
+import { dueCheck } from '#consensus/tasks/goal/status.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
+import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import { toJson } from '#consensus/tasks/task/task.ts';
+import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import { Violation } from '../violation.ts';
 import { countUnmet } from './goal.ts';
 import { MAIN_VERIFY, QUEUE } from './plan.ts';

@@ -1,8 +1,8 @@
 /** A run with a goal: which results meet it, and the attempts of its tester and planner. */
 
-import type { RunGoal } from '../../../../src/consensus/tasks/goal/goal.ts';
-import type { TaskRecord } from '../../../../src/consensus/tasks/task/task.ts';
-import type { AttemptOutcome } from '../../../../src/work/attempt/outcome.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { AttemptOutcome } from '#work/attempt/outcome.ts';
 import { MAX_AGENT_MS } from './attempt-steps.ts';
 import type { PlannedTask } from './plan.ts';
 import type { Host, World } from './world.ts';

@@ -1,8 +1,8 @@
 /** Checks every entry of the log against the model of git and its own account of the commands. */
-import type { CommandOf, TaskCommand, TaskFence } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { TaskEvent } from '../../../../src/consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { leaseOf, type TaskRecord, toJson } from '../../../../src/consensus/tasks/task/task.ts';
+import type { CommandOf, TaskCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { leaseOf, type TaskRecord, toJson } from '#consensus/tasks/task/task.ts';
 import { Violation } from '../violation.ts';
 import { losesTests, QUEUE } from './plan.ts';
 import type { Change } from './repository.ts';

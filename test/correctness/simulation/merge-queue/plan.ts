@@ -1,7 +1,7 @@
 /** The tasks, workers and fault rates that a seed stands for. */
 
-import type { Millis } from '../../../../src/base/values/ids.ts';
-import type { RequestedWork } from '../../../../src/consensus/tasks/commands/queue-command.ts';
+import type { Millis } from '#base/values/ids.ts';
+import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import { drawOutages, OUTAGE_KINDS, type PlannedOutage } from '../outages.ts';
 

@@ -1,11 +1,11 @@
 /** The host of the run, with the real `OutageWatch`, and a user who resumes the run when it has stopped. */
 
-import type { Clock } from '../../../../src/base/time/clock.ts';
-import { type Millis, nodeId } from '../../../../src/base/values/ids.ts';
-import type { TaskEvent } from '../../../../src/consensus/tasks/machine/change.ts';
-import { type TaskJson, type TaskRecord, toJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { bareId } from '../../../../src/consensus/tasks/task/task-id.ts';
-import { OutageWatch } from '../../../../src/runs/host/outage-watch.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { type Millis, nodeId } from '#base/values/ids.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import { type TaskJson, type TaskRecord, toJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { OutageWatch } from '#runs/host/outage-watch.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { Violation } from '../violation.ts';
 import { GOAL } from './goal.ts';

@@ -1,14 +1,14 @@
 /** The replicated log without its consensus: one list of entries, the state machine of the leader, and its coordinator. */
 
-import type { Entry } from '../../../../src/base/protocol/state.ts';
-import { logIndex, type Millis, nodeId, term } from '../../../../src/base/values/ids.ts';
-import { decodeEnvelope, encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
-import type { TaskCommand, TaskResult } from '../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import type { TaskEvent } from '../../../../src/consensus/tasks/machine/change.ts';
-import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { Coordinator } from '../../../../src/swarm/server/coordinator.ts';
+import type { Entry } from '#base/protocol/state.ts';
+import { logIndex, type Millis, nodeId, term } from '#base/values/ids.ts';
+import { decodeEnvelope, encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { Coordinator } from '#swarm/server/coordinator.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { bytesOf, iterated, type Log, replay } from '../../../support/tasks/log.ts';
 import { checkNotBlamed } from '../outages.ts';

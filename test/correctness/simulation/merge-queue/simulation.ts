@@ -1,6 +1,6 @@
 /** A seeded simulation of one merge queue in virtual time. */
 
-import type { Millis } from '../../../../src/base/values/ids.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { Chance } from '../../../support/simulation/chance.ts';
 import { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import { runMicrotasks } from '../microtasks.ts';

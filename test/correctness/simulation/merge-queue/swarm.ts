@@ -1,10 +1,10 @@
 /** The workers and the user of one merge queue, and the faults that they meet. */
 
-import type { Millis } from '../../../../src/base/values/ids.ts';
-import { present } from '../../../../src/base/values/present.ts';
-import { hasEnded } from '../../../../src/consensus/tasks/run/run.ts';
-import { isFinished, type TaskRecord } from '../../../../src/consensus/tasks/task/task.ts';
-import { qualifiedId } from '../../../../src/consensus/tasks/task/task-id.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
+import { isFinished, type TaskRecord } from '#consensus/tasks/task/task.ts';
+import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import { GoalHost } from './goal-host.ts';
 import { LEASE_MS, type PlannedTask, QUEUE, SECRET_VERIFY } from './plan.ts';
 import { RunHost } from './run-host.ts';

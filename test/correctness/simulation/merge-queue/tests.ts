@@ -1,6 +1,6 @@
 /** A model of a test runner's results, and the `TestHistory` of one process, which a crash erases. */
-import type { TestResults } from '../../../../src/work/checks/test-results/results.ts';
-import type { Checked, TestHistory, VerifyRun } from '../../../../src/work/merge-queue/port.ts';
+import type { TestResults } from '#work/checks/test-results/results.ts';
+import type { Checked, TestHistory, VerifyRun } from '#work/merge-queue/port.ts';
 import { MAIN_VERIFY, PLAIN_VERIFY } from './plan.ts';
 import type { Change } from './repository.ts';
 import type { World } from './world.ts';

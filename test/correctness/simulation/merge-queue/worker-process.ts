@@ -1,16 +1,16 @@
 /** One process of a worker: the real `Worker` and `CommandSession`, on a replica that lags behind the shared log. */
 
-import { ifSwarmError, SwarmError } from '../../../../src/base/errors/errors.ts';
-import type { Clock } from '../../../../src/base/time/clock.ts';
-import { pause } from '../../../../src/base/time/clock.ts';
-import { type Millis, type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
-import type { TaskResult } from '../../../../src/consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/consensus/tasks/task/task.ts';
-import { CommandSession } from '../../../../src/swarm/client/session.ts';
-import { Worker } from '../../../../src/work/attempt/worker/worker.ts';
-import { QueueKeeper } from '../../../../src/work/merge-queue/keeper.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { pause } from '#base/time/clock.ts';
+import { type Millis, type NodeId, nodeId } from '#base/values/ids.ts';
+import type { TaskResult } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { CommandSession } from '#swarm/client/session.ts';
+import { Worker } from '#work/attempt/worker/worker.ts';
+import { QueueKeeper } from '#work/merge-queue/keeper.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { modelAttempts } from './attempt.ts';
 import { LOST_RESPONSE, QUEUE } from './plan.ts';

@@ -1,11 +1,11 @@
 /** The `MergeWorkspace` of one process on the model of git. */
 
-import { isTransient, SwarmError } from '../../../../src/base/errors/errors.ts';
-import { present } from '../../../../src/base/values/present.ts';
-import { type Batch, hasAddedTests, UNCHECKED } from '../../../../src/consensus/tasks/queue/merge-policy.ts';
-import type { CheckedTask, QueueView } from '../../../../src/consensus/tasks/queue/queue-view.ts';
-import { verifyHeading } from '../../../../src/work/merge-queue/output.ts';
-import type { Candidate, CheckOutcome, MergeWorkspace } from '../../../../src/work/merge-queue/port.ts';
+import { isTransient, SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import { type Batch, hasAddedTests, UNCHECKED } from '#consensus/tasks/queue/merge-policy.ts';
+import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
+import { verifyHeading } from '#work/merge-queue/output.ts';
+import type { Candidate, CheckOutcome, MergeWorkspace } from '#work/merge-queue/port.ts';
 import type { Waiter } from '../outages.ts';
 import type { Applied } from './repository.ts';
 import { ModelTests } from './tests.ts';

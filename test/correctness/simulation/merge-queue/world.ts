@@ -1,7 +1,7 @@
 /** What the parts of one simulation share. */
 
-import type { Clock } from '../../../../src/base/time/clock.ts';
-import type { Millis } from '../../../../src/base/values/ids.ts';
+import type { Clock } from '#base/time/clock.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { Outages } from '../outages.ts';

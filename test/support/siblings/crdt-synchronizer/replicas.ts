@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { DocumentStore } from '../../../../src/siblings/crdt-synchronizer/document-store.ts';
-import type { Json, Operation } from '../../../../src/siblings/crdt-synchronizer/operation.ts';
+import { DocumentStore } from '#siblings/crdt-synchronizer/document-store.ts';
+import type { Json, Operation } from '#siblings/crdt-synchronizer/operation.ts';
 
 type Update = readonly [name: string, update: Uint8Array];
 

@@ -1,14 +1,8 @@
 import { X509Certificate } from 'node:crypto';
-import type { LinkCredentials } from '../../../../src/consensus/transport/port.ts';
-import {
-  type Authority,
-  createAuthority,
-  issue,
-  newKey,
-  publicHalf,
-} from '../../../../src/siblings/security-manager/authority.ts';
-import { certificatesIn, type Trust, whyDistrusted } from '../../../../src/swarm/data-dir/link-credentials.ts';
-import type { KeyPair } from '../../../../src/swarm/data-dir/security-folder.ts';
+import type { LinkCredentials } from '#consensus/transport/port.ts';
+import { type Authority, createAuthority, issue, newKey, publicHalf } from '#siblings/security-manager/authority.ts';
+import { certificatesIn, type Trust, whyDistrusted } from '#swarm/data-dir/link-credentials.ts';
+import type { KeyPair } from '#swarm/data-dir/security-folder.ts';
 
 export const HOUR_MS = 3_600_000;
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { externalError, ifBadInput, isTransient, reworded, SwarmError } from '../../../../src/base/errors/errors.ts';
-import { EXIT, exitCodeOf } from '../../../../src/surfaces/cli/exit.ts';
-import { faultOf } from '../../../../src/surfaces/mcp/tool.ts';
-import { pack, packError, unpackError } from '../../../../src/swarm/client/wire.ts';
+import { externalError, ifBadInput, isTransient, reworded, SwarmError } from '#base/errors/errors.ts';
+import { EXIT, exitCodeOf } from '#surfaces/cli/exit.ts';
+import { faultOf } from '#surfaces/mcp/tool.ts';
+import { pack, packError, unpackError } from '#swarm/client/wire.ts';
 
 const killed = externalError('killed', 'git was killed');
 const mistake = new SwarmError('BAD_INPUT', 'no such file: a/index.lock');

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ERROR_KINDS, RETRY_SAFETY } from '../../../../src/base/errors/errors.ts';
-import { EXIT } from '../../../../src/surfaces/cli/exit.ts';
-import { INSTANCE_EXIT } from '../../../../src/swarm/server/exit-codes.ts';
+import { ERROR_KINDS, RETRY_SAFETY } from '#base/errors/errors.ts';
+import { EXIT } from '#surfaces/cli/exit.ts';
+import { INSTANCE_EXIT } from '#swarm/server/exit-codes.ts';
 
 const ROOT = join(import.meta.dirname, '../../../..');
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');

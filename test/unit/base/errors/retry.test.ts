@@ -1,11 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  isConnectionError,
-  isTransientStatus,
-  nextRetry,
-  RETRY_POLICY,
-  retryDelayMs,
-} from '../../../../src/base/errors/retry.ts';
+import { isConnectionError, isTransientStatus, nextRetry, RETRY_POLICY, retryDelayMs } from '#base/errors/retry.ts';
 
 test.each([
   { random: 0, delays: [1_000, 2_000, 4_000, 40_000, 40_000] },

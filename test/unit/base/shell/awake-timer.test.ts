@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { afterAwake } from '../../../../src/base/shell/awake-timer.ts';
+import { afterAwake } from '#base/shell/awake-timer.ts';
 
 const SECOND = 1_000;
 const MINUTE = 60 * SECOND;

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { MAX_OUTPUT_CHARS } from '../../../../src/base/limits/tasks.ts';
+import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { freezeClock } from '../../../support/freeze-clock.ts';
 import { bash, hearing, ownFolder, PATH } from '../../../support/shell/playground.ts';
 

@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { firstStrictBash, isStrict } from '../../../../src/base/shell/bash.ts';
-import { ignoredTests } from '../../../../src/definitions/agents/ignored-tests.ts';
-import { scanAgents } from '../../../../src/definitions/agents/registry.ts';
+import { firstStrictBash, isStrict } from '#base/shell/bash.ts';
+import { ignoredTests } from '#definitions/agents/ignored-tests.ts';
+import { scanAgents } from '#definitions/agents/registry.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 
 /** How bash 3.2, which ignores `-e` at a failing `(( ))`, and later releases answer the probe. */

@@ -4,11 +4,11 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { gitAt } from '../../../../src/work/git/place.ts';
-import { listRemote, pushRefs } from '../../../../src/work/git/remote-refs.ts';
-import { readResultTip } from '../../../../src/work/worktree/result/result-branch.ts';
-import { taskEnvironment } from '../../../../src/work/worktree/steps/task-environment.ts';
-import { openWorktree } from '../../../../src/work/worktree/worktree.ts';
+import { gitAt } from '#work/git/place.ts';
+import { listRemote, pushRefs } from '#work/git/remote-refs.ts';
+import { readResultTip } from '#work/worktree/result/result-branch.ts';
+import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { committed, read, startedRun, type TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const REF = 'refs/heads/shared';

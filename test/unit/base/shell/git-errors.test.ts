@@ -4,9 +4,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { git, runGit } from '../../../../src/base/shell/git.ts';
-import { gitFailureKind } from '../../../../src/base/shell/git-errors.ts';
-import { listRemote } from '../../../../src/work/git/remote-refs.ts';
+import { git, runGit } from '#base/shell/git.ts';
+import { gitFailureKind } from '#base/shell/git-errors.ts';
+import { listRemote } from '#work/git/remote-refs.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 

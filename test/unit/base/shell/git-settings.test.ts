@@ -1,8 +1,8 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { gitPathSetting, gitSettings, runGit } from '../../../../src/base/shell/git.ts';
-import { lastValue } from '../../../../src/base/shell/git-settings.ts';
+import { gitPathSetting, gitSettings, runGit } from '#base/shell/git.ts';
+import { lastValue } from '#base/shell/git-settings.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 let repository: TestRepository;

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ignoreHangup } from '../../../../src/base/shell/hangup.ts';
-import { loadSpawn, spawnPlain, spawnSync } from '../../../../src/base/shell/spawn.ts';
+import { ignoreHangup } from '#base/shell/hangup.ts';
+import { loadSpawn, spawnPlain, spawnSync } from '#base/shell/spawn.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 
 test('a command that a hangup kills after its start is not run again', async () => {

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { git, runGit } from '../../../../src/base/shell/git.ts';
+import { git, runGit } from '#base/shell/git.ts';
 import { ownFolder, PATH } from '../../../support/shell/playground.ts';
 
 afterEach(() => vi.unstubAllEnvs());

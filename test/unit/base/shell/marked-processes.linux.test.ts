@@ -1,13 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import {
-  endMarked,
-  endSession,
-  findMarked,
-  recentSessions,
-  signalGroup,
-} from '../../../../src/base/shell/processes.ts';
+import { endMarked, endSession, findMarked, recentSessions, signalGroup } from '#base/shell/processes.ts';
 import { processesWith } from '../../../support/processes.ts';
 import { PATH, SETSID } from '../../../support/shell/playground.ts';
 

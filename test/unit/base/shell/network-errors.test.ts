@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { networkErrorIn } from '../../../../src/base/shell/network-errors.ts';
+import { networkErrorIn } from '#base/shell/network-errors.ts';
 
 const URL = 'http://registry.test/a';
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { MAX_OUTPUT_CHARS, MAX_PROGRESS_CHARS } from '../../../../src/base/limits/tasks.ts';
-import { OutputTail, PendingOutput } from '../../../../src/base/shell/output.ts';
+import { MAX_OUTPUT_CHARS, MAX_PROGRESS_CHARS } from '#base/limits/tasks.ts';
+import { OutputTail, PendingOutput } from '#base/shell/output.ts';
 
 /** The number of dropped characters in the notice, and the text after it. */
 function read(text: string): { readonly dropped: number; readonly kept: string } {

@@ -1,10 +1,10 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { findParentShell, startUnderShell } from '../../../../src/base/shell/parent-shell.ts';
-import { endSession, reportSessions } from '../../../../src/base/shell/processes.ts';
-import { type ProgramResult, type ProgramRun, runProgram } from '../../../../src/base/shell/program.ts';
-import { loadSpawn } from '../../../../src/base/shell/spawn.ts';
+import { findParentShell, startUnderShell } from '#base/shell/parent-shell.ts';
+import { endSession, reportSessions } from '#base/shell/processes.ts';
+import { type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
+import { loadSpawn } from '#base/shell/spawn.ts';
 import { bash, hearing, ownFolder, PATH } from '../../../support/shell/playground.ts';
 
 function start(program: string, args: readonly string[], changed: Partial<ProgramRun> = {}): Promise<ProgramResult> {

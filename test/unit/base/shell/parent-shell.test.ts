@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type ProgramResult, type ProgramRun, runProgram } from '../../../../src/base/shell/program.ts';
+import { type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
 import { bash, ownFolder, PATH } from '../../../support/shell/playground.ts';
 
 function start(program: string, args: readonly string[], changed: Partial<ProgramRun> = {}): Promise<ProgramResult> {

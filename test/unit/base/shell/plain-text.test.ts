@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { finalState, lastPlainLine, plain, plainLines } from '../../../../src/base/shell/plain-text.ts';
+import { finalState, lastPlainLine, plain, plainLines } from '#base/shell/plain-text.ts';
 
 const output = fc.string({ unit: fc.constantFrom('a', 'b', ' ', '\r', '\n', '\u001B[1m') });
 

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { killAfter, processStart } from '../../../../src/base/shell/processes.ts';
+import { killAfter, processStart } from '#base/shell/processes.ts';
 import { processesWith } from '../../../support/processes.ts';
 import { bash, hearing, numberIn, ownFolder, PATH, SETSID } from '../../../support/shell/playground.ts';
 

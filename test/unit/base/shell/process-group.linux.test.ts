@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { killAfter } from '../../../../src/base/shell/processes.ts';
+import { killAfter } from '#base/shell/processes.ts';
 
 // Only /proc tells such a process from a running one.
 test('a group has ended when its parent never collects its only process', async () => {

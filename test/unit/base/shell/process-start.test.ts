@@ -1,9 +1,9 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
-import { processStart, variablesFromPs } from '../../../../src/base/shell/processes.ts';
-import { holderOf, lockFolder } from '../../../../src/consensus/storage/folder-lock.ts';
-import { claimFolder } from '../../../../src/consensus/storage/wal-file.ts';
+import { processStart, variablesFromPs } from '#base/shell/processes.ts';
+import { holderOf, lockFolder } from '#consensus/storage/folder-lock.ts';
+import { claimFolder } from '#consensus/storage/wal-file.ts';
 import { Folders } from '../../../support/storage/wal-folder.ts';
 
 const folders = new Folders();

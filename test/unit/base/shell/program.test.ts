@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { plainLines } from '../../../../src/base/shell/plain-text.ts';
-import { type ProgramResult, type ProgramRun, runProgram } from '../../../../src/base/shell/program.ts';
+import { plainLines } from '#base/shell/plain-text.ts';
+import { type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
 import { numberIn, ownFolder, PATH, SETSID } from '../../../support/shell/playground.ts';
 
 /** More than the buffer of a pipe. */

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { proxyFor } from '../../../../src/base/shell/proxy.ts';
-import { ModelClient } from '../../../../src/work/executors/anthropic-api/model-client.ts';
+import { proxyFor } from '#base/shell/proxy.ts';
+import { ModelClient } from '#work/executors/anthropic-api/model-client.ts';
 
 test.each([
   { why: 'the scheme is optional', variables: {}, proxy: 'http://p:1' },

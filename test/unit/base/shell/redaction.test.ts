@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { runProgram } from '../../../../src/base/shell/program.ts';
-import { Redactor, redactionsFor } from '../../../../src/base/shell/redaction.ts';
+import { runProgram } from '#base/shell/program.ts';
+import { Redactor, redactionsFor } from '#base/shell/redaction.ts';
 
 test.each([
   { why: 'a password', url: 'http://ann:pw@h:1', text: 'via http://ann:pw@h:1/', shown: 'via http://ann:***@h:1/' },

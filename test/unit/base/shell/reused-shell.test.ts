@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { processStart, signalGroup } from '../../../../src/base/shell/processes.ts';
-import { type ProgramRun, runProgram } from '../../../../src/base/shell/program.ts';
+import { processStart, signalGroup } from '#base/shell/processes.ts';
+import { type ProgramRun, runProgram } from '#base/shell/program.ts';
 import { eventually } from '../../../support/process/harness.ts';
 import { hearing, numberIn, ownFolder, PATH, SETSID } from '../../../support/shell/playground.ts';
 

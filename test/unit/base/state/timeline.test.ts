@@ -2,7 +2,7 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createTimeline, openTimeline, readTimeline } from '../../../../src/base/state/timeline.ts';
+import { createTimeline, openTimeline, readTimeline } from '#base/state/timeline.ts';
 
 test('a timeline records only after its creation, and survives damaged lines', () => {
   const directory = mkdtempSync(join(tmpdir(), 'timeline-'));

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { createClock, every, pause } from '../../../../src/base/time/clock.ts';
-import { nodeId } from '../../../../src/base/values/ids.ts';
+import { createClock, every, pause } from '#base/time/clock.ts';
+import { nodeId } from '#base/values/ids.ts';
 import { createNodeClock, VirtualTime } from '../../../support/simulation/virtual-time.ts';
 
 const HOUR = 3_600_000;

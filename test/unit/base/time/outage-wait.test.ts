@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { externalError } from '../../../../src/base/errors/errors.ts';
-import { DEFAULT_OUTAGE_LIMIT_MS } from '../../../../src/base/errors/outage.ts';
-import type { Clock } from '../../../../src/base/time/clock.ts';
-import { waitOutOutage } from '../../../../src/base/time/outage-wait.ts';
+import { externalError } from '#base/errors/errors.ts';
+import { DEFAULT_OUTAGE_LIMIT_MS } from '#base/errors/outage.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { waitOutOutage } from '#base/time/outage-wait.ts';
 
 /** Waits out an outage on a clock that jumps to each timer. */
 async function outlast(lengthMs: number, { limitMs = Infinity, random = 0 }) {

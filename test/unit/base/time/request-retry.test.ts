@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { type ErrorCode, InvariantError, SwarmError } from '../../../../src/base/errors/errors.ts';
-import { isRefusedForNow, isRetriable, retry } from '../../../../src/base/time/request-retry.ts';
-import { isTemporary } from '../../../../src/swarm/members/membership.ts';
+import { type ErrorCode, InvariantError, SwarmError } from '#base/errors/errors.ts';
+import { isRefusedForNow, isRetriable, retry } from '#base/time/request-retry.ts';
+import { isTemporary } from '#swarm/members/membership.ts';
 
 /** A request that fails with each of `errors` in turn and then succeeds. */
 function failingWith(...errors: readonly Error[]): () => Promise<string> {

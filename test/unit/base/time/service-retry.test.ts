@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { retryAfterMs, retrying, ShutdownDeadline } from '../../../../src/base/time/service-retry.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { retryAfterMs, retrying, ShutdownDeadline } from '#base/time/service-retry.ts';
 
 test.each([
   { header: ' 120 ', ms: 120_000 },

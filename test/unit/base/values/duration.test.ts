@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { durationText } from '../../../../src/base/values/duration.ts';
+import { durationText } from '#base/values/duration.ts';
 
 test.each([
   { ms: 4.24, text: '4.2 ms' },

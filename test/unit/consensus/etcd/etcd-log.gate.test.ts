@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { hasCode } from '../../../../src/base/errors/errors.ts';
-import { accessTo, parseEngine } from '../../../../src/consensus/etcd/engine.ts';
+import { hasCode } from '#base/errors/errors.ts';
+import { accessTo, parseEngine } from '#consensus/etcd/engine.ts';
 import { EtcdSwarm } from '../../../support/etcd/members-of-etcd.ts';
 import { MemoryEtcd } from '../../../support/etcd/memory-etcd.ts';
 import { leaderAmong, TestMember } from '../../../support/node/log-contract.ts';

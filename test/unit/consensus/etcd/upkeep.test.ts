@@ -1,8 +1,8 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { readSpace } from '../../../../src/consensus/etcd/client-space.ts';
-import { healthOf } from '../../../../src/consensus/etcd/port.ts';
-import { Retention } from '../../../../src/consensus/etcd/upkeep.ts';
-import { chooseRetention } from '../../../../src/swarm/data-dir/etcd-retention.ts';
+import { readSpace } from '#consensus/etcd/client-space.ts';
+import { healthOf } from '#consensus/etcd/port.ts';
+import { Retention } from '#consensus/etcd/upkeep.ts';
+import { chooseRetention } from '#swarm/data-dir/etcd-retention.ts';
 import { MemoryEtcd } from '../../../support/etcd/memory-etcd.ts';
 
 const MIB = 2 ** 20;

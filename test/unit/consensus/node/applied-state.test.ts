@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { MAX_APPLIED_AT_ONCE } from '../../../../src/base/limits/log.ts';
-import { type Entry, NO_DATA } from '../../../../src/base/protocol/state.ts';
-import { logIndex, term } from '../../../../src/base/values/ids.ts';
-import { AppliedState } from '../../../../src/consensus/node/state-machine.ts';
+import { MAX_APPLIED_AT_ONCE } from '#base/limits/log.ts';
+import { type Entry, NO_DATA } from '#base/protocol/state.ts';
+import { logIndex, term } from '#base/values/ids.ts';
+import { AppliedState } from '#consensus/node/state-machine.ts';
 import { settled, voters } from './lab.ts';
 
 function entries(from: number, to: number, kind: Entry['kind'] = 'command'): Entry[] {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_PENDING_PROPOSAL_BYTES, MAX_UNCOMMITTED_BYTES } from '../../../../src/base/limits/log.ts';
-import { logIndex } from '../../../../src/base/values/ids.ts';
-import { ReadBarriers } from '../../../../src/consensus/node/reads.ts';
+import { MAX_PENDING_PROPOSAL_BYTES, MAX_UNCOMMITTED_BYTES } from '#base/limits/log.ts';
+import { logIndex } from '#base/values/ids.ts';
+import { ReadBarriers } from '#consensus/node/reads.ts';
 import { settled } from './lab.ts';
 
 const MIB = 1024 * 1024;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Outcome } from '../../../../src/base/errors/errors.ts';
-import { MAX_APPLIED_AT_ONCE } from '../../../../src/base/limits/log.ts';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import type { Node } from '../../../../src/consensus/node/node.ts';
+import type { Outcome } from '#base/errors/errors.ts';
+import { MAX_APPLIED_AT_ONCE } from '#base/limits/log.ts';
+import { nodeId } from '#base/values/ids.ts';
+import type { Node } from '#consensus/node/node.ts';
 import { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import { Lab, voters } from './lab.ts';
 

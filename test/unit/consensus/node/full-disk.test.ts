@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { settled } from './lab.ts';
 
 const SHORTAGE = new SwarmError('DISK_FULL', 'nearly full', { retryAfterMs: 100 });

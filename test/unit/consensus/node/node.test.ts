@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { members } from '../../../../src/base/protocol/state.ts';
-import { logIndex, nodeId } from '../../../../src/base/values/ids.ts';
+import { members } from '#base/protocol/state.ts';
+import { logIndex, nodeId } from '#base/values/ids.ts';
 import { Lab, settled, voters } from './lab.ts';
 
 describe('one frame per peer and turn', () => {

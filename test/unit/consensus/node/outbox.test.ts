@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Message } from '../../../../src/base/protocol/message.ts';
-import { logIndex, nodeId, term } from '../../../../src/base/values/ids.ts';
-import { Outbox } from '../../../../src/consensus/node/outbox.ts';
-import type { Transport } from '../../../../src/consensus/transport/port.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { logIndex, nodeId, term } from '#base/values/ids.ts';
+import { Outbox } from '#consensus/node/outbox.ts';
+import type { Transport } from '#consensus/transport/port.ts';
 
 const to = nodeId('n2');
 const head = { from: nodeId('n1'), to, term: term(1) };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { CommandPhases } from '../../../../src/consensus/node/phases.ts';
+import type { CommandPhases } from '#consensus/node/phases.ts';
 import { settled } from './lab.ts';
 
 describe('the phases of a command', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_COMMAND_BYTES } from '../../../../src/base/limits/log.ts';
-import { nodeId } from '../../../../src/base/values/ids.ts';
+import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
+import { nodeId } from '#base/values/ids.ts';
 import { Lab, settled, voters } from './lab.ts';
 
 describe('a command', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { logIndex, nodeId } from '../../../../src/base/values/ids.ts';
+import { logIndex, nodeId } from '#base/values/ids.ts';
 import { Lab, settled, voters } from './lab.ts';
 
 describe('a read barrier', () => {

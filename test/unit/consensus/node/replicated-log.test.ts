@@ -1,16 +1,16 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { configuration } from '../../../../src/base/protocol/state.ts';
-import { systemClock } from '../../../../src/base/time/clock.ts';
-import { clusterId, type NodeId } from '../../../../src/base/values/ids.ts';
-import { createNode } from '../../../../src/consensus/node/node.ts';
-import { raftConfig } from '../../../../src/consensus/raft/config.ts';
-import { createRandom } from '../../../../src/consensus/raft/random.ts';
-import type { LogStorage } from '../../../../src/consensus/storage/port.ts';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
-import type { Transport } from '../../../../src/consensus/transport/port.ts';
-import { openTransportServer } from '../../../../src/consensus/transport/server.ts';
+import { configuration } from '#base/protocol/state.ts';
+import { systemClock } from '#base/time/clock.ts';
+import { clusterId, type NodeId } from '#base/values/ids.ts';
+import { createNode } from '#consensus/node/node.ts';
+import { raftConfig } from '#consensus/raft/config.ts';
+import { createRandom } from '#consensus/raft/random.ts';
+import type { LogStorage } from '#consensus/storage/port.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import type { Transport } from '#consensus/transport/port.ts';
+import { openTransportServer } from '#consensus/transport/server.ts';
 import { EtcdSwarm } from '../../../support/etcd/members-of-etcd.ts';
 import { MemoryEtcd } from '../../../support/etcd/memory-etcd.ts';
 import {

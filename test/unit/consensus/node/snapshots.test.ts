@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { logIndex, nodeId, term } from '../../../../src/base/values/ids.ts';
-import { encodeConfiguration } from '../../../../src/consensus/raft/membership.ts';
+import { logIndex, nodeId, term } from '#base/values/ids.ts';
+import { encodeConfiguration } from '#consensus/raft/membership.ts';
 import { Lab, settled } from './lab.ts';
 
 const NO_TAIL = { config: { snapshotTailEntries: 0 } };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nodeId, term } from '../../../../src/base/values/ids.ts';
+import { nodeId, term } from '#base/values/ids.ts';
 import { settled, voters } from './lab.ts';
 
 describe('a leadership transfer', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { members } from '../../../../src/base/protocol/state.ts';
+import { members } from '#base/protocol/state.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 
 function clusterLedByA(options: ClusterOptions): Cluster {

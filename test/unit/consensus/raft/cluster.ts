@@ -1,20 +1,14 @@
-import { invariant } from '../../../../src/base/errors/errors.ts';
-import type { Message } from '../../../../src/base/protocol/message.ts';
-import { configuration, type Entry, type HardState, type SnapshotMeta } from '../../../../src/base/protocol/state.ts';
-import { logIndex, type Millis, type NodeId, nodeId, TERM_ZERO, term } from '../../../../src/base/values/ids.ts';
-import { type RaftConfigOverrides, raftConfig } from '../../../../src/consensus/raft/config.ts';
-import type { Core, Leader } from '../../../../src/consensus/raft/core.ts';
-import type {
-  Effects,
-  Event,
-  MembershipReply,
-  ReadReply,
-  TransferReply,
-} from '../../../../src/consensus/raft/effects.ts';
-import type { MembershipChange } from '../../../../src/consensus/raft/membership.ts';
-import type { Progress } from '../../../../src/consensus/raft/progress.ts';
-import { createRaft, type Raft } from '../../../../src/consensus/raft/raft.ts';
-import { createRandom } from '../../../../src/consensus/raft/random.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { configuration, type Entry, type HardState, type SnapshotMeta } from '#base/protocol/state.ts';
+import { logIndex, type Millis, type NodeId, nodeId, TERM_ZERO, term } from '#base/values/ids.ts';
+import { type RaftConfigOverrides, raftConfig } from '#consensus/raft/config.ts';
+import type { Core, Leader } from '#consensus/raft/core.ts';
+import type { Effects, Event, MembershipReply, ReadReply, TransferReply } from '#consensus/raft/effects.ts';
+import type { MembershipChange } from '#consensus/raft/membership.ts';
+import type { Progress } from '#consensus/raft/progress.ts';
+import { createRaft, type Raft } from '#consensus/raft/raft.ts';
+import { createRandom } from '#consensus/raft/random.ts';
 import { checkDelta, checkState, type Observation, observe } from '../../../support/raft/invariants.ts';
 import { entries } from '../../../support/raft/messages.ts';
 import { HeldDisk } from './disk.ts';

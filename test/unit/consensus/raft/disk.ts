@@ -1,6 +1,6 @@
-import type { Entry, HardState, LogPosition, LogWrite, SnapshotMeta } from '../../../../src/base/protocol/state.ts';
-import type { CoreOptions } from '../../../../src/consensus/raft/core.ts';
-import { LOG_START } from '../../../../src/consensus/raft/log.ts';
+import type { Entry, HardState, LogPosition, LogWrite, SnapshotMeta } from '#base/protocol/state.ts';
+import type { CoreOptions } from '#consensus/raft/core.ts';
+import { LOG_START } from '#consensus/raft/log.ts';
 
 /** What a node's disk holds, and the writes on their way to it. */
 export class HeldDisk {

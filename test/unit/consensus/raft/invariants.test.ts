@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { logIndex, nodeId, term } from '../../../../src/base/values/ids.ts';
-import type { Core, Leader } from '../../../../src/consensus/raft/core.ts';
+import { logIndex, nodeId, term } from '#base/values/ids.ts';
+import type { Core, Leader } from '#consensus/raft/core.ts';
 import { checkDelta, checkState, type Observation, observe } from '../../../support/raft/invariants.ts';
 import { Cluster } from './cluster.ts';
 

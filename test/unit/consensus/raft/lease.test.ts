@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nodeId } from '../../../../src/base/values/ids.ts';
+import { nodeId } from '#base/values/ids.ts';
 import { Cluster } from './cluster.ts';
 
 const CONFIG = { leaseReads: true, clockDriftPercent: 10 };

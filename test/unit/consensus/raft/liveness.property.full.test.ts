@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type Configuration, isJoint, type Standing } from '../../../../src/base/protocol/state.ts';
-import { logIndex, type NodeId } from '../../../../src/base/values/ids.ts';
-import type { Core } from '../../../../src/consensus/raft/core.ts';
+import { type Configuration, isJoint, type Standing } from '#base/protocol/state.ts';
+import { logIndex, type NodeId } from '#base/values/ids.ts';
+import type { Core } from '#consensus/raft/core.ts';
 import { liveMajorities } from '../../../support/raft/majorities.ts';
 import { Chance } from '../../../support/simulation/chance.ts';
 import { Cluster } from './cluster.ts';

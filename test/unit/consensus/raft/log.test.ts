@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Entry } from '../../../../src/base/protocol/state.ts';
-import { logIndex, term } from '../../../../src/base/values/ids.ts';
-import { LOG_START, RaftLog } from '../../../../src/consensus/raft/log.ts';
+import type { Entry } from '#base/protocol/state.ts';
+import { logIndex, term } from '#base/values/ids.ts';
+import { LOG_START, RaftLog } from '#consensus/raft/log.ts';
 import { entries } from '../../../support/raft/messages.ts';
 
 const log = (terms: readonly number[]): RaftLog => new RaftLog(LOG_START, entries(0, terms));

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Configuration, configuration, isJoint, members } from '../../../../src/base/protocol/state.ts';
-import { nodeId } from '../../../../src/base/values/ids.ts';
+import { type Configuration, configuration, isJoint, members } from '#base/protocol/state.ts';
+import { nodeId } from '#base/values/ids.ts';
 import {
   applySimple,
   enterJoint,
   leaveJoint,
   type MembershipChange,
   MembershipError,
-} from '../../../../src/consensus/raft/membership.ts';
+} from '#consensus/raft/membership.ts';
 
 /** `v1 l2 r3`: add voter 1, add learner 2, remove 3. */
 function changes(text: string): MembershipChange[] {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { AppendRequest, Message } from '../../../../src/base/protocol/message.ts';
-import { entrySize } from '../../../../src/base/protocol/state.ts';
+import type { AppendRequest, Message } from '#base/protocol/message.ts';
+import { entrySize } from '#base/protocol/state.ts';
 import { accepted, heartbeatAnswer } from '../../../support/raft/messages.ts';
 import { Cluster } from './cluster.ts';
 

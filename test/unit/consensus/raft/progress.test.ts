@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { logIndex } from '../../../../src/base/values/ids.ts';
+import { logIndex } from '#base/values/ids.ts';
 import {
   type Inflight,
   initialProgress,
@@ -10,7 +10,7 @@ import {
   onSent,
   type Progress,
   toProbe,
-} from '../../../../src/consensus/raft/progress.ts';
+} from '#consensus/raft/progress.ts';
 
 const BOUNDS = { maxInflightAppends: 3, maxInflightBytes: 100 };
 

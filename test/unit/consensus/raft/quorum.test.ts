@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
-import { quorumValue, voteResult } from '../../../../src/consensus/raft/quorum.ts';
+import { type NodeId, nodeId } from '#base/values/ids.ts';
+import { quorumValue, voteResult } from '#consensus/raft/quorum.ts';
 
 interface Halves {
   readonly voters: readonly NodeId[];

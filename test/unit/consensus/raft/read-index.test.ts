@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nodeId } from '../../../../src/base/values/ids.ts';
+import { nodeId } from '#base/values/ids.ts';
 import { formatMessage, heartbeatAnswer, readRequest } from '../../../support/raft/messages.ts';
 import { Cluster } from './cluster.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { configuration } from '../../../../src/base/protocol/state.ts';
-import { logIndex, nodeId, term } from '../../../../src/base/values/ids.ts';
-import { RaftLog } from '../../../../src/consensus/raft/log.ts';
+import { configuration } from '#base/protocol/state.ts';
+import { logIndex, nodeId, term } from '#base/values/ids.ts';
+import { RaftLog } from '#consensus/raft/log.ts';
 import { entries } from '../../../support/raft/messages.ts';
 import { Cluster } from './cluster.ts';
 

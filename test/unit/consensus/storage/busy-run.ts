@@ -1,7 +1,7 @@
-import type { SnapshotMeta } from '../../../../src/base/protocol/state.ts';
-import { logIndex } from '../../../../src/base/values/ids.ts';
-import type { SpaceOptions } from '../../../../src/consensus/storage/disk-space.ts';
-import { openWal, type WalOptions } from '../../../../src/consensus/storage/wal.ts';
+import type { SnapshotMeta } from '#base/protocol/state.ts';
+import { logIndex } from '#base/values/ids.ts';
+import type { SpaceOptions } from '#consensus/storage/disk-space.ts';
+import { openWal, type WalOptions } from '#consensus/storage/wal.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import {
   entry,

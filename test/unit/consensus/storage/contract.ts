@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { LogStorage } from '../../../../src/consensus/storage/port.ts';
+import type { LogStorage } from '#consensus/storage/port.ts';
 import {
   entries,
   entry,

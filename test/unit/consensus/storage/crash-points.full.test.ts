@@ -1,6 +1,6 @@
 import { afterAll, expect, test, vi } from 'vitest';
-import type { RecoveredLog } from '../../../../src/consensus/storage/port.ts';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
+import type { RecoveredLog } from '#consensus/storage/port.ts';
+import { openWal } from '#consensus/storage/wal.ts';
 import { Chance } from '../../../support/simulation/chance.ts';
 import { entry, OWNER, plain, replayed, startWriter } from '../../../support/storage/log-writes.ts';
 import { Folders } from '../../../support/storage/wal-folder.ts';

@@ -1,8 +1,8 @@
 import { EventEmitter, once } from 'node:events';
 import { afterAll, describe, expect, test } from 'vitest';
-import { diskFailed, type Space } from '../../../../src/consensus/storage/disk-space.ts';
-import { openWal, type WalOptions } from '../../../../src/consensus/storage/wal.ts';
-import { openWalFile, type WalFile } from '../../../../src/consensus/storage/wal-file.ts';
+import { diskFailed, type Space } from '#consensus/storage/disk-space.ts';
+import { openWal, type WalOptions } from '#consensus/storage/wal.ts';
+import { openWalFile, type WalFile } from '#consensus/storage/wal-file.ts';
 import {
   entries,
   entry,

@@ -1,8 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeEach, expect, test, vi } from 'vitest';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
-import { type OpenWalFile, openWalFile, type WalFile } from '../../../../src/consensus/storage/wal-file.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import { type OpenWalFile, openWalFile, type WalFile } from '#consensus/storage/wal-file.ts';
 import { entries, OWNER, snapshotAt, startWriter } from '../../../support/storage/log-writes.ts';
 import { got, pieces, save } from '../../../support/storage/snapshots.ts';
 import { Folders } from '../../../support/storage/wal-folder.ts';

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { SnapshotDecoder, SnapshotEncoder } from '../../../../src/consensus/storage/snapshot-file.ts';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
-import { replaySegments } from '../../../../src/consensus/storage/wal-replay.ts';
-import { type LogExtent, readWatermark, truncationOf } from '../../../../src/consensus/storage/wal-watermark.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { SnapshotDecoder, SnapshotEncoder } from '#consensus/storage/snapshot-file.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import { replaySegments } from '#consensus/storage/wal-replay.ts';
+import { type LogExtent, readWatermark, truncationOf } from '#consensus/storage/wal-watermark.ts';
 import { entry, OWNER, snapshotAt, startWriter } from '../../../support/storage/log-writes.ts';
 import { pieces } from '../../../support/storage/snapshots.ts';
 import { Folders, segmentsOf } from '../../../support/storage/wal-folder.ts';

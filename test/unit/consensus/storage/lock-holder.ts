@@ -1,7 +1,7 @@
 import { closeSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { lockFolder } from '../../../../src/consensus/storage/folder-lock.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { lockFolder } from '#consensus/storage/folder-lock.ts';
 
 /**
  * A process that locks a folder on request, and reports the result. `take`: once, until it is killed. `contend`: a

@@ -1,4 +1,4 @@
-import { type OpenWalFile, openWalFile, type WalFile } from '../../../../src/consensus/storage/wal-file.ts';
+import { type OpenWalFile, openWalFile, type WalFile } from '#consensus/storage/wal-file.ts';
 
 const SECTOR_BYTES = 512;
 

@@ -7,8 +7,8 @@ import {
   ownerOf,
   readOfflineSegment,
   readStretches,
-} from '../../../../src/consensus/storage/offline-log.ts';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
+} from '#consensus/storage/offline-log.ts';
+import { openWal } from '#consensus/storage/wal.ts';
 import { entries, hardState, OWNER, startWriter } from '../../../support/storage/log-writes.ts';
 import { Folders } from '../../../support/storage/wal-folder.ts';
 

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { SnapshotMeta } from '../../../../src/base/protocol/state.ts';
+import type { SnapshotMeta } from '#base/protocol/state.ts';
 import type { PlainLog } from '../../../support/storage/log-writes.ts';
 
 /** The reference: the expected log after opening it beside a snapshot. */

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { logIndex } from '../../../../src/base/values/ids.ts';
-import { readStretches } from '../../../../src/consensus/storage/offline-log.ts';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
-import { isReused } from '../../../../src/consensus/storage/wal-damage.ts';
+import { logIndex } from '#base/values/ids.ts';
+import { readStretches } from '#consensus/storage/offline-log.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import { isReused } from '#consensus/storage/wal-damage.ts';
 import { Chance } from '../../../support/simulation/chance.ts';
 import { entries, entry, OWNER, snapshotAt, startWriter, type Writer } from '../../../support/storage/log-writes.ts';
 import { got, pieces, save } from '../../../support/storage/snapshots.ts';

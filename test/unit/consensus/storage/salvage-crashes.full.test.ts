@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
+import { openWal } from '#consensus/storage/wal.ts';
 import { Chance } from '../../../support/simulation/chance.ts';
 import { entry, hardState, OWNER, plain, position, startWriter } from '../../../support/storage/log-writes.ts';
 import { Folders } from '../../../support/storage/wal-folder.ts';

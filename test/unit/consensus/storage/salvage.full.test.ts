@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import type { RecoveredLog } from '../../../../src/consensus/storage/port.ts';
-import type { Salvaged } from '../../../../src/consensus/storage/salvage.ts';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
-import { readWatermark } from '../../../../src/consensus/storage/wal-watermark.ts';
+import type { RecoveredLog } from '#consensus/storage/port.ts';
+import type { Salvaged } from '#consensus/storage/salvage.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import { readWatermark } from '#consensus/storage/wal-watermark.ts';
 import {
   entry,
   hardState,

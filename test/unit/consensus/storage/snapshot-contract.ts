@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { logIndex } from '../../../../src/base/values/ids.ts';
+import { logIndex } from '#base/values/ids.ts';
 import {
   entries,
   hardState,

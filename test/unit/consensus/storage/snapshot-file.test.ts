@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { SnapshotMeta } from '../../../../src/base/protocol/state.ts';
-import { clusterId, nodeId } from '../../../../src/base/values/ids.ts';
-import { SnapshotDecoder, SnapshotEncoder } from '../../../../src/consensus/storage/snapshot-file.ts';
+import type { SnapshotMeta } from '#base/protocol/state.ts';
+import { clusterId, nodeId } from '#base/values/ids.ts';
+import { SnapshotDecoder, SnapshotEncoder } from '#consensus/storage/snapshot-file.ts';
 import { OWNER, snapshotAt } from '../../../support/storage/log-writes.ts';
 import { pieces } from '../../../support/storage/snapshots.ts';
 

@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { clusterId, logIndex } from '../../../../src/base/values/ids.ts';
-import type { LogStorage } from '../../../../src/consensus/storage/port.ts';
-import { openWal, type WalOptions } from '../../../../src/consensus/storage/wal.ts';
-import { type OpenWalFile, openWalFile } from '../../../../src/consensus/storage/wal-file.ts';
+import { clusterId, logIndex } from '#base/values/ids.ts';
+import type { LogStorage } from '#consensus/storage/port.ts';
+import { openWal, type WalOptions } from '#consensus/storage/wal.ts';
+import { type OpenWalFile, openWalFile } from '#consensus/storage/wal-file.ts';
 import {
   entries,
   OWNER,

@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { afterAll, expect, test, vi } from 'vitest';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
+import { openWal } from '#consensus/storage/wal.ts';
 import { entry, OWNER, plain, replayed, startWriter } from '../../../support/storage/log-writes.ts';
 import { Folders } from '../../../support/storage/wal-folder.ts';
 import { CrashedDisk, layOut } from './crashed-disk.ts';

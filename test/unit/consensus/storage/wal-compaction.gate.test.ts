@@ -1,10 +1,10 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { logIndex } from '../../../../src/base/values/ids.ts';
-import type { LogStorage } from '../../../../src/consensus/storage/port.ts';
-import { compactableTo } from '../../../../src/consensus/storage/reconcile.ts';
-import { openWal, type WalOptions } from '../../../../src/consensus/storage/wal.ts';
+import { logIndex } from '#base/values/ids.ts';
+import type { LogStorage } from '#consensus/storage/port.ts';
+import { compactableTo } from '#consensus/storage/reconcile.ts';
+import { openWal, type WalOptions } from '#consensus/storage/wal.ts';
 import {
   entries,
   entry,

@@ -1,10 +1,10 @@
 import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
-import { decodeRecord } from '../../../../src/consensus/storage/wal-record.ts';
-import { replaySegments } from '../../../../src/consensus/storage/wal-replay.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import { decodeRecord } from '#consensus/storage/wal-record.ts';
+import { replaySegments } from '#consensus/storage/wal-replay.ts';
 import {
   entries,
   entry,

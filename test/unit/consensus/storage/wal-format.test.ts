@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { afterAll, describe, expect, test } from 'vitest';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
-import { replaySegments } from '../../../../src/consensus/storage/wal-replay.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import { replaySegments } from '#consensus/storage/wal-replay.ts';
 import { entries, entry, hardState, OWNER, plain, replayed, startWriter } from '../../../support/storage/log-writes.ts';
 import { Folders, segmentsOf } from '../../../support/storage/wal-folder.ts';
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
-import type { SnapshotMeta } from '../../../../src/base/protocol/state.ts';
-import { logIndex } from '../../../../src/base/values/ids.ts';
-import type { LogStorage } from '../../../../src/consensus/storage/port.ts';
-import { openWal, type WalOptions } from '../../../../src/consensus/storage/wal.ts';
-import { openWalFile } from '../../../../src/consensus/storage/wal-file.ts';
+import type { SnapshotMeta } from '#base/protocol/state.ts';
+import { logIndex } from '#base/values/ids.ts';
+import type { LogStorage } from '#consensus/storage/port.ts';
+import { openWal, type WalOptions } from '#consensus/storage/wal.ts';
+import { openWalFile } from '#consensus/storage/wal-file.ts';
 import {
   entry,
   hardState,

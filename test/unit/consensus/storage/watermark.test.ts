@@ -1,14 +1,9 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { openWal, type WalOptions } from '../../../../src/consensus/storage/wal.ts';
-import { type OpenWalFile, openWalFile, type WalFile } from '../../../../src/consensus/storage/wal-file.ts';
-import {
-  DurableWatermark,
-  type LogExtent,
-  readWatermark,
-  truncationOf,
-} from '../../../../src/consensus/storage/wal-watermark.ts';
+import { openWal, type WalOptions } from '#consensus/storage/wal.ts';
+import { type OpenWalFile, openWalFile, type WalFile } from '#consensus/storage/wal-file.ts';
+import { DurableWatermark, type LogExtent, readWatermark, truncationOf } from '#consensus/storage/wal-watermark.ts';
 import {
   entry,
   hardState,

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { SessionStamp, TaskCommand, TaskResult } from '../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import { leaseOf } from '../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
+import type { SessionStamp, TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { leaseOf } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../support/tasks/log.ts';
 import { Model } from './model.ts';
 import { IDS, type Step, step } from './steps.ts';

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { ResultValues, TaskCommand, TaskResult } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { TaskIndex } from '../../../../src/consensus/tasks/machine/task-index.ts';
-import { leaseOf, type TaskRecord } from '../../../../src/consensus/tasks/task/task.ts';
+import type { ResultValues, TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { TaskIndex } from '#consensus/tasks/machine/task-index.ts';
+import { leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
 import { Spending } from './spending.ts';
 
 /**

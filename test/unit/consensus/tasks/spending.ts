@@ -1,12 +1,7 @@
 import { expect } from 'vitest';
-import type {
-  ResultValues,
-  TaskCommand,
-  TaskFence,
-  TaskResult,
-} from '../../../../src/consensus/tasks/commands/command.ts';
-import type { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { tokensOf } from '../../../../src/consensus/tasks/task/usage.ts';
+import type { ResultValues, TaskCommand, TaskFence, TaskResult } from '#consensus/tasks/commands/command.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { tokensOf } from '#consensus/tasks/task/usage.ts';
 
 interface Kept {
   readonly turn: number;

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { TaskCommand } from '../../../../src/consensus/tasks/commands/command.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 
 /** Random commands with few different names, so that they affect each other. */
 

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import { openClientLink } from '../../../../src/consensus/transport/client-link.ts';
+import { nodeId } from '#base/values/ids.ts';
+import { openClientLink } from '#consensus/transport/client-link.ts';
 import { forward } from '../../../support/transport/forward.ts';
 import { TransportRecorder } from '../../../support/transport/recorder.ts';
 import { createWsLab, identityOf } from '../../../support/transport/ws-lab.ts';

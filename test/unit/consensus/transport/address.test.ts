@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import { networkInterfaces } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import { addressesOf, authorityOf, sourceFor } from '../../../../src/consensus/transport/address.ts';
-import { openClientLink } from '../../../../src/consensus/transport/client-link.ts';
-import { createGuard } from '../../../../src/consensus/transport/http.ts';
+import { nodeId } from '#base/values/ids.ts';
+import { addressesOf, authorityOf, sourceFor } from '#consensus/transport/address.ts';
+import { openClientLink } from '#consensus/transport/client-link.ts';
+import { createGuard } from '#consensus/transport/http.ts';
 import { forward } from '../../../support/transport/forward.ts';
 import { TransportRecorder } from '../../../support/transport/recorder.ts';
 import { createWsLab, identityOf, type JoinOptions, type WsLab } from '../../../support/transport/ws-lab.ts';

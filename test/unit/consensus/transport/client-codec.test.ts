@@ -1,11 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  decodeRequests,
-  decodeResponses,
-  encodeRequests,
-  encodeResponses,
-} from '../../../../src/consensus/transport/client-codec.ts';
+import { decodeRequests, decodeResponses, encodeRequests, encodeResponses } from '#consensus/transport/client-codec.ts';
 import { verdict } from '../../../support/transport/messages.ts';
 
 /** A valid record has a single encoding. */

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { MAX_FRAME_BYTES } from '../../../../src/base/limits/log.ts';
-import { clusterId, nodeId } from '../../../../src/base/values/ids.ts';
+import type { SwarmError } from '#base/errors/errors.ts';
+import { MAX_FRAME_BYTES } from '#base/limits/log.ts';
+import { clusterId, nodeId } from '#base/values/ids.ts';
 import {
   type ClientRequest,
   decodeResponses,
@@ -9,10 +9,10 @@ import {
   STATUS_ERROR,
   STATUS_LINK_CLOSED,
   STATUS_OK,
-} from '../../../../src/consensus/transport/client-codec.ts';
-import type { ClientConnection, ClientHandlers } from '../../../../src/consensus/transport/client-connection.ts';
-import { type ClientLink, openClientLink } from '../../../../src/consensus/transport/client-link.ts';
-import { encodeHello } from '../../../../src/consensus/transport/hello.ts';
+} from '#consensus/transport/client-codec.ts';
+import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
+import { type ClientLink, openClientLink } from '#consensus/transport/client-link.ts';
+import { encodeHello } from '#consensus/transport/hello.ts';
 import { Recorder } from '../../../support/transport/recorder.ts';
 import { dialAs, greetAs, type StrangeServer, serveAs } from '../../../support/transport/stranger.ts';
 import { createWsLab, identityOf, type WsLab } from '../../../support/transport/ws-lab.ts';

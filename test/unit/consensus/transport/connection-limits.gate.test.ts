@@ -5,12 +5,14 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   MAX_LOOPBACK_REQUEST_BURST,
   MAX_LOOPBACK_REQUESTS_PER_SECOND,
+  MAX_REFUSED_HELLO_BURST,
+  MAX_REFUSED_HELLOS_PER_SECOND,
   MAX_REQUEST_BURST,
   MAX_REQUESTS_PER_SECOND,
-} from '../../../../src/base/limits/connections.ts';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import { remoteAddressOf } from '../../../../src/consensus/transport/address.ts';
-import { createAddressLimits, createConnectionGate } from '../../../../src/consensus/transport/connection-limits.ts';
+} from '#base/limits/connections.ts';
+import { nodeId } from '#base/values/ids.ts';
+import { remoteAddressOf } from '#consensus/transport/address.ts';
+import { createAddressLimits, createConnectionGate } from '#consensus/transport/connection-limits.ts';
 import { authority, certify } from '../../../support/siblings/security-manager/pki.ts';
 import { createWsLab, type WsLab, type WsNode } from '../../../support/transport/ws-lab.ts';
 
@@ -79,7 +81,7 @@ describe('the allowance of an address', () => {
 
   test('counts refused hellos, but never blocks the whole machine for them', () => {
     const one = lab();
-    const { MAX_REFUSED_HELLO_BURST: burst, MAX_REFUSED_HELLOS_PER_SECOND: rate } = limits;
+    const [burst, rate] = [MAX_REFUSED_HELLO_BURST, MAX_REFUSED_HELLOS_PER_SECOND];
     for (const address of [elsewhere, loopback]) {
       for (let i = 0; i < burst; i++) one.limits.countRefusedHello(address);
     }

@@ -1,13 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { clusterId, nodeId } from '../../../../src/base/values/ids.ts';
-import {
-  decodeHello,
-  encodeHello,
-  type Identity,
-  PROTOCOLS,
-  refusalOf,
-} from '../../../../src/consensus/transport/hello.ts';
+import { clusterId, nodeId } from '#base/values/ids.ts';
+import { decodeHello, encodeHello, type Identity, PROTOCOLS, refusalOf } from '#consensus/transport/hello.ts';
 import { verdict } from '../../../support/transport/messages.ts';
 
 const OURS: Identity = {

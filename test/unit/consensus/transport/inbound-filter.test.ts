@@ -3,10 +3,10 @@ import {
   BAN_FORGOTTEN_AFTER_MS,
   MAX_STALE_MESSAGES_PER_MINUTE,
   MAX_TERM_RAISES_PER_MINUTE,
-} from '../../../../src/base/limits/connections.ts';
-import type { Ballot, Message } from '../../../../src/base/protocol/message.ts';
-import { logIndex, nodeId, term } from '../../../../src/base/values/ids.ts';
-import { createBans, createPeerMonitor } from '../../../../src/consensus/transport/inbound-filter.ts';
+} from '#base/limits/connections.ts';
+import type { Ballot, Message } from '#base/protocol/message.ts';
+import { logIndex, nodeId, term } from '#base/values/ids.ts';
+import { createBans, createPeerMonitor } from '#consensus/transport/inbound-filter.ts';
 import { heartbeat } from '../../../support/transport/messages.ts';
 
 const A = nodeId('a');

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { KEEP_ALIVE_INTERVAL_MS } from '../../../../src/base/limits/connections.ts';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import { encodeRequests } from '../../../../src/consensus/transport/client-codec.ts';
-import type { ClientConnection, ClientHandlers } from '../../../../src/consensus/transport/client-connection.ts';
-import { encodeHello } from '../../../../src/consensus/transport/hello.ts';
+import { KEEP_ALIVE_INTERVAL_MS } from '#base/limits/connections.ts';
+import { nodeId } from '#base/values/ids.ts';
+import { encodeRequests } from '#consensus/transport/client-codec.ts';
+import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
+import { encodeHello } from '#consensus/transport/hello.ts';
 import { dialAs, greetAs } from '../../../support/transport/stranger.ts';
 import { createWsLab, identityOf, type WsLab } from '../../../support/transport/ws-lab.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nodeId } from '../../../../src/base/values/ids.ts';
+import { nodeId } from '#base/values/ids.ts';
 import { transportContract } from '../../../support/transport/contract.ts';
 import { heartbeat } from '../../../support/transport/messages.ts';
 import { TransportRecorder } from '../../../support/transport/recorder.ts';

@@ -1,6 +1,6 @@
-import { invariant } from '../../../../src/base/errors/errors.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import type { Transport, TransportListener } from '../../../../src/consensus/transport/port.ts';
+import { invariant } from '#base/errors/errors.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { Transport, TransportListener } from '#consensus/transport/port.ts';
 
 /** Links within one process: reliable and in order, until a test cuts them. */
 export interface MemoryHub {

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../../src/base/limits/log.ts';
-import type { Message } from '../../../../src/base/protocol/message.ts';
-import { logIndex, nodeId, term } from '../../../../src/base/values/ids.ts';
-import { decodeMessages, encodeMessages } from '../../../../src/consensus/transport/message-codec.ts';
+import { MAX_SNAPSHOT_CHUNK_BYTES } from '#base/limits/log.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { logIndex, nodeId, term } from '#base/values/ids.ts';
+import { decodeMessages, encodeMessages } from '#consensus/transport/message-codec.ts';
 import { anyMessage, append, FROM, heartbeat, TO, verdict } from '../../../support/transport/messages.ts';
 
 const ENDS = { from: FROM, to: TO };

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Message } from '../../../../src/base/protocol/message.ts';
-import { logIndex, nodeId, term } from '../../../../src/base/values/ids.ts';
-import { encodeHello, PROTOCOLS, type ProtocolRange, rangeText } from '../../../../src/consensus/transport/hello.ts';
+import type { Message } from '#base/protocol/message.ts';
+import { logIndex, nodeId, term } from '#base/values/ids.ts';
+import { encodeHello, PROTOCOLS, type ProtocolRange, rangeText } from '#consensus/transport/hello.ts';
 import { heartbeat } from '../../../support/transport/messages.ts';
 import { TransportRecorder } from '../../../support/transport/recorder.ts';
 import { dialAs, greetAs, serveAs } from '../../../support/transport/stranger.ts';

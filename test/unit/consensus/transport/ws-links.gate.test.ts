@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { HELLO_DEADLINE_MS, MAX_PENDING_CONNECTIONS } from '../../../../src/base/limits/connections.ts';
-import { clusterId, type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
-import { closeWith } from '../../../../src/consensus/transport/closing.ts';
-import { encodeHello } from '../../../../src/consensus/transport/hello.ts';
-import { encodeMessages } from '../../../../src/consensus/transport/message-codec.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { HELLO_DEADLINE_MS, MAX_PENDING_CONNECTIONS } from '#base/limits/connections.ts';
+import { clusterId, type NodeId, nodeId } from '#base/values/ids.ts';
+import { closeWith } from '#consensus/transport/closing.ts';
+import { encodeHello } from '#consensus/transport/hello.ts';
+import { encodeMessages } from '#consensus/transport/message-codec.ts';
 import { transportContract } from '../../../support/transport/contract.ts';
 import { append, heartbeat } from '../../../support/transport/messages.ts';
 import { TransportRecorder } from '../../../support/transport/recorder.ts';

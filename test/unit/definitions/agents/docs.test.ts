@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { SEVERITIES } from '../../../../src/definitions/agents/diagnostic.ts';
+import { SEVERITIES } from '#definitions/agents/diagnostic.ts';
 
 test('docs/reference/agent-files.md says the severity of every code, and names no other', () => {
   const page = readFileSync(new URL('../../../../docs/reference/agent-files.md', import.meta.url), 'utf8');

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lastParagraph, readFinalMessage } from '../../../../src/definitions/agents/final-message.ts';
+import { lastParagraph, readFinalMessage } from '#definitions/agents/final-message.ts';
 
 test.each([
   { why: 'done', text: 'Fixed it.\n\nDONE', status: 'done', summary: 'Fixed it.' },

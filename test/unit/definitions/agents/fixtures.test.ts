@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { lintAgentFile } from '../../../../src/definitions/agents/load.ts';
+import { lintAgentFile } from '#definitions/agents/load.ts';
 import { WITH_HOOKS } from '../../../support/agents/with-hooks.ts';
 
 const UNUSUAL = fileURLToPath(new URL('../../../fixtures/agents/unusual/', import.meta.url));

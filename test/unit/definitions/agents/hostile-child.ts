@@ -2,7 +2,7 @@
  * Lints the files named by its arguments, one after the other, and prints a line of JSON for each. A
  * process of its own: a file that ends the process leaves the lines after it missing.
  */
-import { lintAgentFile } from '../../../../src/definitions/agents/load.ts';
+import { lintAgentFile } from '#definitions/agents/load.ts';
 
 for (const path of process.argv.slice(2)) {
   const { definition, diagnostics } = await lintAgentFile(path);

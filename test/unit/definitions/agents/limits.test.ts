@@ -4,7 +4,7 @@ import {
   MAX_FRONTMATTER_DEPTH,
   MAX_FRONTMATTER_KEYS,
   MAX_FRONTMATTER_TOKENS,
-} from '../../../../src/base/limits/agent-files.ts';
+} from '#base/limits/agent-files.ts';
 import { lintFields } from '../../../support/agents/linting.ts';
 
 const keys = (count: number) => Array.from({ length: count }, (_, i) => `k${i}: v`);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { lintAgent } from '../../../../src/definitions/agents/load.ts';
+import { lintAgent } from '#definitions/agents/load.ts';
 
 /** Pieces that YAML, the fences and the repairs care about, in any order. */
 const signs = [

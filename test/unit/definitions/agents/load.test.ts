@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { MAX_AGENT_FILE_BYTES } from '../../../../src/base/limits/agent-files.ts';
-import { lintAgentFile, loadAgentFile } from '../../../../src/definitions/agents/load.ts';
+import { MAX_AGENT_FILE_BYTES } from '#base/limits/agent-files.ts';
+import { lintAgentFile, loadAgentFile } from '#definitions/agents/load.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'raft-manager-load-'));
 afterAll(() => rmSync(folder, { recursive: true }));

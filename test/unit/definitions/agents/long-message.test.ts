@@ -1,14 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { MAX_OUTPUT_CHARS } from '../../../../src/base/limits/tasks.ts';
-import {
-  concernsIn,
-  joinedConcerns,
-  readFinalMessage,
-  unclosedStop,
-} from '../../../../src/definitions/agents/final-message.ts';
-import { keptMessage, LongMessage } from '../../../../src/definitions/agents/long-message.ts';
-import { proposedMessage } from '../../../../src/work/worktree/commit/commit-message.ts';
+import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
+import { concernsIn, joinedConcerns, readFinalMessage, unclosedStop } from '#definitions/agents/final-message.ts';
+import { keptMessage, LongMessage } from '#definitions/agents/long-message.ts';
+import { proposedMessage } from '#work/worktree/commit/commit-message.ts';
 
 const LOG = `connection refused ${'.'.repeat(480)}\n`.repeat(300);
 const LIST = LOG.replace(/^(?=.)/gm, '- ');

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type Edit, editText, mapText } from '../../../../src/definitions/agents/mapped-text.ts';
+import { type Edit, editText, mapText } from '#definitions/agents/mapped-text.ts';
 
 /** Some edits of a text of capital letters, in ascending order; what they insert is small. */
 const edited = fc.array(fc.record({ skip: fc.nat(4), remove: fc.nat(3), insert: fc.constantFrom('', 'x', 'yz') }), {

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { type AgentDefinition, electionTraits } from '../../../../src/definitions/agents/definition.ts';
-import { lintAgentFile, loadAgentFile } from '../../../../src/definitions/agents/load.ts';
-import { createProgram } from '../../../../src/surfaces/cli/program.ts';
+import { type AgentDefinition, electionTraits } from '#definitions/agents/definition.ts';
+import { lintAgentFile, loadAgentFile } from '#definitions/agents/load.ts';
+import { createProgram } from '#surfaces/cli/program.ts';
 
 const AGENTS = new URL('../../../../agents/', import.meta.url);
 const DISCOVERED = new URL('../../../../.claude/agents/', import.meta.url);

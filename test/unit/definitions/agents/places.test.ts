@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectAgentFolders, userAgentFolder } from '../../../../src/definitions/agents/places.ts';
+import { projectAgentFolders, userAgentFolder } from '#definitions/agents/places.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 
 test.each([

@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { MAX_AGENT_FILES, MAX_SCAN_DEPTH } from '../../../../src/base/limits/agent-files.ts';
-import { standardPlaces } from '../../../../src/definitions/agents/places.ts';
-import { scanAgents } from '../../../../src/definitions/agents/registry.ts';
+import { MAX_AGENT_FILES, MAX_SCAN_DEPTH } from '#base/limits/agent-files.ts';
+import { standardPlaces } from '#definitions/agents/places.ts';
+import { scanAgents } from '#definitions/agents/registry.ts';
 
 let root = '';
 beforeEach(() => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { lintAgent } from '../../../../src/definitions/agents/load.ts';
+import { lintAgent } from '#definitions/agents/load.ts';
 import { lint, lintFields } from '../../../support/agents/linting.ts';
 
 /** `value` is written after `description: ` in line 3, column 14. */

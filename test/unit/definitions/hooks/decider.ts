@@ -1,6 +1,6 @@
 /** A process of its own that decides about files: `decider.ts FOLDER HASH FILE…`, once it is told to begin. */
 import { once } from 'node:events';
-import { TrustStore } from '../../../../src/definitions/hooks/trust.ts';
+import { TrustStore } from '#definitions/hooks/trust.ts';
 
 const [folder = '', sha256 = '', ...files] = process.argv.slice(2);
 const store = new TrustStore(folder);

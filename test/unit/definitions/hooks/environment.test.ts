@@ -1,12 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { NodeId, Term } from '../../../../src/base/values/ids.ts';
-import {
-  hookEnvironment,
-  inheritedEnvironment,
-  mayBeSet,
-  raftVariables,
-} from '../../../../src/definitions/hooks/environment.ts';
+import type { NodeId, Term } from '#base/values/ids.ts';
+import { hookEnvironment, inheritedEnvironment, mayBeSet, raftVariables } from '#definitions/hooks/environment.ts';
 import { CONTEXT } from './hook-runs.ts';
 
 const MAX_TASK_BYTES = 96 * 1024;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { loadAgentFile } from '../../../../src/definitions/agents/load.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
 import type { AgentWithHooks } from '../../../support/agents/with-hooks.ts';
 import { hook } from './hook-runs.ts';
 

@@ -1,9 +1,5 @@
-import {
-  type HookContext,
-  hookEnvironment,
-  inheritedEnvironment,
-} from '../../../../src/definitions/hooks/environment.ts';
-import { type HookPhase, type HookReport, type HookRun, runHook } from '../../../../src/definitions/hooks/runner.ts';
+import { type HookContext, hookEnvironment, inheritedEnvironment } from '#definitions/hooks/environment.ts';
+import { type HookPhase, type HookReport, type HookRun, runHook } from '#definitions/hooks/runner.ts';
 
 /** Variables of a hook, unless a test gives others. */
 export const CONTEXT: HookContext = {

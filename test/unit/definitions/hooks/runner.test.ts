@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { MAX_OUTPUT_CHARS } from '../../../../src/base/limits/tasks.ts';
+import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { hearing, ownFolder } from '../../../support/shell/playground.ts';
 import { hook } from './hook-runs.ts';
 

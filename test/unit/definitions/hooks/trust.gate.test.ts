@@ -15,9 +15,9 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { trustFolder } from '../../../../src/base/state/user-folder.ts';
-import { lockFolder } from '../../../../src/consensus/storage/folder-lock.ts';
-import { type HookSource, TrustStore } from '../../../../src/definitions/hooks/trust.ts';
+import { trustFolder } from '#base/state/user-folder.ts';
+import { lockFolder } from '#consensus/storage/folder-lock.ts';
+import { type HookSource, TrustStore } from '#definitions/hooks/trust.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 
 /** An agent file and its hash, as the loader returns them. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Besides } from '../../../../src/definitions/task-file/admit.ts';
-import { withRunChecks } from '../../../../src/definitions/task-file/checks.ts';
-import { inWorktrees, parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
+import type { Besides } from '#definitions/task-file/admit.ts';
+import { withRunChecks } from '#definitions/task-file/checks.ts';
+import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { readInlineTasks } from './task-files.ts';
 
 const PLACE = { run: 'r', base: 'a'.repeat(40) };

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readYaml } from '../../../../src/definitions/agents/yaml.ts';
-import { findCuts } from '../../../../src/definitions/task-file/cut-text.ts';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
-import { withTasks } from '../../../../src/runs/planning/plan-file.ts';
+import { readYaml } from '#definitions/agents/yaml.ts';
+import { findCuts } from '#definitions/task-file/cut-text.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { withTasks } from '#runs/planning/plan-file.ts';
 
 const fileWith = (keys: string) =>
   parseTaskFile('plan.yaml', `workspace: worktree\ntasks:\n- id: a\n${keys.replace(/^/gm, '  ')}\n`);

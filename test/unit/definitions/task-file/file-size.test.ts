@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { inWorktrees, parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
+import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
 
 const plan = (size: string, workspace = 'worktree'): string =>
   `workspace: ${workspace}\nmaxFileSize: 2MiB\ntasks:\n  - {id: a, run: x}\n  - {id: b, run: x, maxFileSize: ${size}}\n`;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseProjectFile } from '../../../../src/definitions/task-file/project-file.ts';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
+import { parseProjectFile } from '#definitions/task-file/project-file.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { faults, planWith, refusal, taskA } from './task-files.ts';
 
 test('the keys become the goal of the run, and generated ids avoid written ones', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { admitTasks } from '../../../../src/definitions/task-file/admit.ts';
-import { type InlineTask, planInput } from '../../../../src/definitions/task-file/inline-tasks.ts';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
+import { admitTasks } from '#definitions/task-file/admit.ts';
+import { type InlineTask, planInput } from '#definitions/task-file/inline-tasks.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { readInlineTasks } from './task-files.ts';
 
 test('inline tasks are read as the same tasks in a file are', () => {

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { Ajv } from 'ajv';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { ifSwarmError, orElse } from '../../../../src/base/errors/errors.ts';
-import { FILE_KEYS, TASK_KEYS } from '../../../../src/definitions/task-file/fields.ts';
-import { schemaText } from '../../../../src/definitions/task-file/json-schema.ts';
-import { REVIEWER } from '../../../../src/definitions/task-file/keys.ts';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
+import { ifSwarmError, orElse } from '#base/errors/errors.ts';
+import { FILE_KEYS, TASK_KEYS } from '#definitions/task-file/fields.ts';
+import { schemaText } from '#definitions/task-file/json-schema.ts';
+import { REVIEWER } from '#definitions/task-file/keys.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { ROOT } from '../../../support/process/harness.ts';
 
 const schema = JSON.parse(schemaText());

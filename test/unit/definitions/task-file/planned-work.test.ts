@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { faults, refusal, taskA } from './task-files.ts';
 
 test('prompts get the goal and their acceptance criteria, and files their canonical form', () => {

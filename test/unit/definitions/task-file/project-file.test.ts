@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Besides } from '../../../../src/definitions/task-file/admit.ts';
-import { parseProjectFile } from '../../../../src/definitions/task-file/project-file.ts';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
+import type { Besides } from '#definitions/task-file/admit.ts';
+import { parseProjectFile } from '#definitions/task-file/project-file.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 
 const keysOf = (text: string) => parseProjectFile('p.yaml', text)?.keys;
 const admit = (project: string, topLevel: string, besides?: Besides) =>

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import * as z from 'zod';
-import { keysOf, TASK_KEYS, writeKeys } from '../../../../src/definitions/task-file/fields.ts';
-import { readOptions, shapeOf } from '../../../../src/definitions/task-file/surface-schemas.ts';
+import { keysOf, TASK_KEYS, writeKeys } from '#definitions/task-file/fields.ts';
+import { readOptions, shapeOf } from '#definitions/task-file/surface-schemas.ts';
 
 test.each([
   { why: 'turn off the sandbox of a run', surface: 'mcpRun', keys: { sandbox: 'off' } },

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { faults, taskA } from './task-files.ts';
 
 describe('one task', () => {

@@ -9,15 +9,10 @@ import {
   MAX_TURNS,
   MAX_USAGE,
   MAX_WORK_CHARS,
-} from '../../../../src/base/limits/tasks.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import {
-  checkCapabilities,
-  checkWork,
-  parseTaskFile,
-  readTaskFile,
-} from '../../../../src/definitions/task-file/task-file.ts';
-import { commandExecutor } from '../../../../src/work/executors/command.ts';
+} from '#base/limits/tasks.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { checkCapabilities, checkWork, parseTaskFile, readTaskFile } from '#definitions/task-file/task-file.ts';
+import { commandExecutor } from '#work/executors/command.ts';
 import { chain, faults, refusal, taskA } from './task-files.ts';
 
 describe('a sound task file', () => {

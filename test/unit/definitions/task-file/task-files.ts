@@ -1,9 +1,9 @@
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { admitTasks, type Besides, type TaskFile } from '../../../../src/definitions/task-file/admit.ts';
-import type { TaskDefaults } from '../../../../src/definitions/task-file/fields.ts';
-import { type InlineTask, inlineInput } from '../../../../src/definitions/task-file/inline-tasks.ts';
-import type { UnplacedTask } from '../../../../src/definitions/task-file/read-task.ts';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { admitTasks, type Besides, type TaskFile } from '#definitions/task-file/admit.ts';
+import type { TaskDefaults } from '#definitions/task-file/fields.ts';
+import { type InlineTask, inlineInput } from '#definitions/task-file/inline-tasks.ts';
+import type { UnplacedTask } from '#definitions/task-file/read-task.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 
 /** The lines of the refusal, without `t.yaml:`; fails when there is none. */
 export function refusal(act: () => unknown): readonly string[] {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { MAX_ENV_VARIABLES } from '../../../../src/base/limits/tasks.ts';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
+import { MAX_ENV_VARIABLES } from '#base/limits/tasks.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { faults, refusal } from './task-files.ts';
 
 const TASK = 'tasks: [{id: a, run: x}]';

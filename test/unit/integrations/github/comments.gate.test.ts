@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { fromMarkdown } from 'mdast-util-from-markdown';
 import { expect, test } from 'vitest';
-import { replyBody } from '../../../../src/integrations/github/comments.ts';
-import { replyText } from '../../../../src/integrations/github/text.ts';
+import { replyBody } from '#integrations/github/comments.ts';
+import { replyText } from '#integrations/github/text.ts';
 import { comment } from '../../../support/forge/readings.ts';
 
 test('a reply outside a thread quotes its comment, and keeps code spans', () => {

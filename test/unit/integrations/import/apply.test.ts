@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { ABANDONED } from '../../../../src/consensus/tasks/task/submission.ts';
-import { applyImport, pruneTasks } from '../../../../src/integrations/import/apply.ts';
-import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
-import { planImport } from '../../../../src/integrations/import/plan.ts';
-import { submitLarge } from '../../../../src/swarm/client/large-submission.ts';
+import { ABANDONED } from '#consensus/tasks/task/submission.ts';
+import { applyImport, pruneTasks } from '#integrations/import/apply.ts';
+import { itemsOfChecklist } from '#integrations/import/checklist-items.ts';
+import { planImport } from '#integrations/import/plan.ts';
+import { submitLarge } from '#swarm/client/large-submission.ts';
 import { finish, machineClient } from './machine-client.ts';
 
 const FILE = 'specs/001-albums/tasks.md';

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { itemsOfBeads } from '../../../../src/integrations/import/beads.ts';
-import { customStatusesOf } from '../../../../src/integrations/import/beads-statuses.ts';
+import { itemsOfBeads } from '#integrations/import/beads.ts';
+import { customStatusesOf } from '#integrations/import/beads-statuses.ts';
 
 const NOW = Date.parse('2026-06-01T00:00:00Z');
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { itemsOfChecklist, type ListOptions } from '../../../../src/integrations/import/checklist-items.ts';
-import { checklistMarker } from '../../../../src/integrations/import/checklist-marker.ts';
+import { itemsOfChecklist, type ListOptions } from '#integrations/import/checklist-items.ts';
+import { checklistMarker } from '#integrations/import/checklist-marker.ts';
 
 /** `order` has `key <- its dependencies` for each task, and `leftOut` has `line why`. */
 function read(text: string, options: Partial<ListOptions> = {}) {

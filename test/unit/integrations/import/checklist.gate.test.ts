@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_CHECKLIST_CHARS, MAX_CHECKLIST_LINES } from '../../../../src/base/limits/imports.ts';
-import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
+import { MAX_CHECKLIST_CHARS, MAX_CHECKLIST_LINES } from '#base/limits/imports.ts';
+import { itemsOfChecklist } from '#integrations/import/checklist-items.ts';
 
 /** `key <- what it waits for`, in the order of the file. */
 function orderIn(text: string): readonly string[] {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { runGh } from '../../../../src/integrations/import/gh.ts';
-import type { ToolResult } from '../../../../src/integrations/import/tool.ts';
+import { runGh } from '#integrations/import/gh.ts';
+import type { ToolResult } from '#integrations/import/tool.ts';
 import { failed, withoutDelays } from './github-answers.ts';
 
 /** The output of `gh api --include`, in the format of gh 2.23. The server's time is 1,000 s after the epoch. */

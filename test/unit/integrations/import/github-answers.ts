@@ -1,4 +1,4 @@
-import type { Tool, ToolResult } from '../../../../src/integrations/import/tool.ts';
+import type { Tool, ToolResult } from '#integrations/import/tool.ts';
 
 /** An issue in the form of GitHub's GraphQL API. */
 export interface RecordedIssue {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { readGithub } from '../../../../src/integrations/import/github.ts';
-import type { Tool, ToolResult } from '../../../../src/integrations/import/tool.ts';
+import { readGithub } from '#integrations/import/github.ts';
+import type { Tool, ToolResult } from '#integrations/import/tool.ts';
 import { failed, ghWith, type RecordedIssue, succeeded, withoutDelays } from './github-answers.ts';
 
 const ALL = { numbers: [] };

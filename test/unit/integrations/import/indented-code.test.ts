@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
+import { itemsOfChecklist } from '#integrations/import/checklist-items.ts';
 
 test.each([
   { why: 'code after a paragraph', text: 'Example:\n\n    - [ ] a\n\n- [ ] b', lines: 'line 3' },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { orElse } from '../../../../src/base/errors/errors.ts';
-import { type JsonNode, parseJsonTree } from '../../../../src/integrations/import/json-tree.ts';
+import { orElse } from '#base/errors/errors.ts';
+import { type JsonNode, parseJsonTree } from '#integrations/import/json-tree.ts';
 
 const SAMPLE = '{"a": [0, -1.5e3, true, null, {}, []],\r\n\t"b\\"": "\\u00fc\\\\", "c": 1, "c": false}';
 

@@ -1,7 +1,7 @@
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { toDetail, toJson } from '../../../../src/consensus/tasks/task/task.ts';
-import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import type { Query } from '../../../../src/swarm/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { toDetail, toJson } from '#consensus/tasks/task/task.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
+import type { Query } from '#swarm/port.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 /** A client of a swarm without processes: commands are applied to a task machine at once. */

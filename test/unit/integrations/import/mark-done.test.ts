@@ -2,11 +2,11 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, wri
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { fileWriter, withLockFile } from '../../../../src/integrations/import/file-marks.ts';
-import { ItemMarking } from '../../../../src/integrations/import/marking.ts';
-import { markdownSource } from '../../../../src/integrations/import/sources.ts';
-import type { Tool } from '../../../../src/integrations/import/tool.ts';
-import { beadCloser, issueCloser } from '../../../../src/integrations/import/write-back.ts';
+import { fileWriter, withLockFile } from '#integrations/import/file-marks.ts';
+import { ItemMarking } from '#integrations/import/marking.ts';
+import { markdownSource } from '#integrations/import/sources.ts';
+import type { Tool } from '#integrations/import/tool.ts';
+import { beadCloser, issueCloser } from '#integrations/import/write-back.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 import { failed, succeeded, withoutDelays } from './github-answers.ts';
 

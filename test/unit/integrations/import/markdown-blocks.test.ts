@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { outlineOf } from '../../../../src/integrations/import/markdown-blocks.ts';
+import { outlineOf } from '#integrations/import/markdown-blocks.ts';
 
 const LINES = [
   ['## Setup ##', 'heading'],

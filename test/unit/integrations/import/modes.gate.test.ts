@@ -3,16 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { messageOf } from '../../../../src/base/errors/errors.ts';
-import { MAX_CHECKLIST_BYTES } from '../../../../src/base/limits/imports.ts';
-import { MAX_WORK_CHARS } from '../../../../src/base/limits/tasks.ts';
-import { applyImport } from '../../../../src/integrations/import/apply.ts';
-import { planImport } from '../../../../src/integrations/import/plan.ts';
-import { emptySource } from '../../../../src/integrations/import/source.ts';
-import { beadsSource, markdownSource } from '../../../../src/integrations/import/sources.ts';
-import { exitCodeOf } from '../../../../src/surfaces/cli/exit.ts';
-import { importBeads, importMarkdown } from '../../../../src/surfaces/cli/import-tasks.ts';
-import { summaryLines } from '../../../../src/surfaces/cli/view/import.ts';
+import { messageOf } from '#base/errors/errors.ts';
+import { MAX_CHECKLIST_BYTES } from '#base/limits/imports.ts';
+import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import { applyImport } from '#integrations/import/apply.ts';
+import { planImport } from '#integrations/import/plan.ts';
+import { emptySource } from '#integrations/import/source.ts';
+import { beadsSource, markdownSource } from '#integrations/import/sources.ts';
+import { exitCodeOf } from '#surfaces/cli/exit.ts';
+import { importBeads, importMarkdown } from '#surfaces/cli/import-tasks.ts';
+import { summaryLines } from '#surfaces/cli/view/import.ts';
 import { machineClient } from './machine-client.ts';
 
 function enterFolder(): string {

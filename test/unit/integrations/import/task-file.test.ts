@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { needsWorktrees, parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
-import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
-import { intoTaskFile } from '../../../../src/integrations/import/task-file.ts';
+import { needsWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { itemsOfChecklist } from '#integrations/import/checklist-items.ts';
+import { intoTaskFile } from '#integrations/import/task-file.ts';
 
 const write = (list: string, before?: string) =>
   intoTaskFile(itemsOfChecklist(list, { origin: 'tasks.md' }), { before, name: 'plan.yaml' });

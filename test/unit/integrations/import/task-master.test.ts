@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { itemsOfTaskMaster, taskMasterMarker } from '../../../../src/integrations/import/task-master.ts';
-import type { TagChoice } from '../../../../src/integrations/import/task-master-file.ts';
-import { locateTaskMaster } from '../../../../src/integrations/import/task-master-project.ts';
+import { itemsOfTaskMaster, taskMasterMarker } from '#integrations/import/task-master.ts';
+import type { TagChoice } from '#integrations/import/task-master-file.ts';
+import { locateTaskMaster } from '#integrations/import/task-master-project.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { changeRepository } from '../../../../src/integrations/init/setup.ts';
+import { changeRepository } from '#integrations/init/setup.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 
 test('init reads and writes settings in UTF-16, as PowerShell saves them, and undo restores them', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { desiredStateForClaudeCode, extentIn } from '../../../../src/integrations/init/desired-state.ts';
+import { desiredStateForClaudeCode, extentIn } from '#integrations/init/desired-state.ts';
 import { AGENT, type Files, init, SERVERS, undo } from './repository.ts';
 
 const SOME = desiredStateForClaudeCode({ version: '1.0.0', extent: 'some' });

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { draftOf, fingerprintOf } from '../../../../src/integrations/init/manifest.ts';
-import type { DesiredState } from '../../../../src/integrations/init/plan.ts';
+import { draftOf, fingerprintOf } from '#integrations/init/manifest.ts';
+import type { DesiredState } from '#integrations/init/plan.ts';
 import { AGENT, DESIRED, type Files, init, SERVERS, SETTINGS, undo } from './repository.ts';
 
 const WRITTEN_BY_4B2187C = new URL('../../../fixtures/init-4b2187c.json', import.meta.url);

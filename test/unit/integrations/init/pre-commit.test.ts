@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { withGuard, withoutGuard } from '../../../../src/integrations/init/pre-commit.ts';
+import { withGuard, withoutGuard } from '#integrations/init/pre-commit.ts';
 
 describe('the guard in a pre-commit hook', () => {
   test.each([

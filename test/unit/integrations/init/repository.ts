@@ -1,5 +1,5 @@
-import { desiredStateForClaudeCode } from '../../../../src/integrations/init/desired-state.ts';
-import { type DesiredState, type Plan, planInit, planUndo } from '../../../../src/integrations/init/plan.ts';
+import { desiredStateForClaudeCode } from '#integrations/init/desired-state.ts';
+import { type DesiredState, type Plan, planInit, planUndo } from '#integrations/init/plan.ts';
 
 /** Files of a repository, by path. */
 export type Files = Readonly<Record<string, string>>;

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { stagedPaths } from '../../../../src/integrations/init/staged-paths.ts';
+import { stagedPaths } from '#integrations/init/staged-paths.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 
 let folder = '';

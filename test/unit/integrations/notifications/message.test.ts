@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { forWebhook, messageFor, type Notification } from '../../../../src/integrations/notifications/message.ts';
+import { forWebhook, messageFor, type Notification } from '#integrations/notifications/message.ts';
 import { markupText, nodesOf } from '../../../support/markdown.ts';
 
 function eventsSaying(text: string): readonly Notification[] {

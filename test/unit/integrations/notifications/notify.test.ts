@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Message } from '../../../../src/integrations/notifications/message.ts';
-import { Notifier, openNotifier } from '../../../../src/integrations/notifications/notify.ts';
-import { type Send, senderTo } from '../../../../src/integrations/notifications/senders.ts';
+import type { Message } from '#integrations/notifications/message.ts';
+import { Notifier, openNotifier } from '#integrations/notifications/notify.ts';
+import { type Send, senderTo } from '#integrations/notifications/senders.ts';
 import { STATUS } from '../../../support/forge/readings.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { MAX_WORK_CHARS } from '../../../../src/base/limits/tasks.ts';
-import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
-import { followUpId, followUpSpec } from '../../../../src/runs/act/follow-up-task.ts';
+import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { followUpId, followUpSpec } from '#runs/act/follow-up-task.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const SETTINGS = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkApproval, checkOutsideRun } from '../../../../src/runs/act/own-work.ts';
+import { checkApproval, checkOutsideRun } from '#runs/act/own-work.ts';
 
 const SCRIPT = { TASK_ID: 'a', FENCE: '7', RAFT_MANAGER_DIR: '/swarm' };
 const AGENT = { ...SCRIPT, RAFT_MANAGER_WORK: 'mark' };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { checkRevertible, dependentsOf, revertSpec } from '../../../../src/runs/act/revert-task.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { checkRevertible, dependentsOf, revertSpec } from '#runs/act/revert-task.ts';
 
 const COMMIT = 'c'.repeat(40);
 const worktree = { run: 'r', base: 'b'.repeat(40), verify: 'npm test' };

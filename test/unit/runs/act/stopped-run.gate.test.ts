@@ -1,11 +1,11 @@
 /** Which changes resume a stopped run. */
 import { expect, test } from 'vitest';
-import { changeTask } from '../../../../src/runs/act/change-task.ts';
-import { decideTask } from '../../../../src/runs/act/decide.ts';
-import { addFollowUp } from '../../../../src/runs/act/follow-up.ts';
-import { tellTask } from '../../../../src/runs/act/tell.ts';
-import type { Project } from '../../../../src/runs/project.ts';
-import { submitTasks } from '../../../../src/runs/submit/submit.ts';
+import { changeTask } from '#runs/act/change-task.ts';
+import { decideTask } from '#runs/act/decide.ts';
+import { addFollowUp } from '#runs/act/follow-up.ts';
+import { tellTask } from '#runs/act/tell.ts';
+import type { Project } from '#runs/project.ts';
+import { submitTasks } from '#runs/submit/submit.ts';
 import { ASKS, FAILS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
 
 const CHANGES = {

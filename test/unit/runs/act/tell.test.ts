@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { MAX_NOTE_CHARS } from '../../../../src/base/limits/tasks.ts';
-import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
-import { tellTask } from '../../../../src/runs/act/tell.ts';
-import { Project } from '../../../../src/runs/project.ts';
-import { execute, recordOf } from '../../../../src/swarm/client/task-requests.ts';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { tellTask } from '#runs/act/tell.ts';
+import { Project } from '#runs/project.ts';
+import { execute, recordOf } from '#swarm/client/task-requests.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { startSwarm } from '../../../support/claude-code/playground.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { discardDraft, draftProjectFile, hasOnlyDetectedKeys, readDraft } from '../../../../src/runs/init/draft.ts';
-import { tryAndAllow } from '../../../../src/runs/init/trial.ts';
+import { discardDraft, draftProjectFile, hasOnlyDetectedKeys, readDraft } from '#runs/init/draft.ts';
+import { tryAndAllow } from '#runs/init/trial.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 

@@ -1,9 +1,9 @@
 import { chmodSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { missingPrograms } from '../../../../src/runs/config/missing-programs.ts';
-import { examineProject } from '../../../../src/runs/config/readiness.ts';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { missingPrograms } from '#runs/config/missing-programs.ts';
+import { examineProject } from '#runs/config/readiness.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 function openRepository({ loggedIn }: { readonly loggedIn: boolean }) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseProjectFile } from '../../../../src/definitions/task-file/project-file.ts';
-import { checkGoalWithin, checkRunWithin } from '../../../../src/runs/config/restrictions.ts';
+import { parseProjectFile } from '#definitions/task-file/project-file.ts';
+import { checkGoalWithin, checkRunWithin } from '#runs/config/restrictions.ts';
 import { planWith } from '../../definitions/task-file/task-files.ts';
 
 function check(projectText: string, chosenText: string): void {

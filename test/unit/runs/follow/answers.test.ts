@@ -1,14 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_WORK_CHARS } from '../../../../src/base/limits/tasks.ts';
-import { splitBlocks } from '../../../../src/base/values/quote.ts';
-import { outcomeOf, type Repaired } from '../../../../src/runs/follow/outcome.ts';
-import {
-  answersIn,
-  MAX_REPORTS,
-  MAX_TASK_COMMENTS,
-  type Repair,
-  repairPrompt,
-} from '../../../../src/runs/follow/prompt.ts';
+import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import { splitBlocks } from '#base/values/quote.ts';
+import { outcomeOf, type Repaired } from '#runs/follow/outcome.ts';
+import { answersIn, MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt } from '#runs/follow/prompt.ts';
 import { comment } from '../../../support/forge/readings.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 

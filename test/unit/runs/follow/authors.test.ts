@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { changedByBoth, tasksBehind } from '../../../../src/runs/follow/authors.ts';
+import { changedByBoth, tasksBehind } from '#runs/follow/authors.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 test('a line belongs to the task that wrote it, and otherwise to the last one that changed its file', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { removeBranches } from '../../../../src/runs/follow/clean-up.ts';
+import { removeBranches } from '#runs/follow/clean-up.ts';
 import { PULL } from '../../../support/forge/readings.ts';
 import { addRemote, commitOn } from '../../../support/worktree/queue.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
-import { followSettings, pollIntervalOf } from '../../../../src/runs/follow/options.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { followSettings, pollIntervalOf } from '#runs/follow/options.ts';
 
 const PLACE = { repository: '/r', root: '/w' };
 

@@ -1,19 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '../../../../src/base/limits/tasks.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import type { RunJson } from '../../../../src/consensus/tasks/run/run.ts';
-import type { Author, Comment, PullRequestState } from '../../../../src/integrations/forge.ts';
-import { encodeJournal, type Journal, journalOf, NO_TRIES } from '../../../../src/runs/follow/journal.ts';
-import {
-  assess,
-  bareFacts,
-  buildRevision,
-  earlierComments,
-  hasWork,
-  isRoundDue,
-} from '../../../../src/runs/follow/policy.ts';
-import { observationOf } from '../../../../src/runs/follow/status.ts';
-import { afterReading, countersOfRound, stuckText, withRound } from '../../../../src/runs/follow/tries.ts';
+import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { Author, Comment, PullRequestState } from '#integrations/forge.ts';
+import { encodeJournal, type Journal, journalOf, NO_TRIES } from '#runs/follow/journal.ts';
+import { assess, bareFacts, buildRevision, earlierComments, hasWork, isRoundDue } from '#runs/follow/policy.ts';
+import { observationOf } from '#runs/follow/status.ts';
+import { afterReading, countersOfRound, stuckText, withRound } from '#runs/follow/tries.ts';
 import { check, comment, HEAD, PULL, STATUS } from '../../../support/forge/readings.ts';
 
 const JOURNAL: Journal = {

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Poller } from '../../../../src/runs/follow/poller.ts';
-import { lockRun, runFolderOf } from '../../../../src/swarm/data-dir/run-folder.ts';
-import type { ProjectFolder } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { Poller } from '#runs/follow/poller.ts';
+import { lockRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 
 const HOUR_MS = 3_600_000;
 

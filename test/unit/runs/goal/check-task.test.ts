@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { planCheck } from '../../../../src/runs/goal/check-task.ts';
-import type { RunSettings } from '../../../../src/runs/host/settings.ts';
+import { planCheck } from '#runs/goal/check-task.ts';
+import type { RunSettings } from '#runs/host/settings.ts';
 import { GoalLog } from '../../../support/tasks/goal-log.ts';
 
 function checkWith(defaults: object) {

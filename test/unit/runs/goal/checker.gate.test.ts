@@ -2,8 +2,8 @@
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { decideTask } from '../../../../src/runs/act/decide.ts';
-import type { Assignment, Work } from '../../../../src/surfaces/api/work.ts';
+import { decideTask } from '#runs/act/decide.ts';
+import type { Assignment, Work } from '#surfaces/api/work.ts';
 import { FAILS, HostedProject, task } from '../../../support/runs/hosted-project.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 

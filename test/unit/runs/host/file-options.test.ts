@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
-import { ignoredEdits, notifyTargetIn, workerOptionsIn } from '../../../../src/runs/host/file-options.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { ignoredEdits, notifyTargetIn, workerOptionsIn } from '#runs/host/file-options.ts';
 
 const fileWith = (keys: string) => parseTaskFile('t.yaml', `${keys}\ntasks: [{id: a, run: x}]`);
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { Message } from '../../../../src/integrations/notifications/message.ts';
-import { Notifier } from '../../../../src/integrations/notifications/notify.ts';
-import { RunMonitor } from '../../../../src/runs/host/monitor.ts';
-import type { Query } from '../../../../src/swarm/port.ts';
-import { overviewOf } from '../../../../src/swarm/server/queries.ts';
+import type { Message } from '#integrations/notifications/message.ts';
+import { Notifier } from '#integrations/notifications/notify.ts';
+import { RunMonitor } from '#runs/host/monitor.ts';
+import type { Query } from '#swarm/port.ts';
+import { overviewOf } from '#swarm/server/queries.ts';
 import { FAILURE, ShownQueue } from '../../../support/tasks/shown-queue.ts';
 
 async function follow(log: ShownQueue) {

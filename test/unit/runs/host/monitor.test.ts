@@ -1,15 +1,15 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { RUN_LEVEL } from '../../../../src/consensus/tasks/run/run.ts';
-import { gateOfSubmission } from '../../../../src/consensus/tasks/task/submission-gate.ts';
-import { toJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import type { RunEvent } from '../../../../src/runs/host/events.ts';
-import { RunMonitor } from '../../../../src/runs/host/monitor.ts';
-import { noticeOfRun, withBareIds } from '../../../../src/swarm/client/run-view.ts';
-import type { Notice } from '../../../../src/swarm/port.ts';
-import { overviewOf } from '../../../../src/swarm/server/queries.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import { gateOfSubmission } from '#consensus/tasks/task/submission-gate.ts';
+import { toJson } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { RunEvent } from '#runs/host/events.ts';
+import { RunMonitor } from '#runs/host/monitor.ts';
+import { noticeOfRun, withBareIds } from '#swarm/client/run-view.ts';
+import type { Notice } from '#swarm/port.ts';
+import { overviewOf } from '#swarm/server/queries.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 type Command = Parameters<Log['apply']>[0];

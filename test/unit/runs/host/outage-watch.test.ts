@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { outageReason } from '../../../../src/base/errors/reasons.ts';
-import type { TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { OutageWatch } from '../../../../src/runs/host/outage-watch.ts';
+import { outageReason } from '#base/errors/reasons.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { OutageWatch } from '#runs/host/outage-watch.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 
 const REASON = outageReason({ cause: 'network', detail: 'no route' });

@@ -2,8 +2,8 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { planResume, type ResumeOptions } from '../../../../src/runs/host/resume.ts';
-import { outageLimitOf } from '../../../../src/runs/host/settings.ts';
+import { planResume, type ResumeOptions } from '#runs/host/resume.ts';
+import { outageLimitOf } from '#runs/host/settings.ts';
 import { FAILS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
 
 test('an edit applies to unfinished tasks, and the user is told which edits do not apply', async () => {

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { planRun } from '../../../../src/runs/host/plan.ts';
-import { planResume } from '../../../../src/runs/host/resume.ts';
-import { executorOf } from '../../../../src/swarm/data-dir/roster.ts';
-import { BOOTSTRAP_DEFAULTS } from '../../../../src/swarm/hosting/bootstrap.ts';
+import { planRun } from '#runs/host/plan.ts';
+import { planResume } from '#runs/host/resume.ts';
+import { executorOf } from '#swarm/data-dir/roster.ts';
+import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { FAILS, HostedProject, task } from '../../../support/runs/hosted-project.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 

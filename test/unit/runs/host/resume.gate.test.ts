@@ -2,13 +2,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { cancelRun } from '../../../../src/runs/act/cancel.ts';
-import { stopRun } from '../../../../src/runs/act/stop.ts';
-import { planResume } from '../../../../src/runs/host/resume.ts';
-import { recordStart } from '../../../../src/runs/host/start.ts';
-import { withClient } from '../../../../src/swarm/client/client.ts';
-import { standingSwarm } from '../../../../src/swarm/data-dir/discovery.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { cancelRun } from '#runs/act/cancel.ts';
+import { stopRun } from '#runs/act/stop.ts';
+import { planResume } from '#runs/host/resume.ts';
+import { recordStart } from '#runs/host/start.ts';
+import { withClient } from '#swarm/client/client.ts';
+import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { ASKS, FAILS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
 import { until } from '../../../support/swarm/instances.ts';
 

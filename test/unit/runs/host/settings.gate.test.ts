@@ -2,11 +2,11 @@
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RunJson } from '../../../../src/consensus/tasks/run/run.ts';
-import { loadAgentFile } from '../../../../src/definitions/agents/load.ts';
-import { DEFAULT_AGENT } from '../../../../src/definitions/agents/places.ts';
-import { encodeSettings, settingsOf, taskFileOf, worksInOriginal } from '../../../../src/runs/host/settings.ts';
-import { planSwarm } from '../../../../src/swarm/hosting/plan-swarm.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
+import { encodeSettings, settingsOf, taskFileOf, worksInOriginal } from '#runs/host/settings.ts';
+import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 /** Paths are relative to a directory with `old/project` and its linked worktrees `old/session` and `old/project/nested`. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { warningsIn } from '../../../../src/runs/import/import-history.ts';
+import { warningsIn } from '#runs/import/import-history.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 test.each([

@@ -1,7 +1,7 @@
 import { chmodSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { cleanWorktrees } from '../../../../src/work/worktree/cleanup/clean-up.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type MergedRun, mergedRun } from './merged-run.ts';
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { MAX_GOAL_CHARS } from '../../../../src/base/limits/tasks.ts';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
-import { readGoalAnswer } from '../../../../src/runs/planning/answer.ts';
-import { coderAbilities } from '../../../../src/runs/planning/coder-abilities.ts';
-import { choosePlanner, draftPlan } from '../../../../src/runs/planning/draft.ts';
-import { withReplies } from '../../../../src/runs/planning/specification.ts';
-import { NO_SANDBOX } from '../../../../src/work/sandbox/availability.ts';
+import { MAX_GOAL_CHARS } from '#base/limits/tasks.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { readGoalAnswer } from '#runs/planning/answer.ts';
+import { coderAbilities } from '#runs/planning/coder-abilities.ts';
+import { choosePlanner, draftPlan } from '#runs/planning/draft.ts';
+import { withReplies } from '#runs/planning/specification.ts';
+import { NO_SANDBOX } from '#work/sandbox/availability.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 
 const FILES = { 'price.txt': '10\n' };

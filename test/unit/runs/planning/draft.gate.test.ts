@@ -3,13 +3,13 @@ import { existsSync, readdirSync, readFileSync, statSync, symlinkSync, writeFile
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { planRun } from '../../../../src/runs/host/plan.ts';
-import { draftPlan } from '../../../../src/runs/planning/draft.ts';
-import { checkPlanPath, savePlan } from '../../../../src/runs/planning/save.ts';
-import { MAX_SPECIFICATION_BYTES, readObjective } from '../../../../src/runs/planning/specification.ts';
-import { BOOTSTRAP_DEFAULTS } from '../../../../src/swarm/hosting/bootstrap.ts';
-import { NO_SANDBOX } from '../../../../src/work/sandbox/availability.ts';
-import { openCheckout } from '../../../../src/work/worktree/open/merge-checkout.ts';
+import { planRun } from '#runs/host/plan.ts';
+import { draftPlan } from '#runs/planning/draft.ts';
+import { checkPlanPath, savePlan } from '#runs/planning/save.ts';
+import { MAX_SPECIFICATION_BYTES, readObjective } from '#runs/planning/specification.ts';
+import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
+import { NO_SANDBOX } from '#work/sandbox/availability.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 import { write } from '../../../support/worktree/repository.ts';
 

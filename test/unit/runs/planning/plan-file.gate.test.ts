@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
-import { emptyPlan, type PlanSettings, plannedTasks, withTasks } from '../../../../src/runs/planning/plan-file.ts';
-import type { AnsweredTask } from '../../../../src/work/attempt/goal/planner-answer.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { emptyPlan, type PlanSettings, plannedTasks, withTasks } from '#runs/planning/plan-file.ts';
+import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
 
 const SETTINGS: PlanSettings = {
   name: 'plan.yaml',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { QueueJson } from '../../../../src/consensus/tasks/queue/queue-view.ts';
-import type { RunJson } from '../../../../src/consensus/tasks/run/run.ts';
-import { impliedRun, type RunPurpose } from '../../../../src/runs/read/implied-run.ts';
+import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { impliedRun, type RunPurpose } from '#runs/read/implied-run.ts';
 import { RUN } from '../../../support/tasks/ended-task.ts';
 
 const RUNS: Readonly<Record<string, Partial<RunJson>>> = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { observeLeader } from '../../../../src/runs/read/leadership.ts';
+import { observeLeader } from '#runs/read/leadership.ts';
 
 const KNOWN = { coordinator: 'n1', term: 2, elections: 1 };
 

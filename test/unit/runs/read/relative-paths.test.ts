@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { relativeTo } from '../../../../src/runs/read/relative-paths.ts';
+import { relativeTo } from '#runs/read/relative-paths.ts';
 
 test.each([
   { why: 'its worktree', text: 'see `/my app.worktrees/r/fix/a.ts`', shown: 'see `a.ts`' },

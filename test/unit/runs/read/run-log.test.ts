@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { levelOf } from '../../../../src/consensus/tasks/commands/level.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import { liveLog } from '../../../../src/runs/read/run-log.ts';
-import type { TaskClient } from '../../../../src/swarm/client/run-view.ts';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { liveLog } from '#runs/read/run-log.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
 
 test.each([6, 7])('a landing that needs setup is recorded with a command of level %i', async (level) => {
   const levels: number[] = [];

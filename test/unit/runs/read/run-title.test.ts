@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { runTitleOf } from '../../../../src/runs/read/run-title.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { runTitleOf } from '#runs/read/run-title.ts';
 
 test.each<{ titles: string[]; spec: object; expected: string | null | undefined }>([
   { titles: ['Revert "Add "x""'], spec: { worktree: { reverts: 'c' } }, expected: 'Revert: Add "x"' },

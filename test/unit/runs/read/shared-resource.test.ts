@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { SharedResource } from '../../../../src/runs/read/shared-resource.ts';
+import { SharedResource } from '#runs/read/shared-resource.ts';
 
 /** Resources are numbered from 1. */
 function openShared() {

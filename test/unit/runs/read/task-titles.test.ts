@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { titlesOf } from '../../../../src/runs/read/task-titles.ts';
+import { titlesOf } from '#runs/read/task-titles.ts';
 
 test('every task is named by the first sentence of its prompt, and one that is gone by nothing', async () => {
   const ids = Array.from({ length: 100 }, (_, at) => `t${at}`);

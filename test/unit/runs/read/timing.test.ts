@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Activity, Period } from '../../../../src/base/state/timeline.ts';
-import type { TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import type { SpeedSettings } from '../../../../src/runs/read/timing/advice.ts';
-import type { RecordedRun } from '../../../../src/runs/read/timing/periods.ts';
-import { timingOf } from '../../../../src/runs/read/timing/timing.ts';
-import { timingLines } from '../../../../src/views/timing.ts';
+import type { Activity, Period } from '#base/state/timeline.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { SpeedSettings } from '#runs/read/timing/advice.ts';
+import type { RecordedRun } from '#runs/read/timing/periods.ts';
+import { timingOf } from '#runs/read/timing/timing.ts';
+import { timingLines } from '#views/timing.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 /** Parses `NAME FROM-TO NOTE, …`, in seconds. */

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { attachToTasks, readAttachments } from '../../../../src/runs/submit/attachments.ts';
+import { attachToTasks, readAttachments } from '#runs/submit/attachments.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 function projectWith(files: Record<string, string>) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { budgetWarnings } from '../../../../src/runs/submit/budget-warnings.ts';
+import { budgetWarnings } from '#runs/submit/budget-warnings.ts';
 
 const NONE = { maxCostUsd: null, maxTokens: null };
 

@@ -1,7 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { checkTasksIn } from '../../../../src/runs/submit/task-checks.ts';
-import { isolationWarnings } from '../../../../src/work/worktree/isolation/commands.ts';
+import { checkTasksIn } from '#runs/submit/task-checks.ts';
+import { isolationWarnings } from '#work/worktree/isolation/commands.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 test.each([

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkStrictKept } from '../../../../src/runs/submit/strict-checks.ts';
+import { checkStrictKept } from '#runs/submit/strict-checks.ts';
 import { MergeLog } from '../../../support/tasks/merge-log.ts';
 
 test('a resumed run can neither add nor remove strict for tasks in worktrees', () => {

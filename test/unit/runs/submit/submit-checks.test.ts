@@ -1,13 +1,8 @@
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { TaskDefaults } from '../../../../src/definitions/task-file/fields.ts';
-import {
-  checkLevelForChecks,
-  checkNotLoosened,
-  defaultsFor,
-  withKnownHints,
-} from '../../../../src/runs/submit/submit-checks.ts';
-import type { SubmitContext, Target } from '../../../../src/runs/submit/submit-target.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskDefaults } from '#definitions/task-file/fields.ts';
+import { checkLevelForChecks, checkNotLoosened, defaultsFor, withKnownHints } from '#runs/submit/submit-checks.ts';
+import type { SubmitContext, Target } from '#runs/submit/submit-target.ts';
 
 const SCRIPT = { RAFT_MANAGER_DIR: '/project/state/swarm', FENCE: '7', TASK_ID: 'parent' };
 const AGENT = { ...SCRIPT, RAFT_MANAGER_WORK: 'w' };

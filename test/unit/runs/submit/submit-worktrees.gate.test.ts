@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
-import type { RunJson } from '../../../../src/consensus/tasks/run/run.ts';
-import type { RunSettings } from '../../../../src/runs/host/settings.ts';
-import { joinRun } from '../../../../src/runs/submit/submit-base.ts';
-import type { Target } from '../../../../src/runs/submit/submit-target.ts';
-import { planBranches } from '../../../../src/runs/submit/submit-worktrees.ts';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunSettings } from '#runs/host/settings.ts';
+import { joinRun } from '#runs/submit/submit-base.ts';
+import type { Target } from '#runs/submit/submit-target.ts';
+import { planBranches } from '#runs/submit/submit-worktrees.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 
 const RESULT = 'raft/tasks/result';

@@ -1,11 +1,11 @@
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { levelOf } from '../../../../src/consensus/tasks/commands/level.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
-import { planWorktrees } from '../../../../src/runs/host/worktree-plan.ts';
-import { watchCheckout } from '../../../../src/work/git/changes.ts';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { planWorktrees } from '#runs/host/worktree-plan.ts';
+import { watchCheckout } from '#work/git/changes.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 function openMonorepo() {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nodeId } from '../../../../src/base/values/ids.ts';
+import { nodeId } from '#base/values/ids.ts';
 import { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import { Lab as RaftLab } from '../../consensus/node/lab.ts';
 import { Lab } from './lab.ts';

@@ -1,9 +1,9 @@
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { type CrdtClient, crdt } from '../../../../src/siblings/crdt-synchronizer/client.ts';
-import { ClusterClient } from '../../../../src/swarm/client/client.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { type CrdtClient, crdt } from '#siblings/crdt-synchronizer/client.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 
 const VICTIM = 'raft-manager-2';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_CRDT_FRAME_BYTES } from '../../../../src/base/limits/documents.ts';
-import { encodePeer, type PeerRequest, parsePushed } from '../../../../src/siblings/crdt-synchronizer/peers.ts';
+import { MAX_CRDT_FRAME_BYTES } from '#base/limits/documents.ts';
+import { encodePeer, type PeerRequest, parsePushed } from '#siblings/crdt-synchronizer/peers.ts';
 import { Replica } from '../../../support/siblings/crdt-synchronizer/replicas.ts';
 import { Lab, type Site } from './lab.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
+import type { NodeId } from '#base/values/ids.ts';
 import { Lab } from './lab.ts';
 
 const inc = (path: string, by = 1) => ({ op: 'inc', path, by }) as const;

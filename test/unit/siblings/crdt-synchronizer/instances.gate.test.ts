@@ -1,13 +1,13 @@
 import { existsSync, rmSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { type CrdtClient, crdt } from '../../../../src/siblings/crdt-synchronizer/client.ts';
-import { CrdtPlugin } from '../../../../src/siblings/crdt-synchronizer/plugin.ts';
-import { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import { pack, REQUEST, unpack } from '../../../../src/swarm/client/wire.ts';
-import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { type CrdtClient, crdt } from '#siblings/crdt-synchronizer/client.ts';
+import { CrdtPlugin } from '#siblings/crdt-synchronizer/plugin.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { pack, REQUEST, unpack } from '#swarm/client/wire.ts';
+import type { PluginHost } from '#swarm/server/instance-plugin.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 
 const IDS = ['raft-manager-1', 'raft-manager-2', 'raft-manager-3'] as const;

@@ -1,11 +1,11 @@
-import { type Outcome, SwarmError } from '../../../../src/base/errors/errors.ts';
-import type { Millis, NodeId } from '../../../../src/base/values/ids.ts';
-import { Presence } from '../../../../src/siblings/crdt-synchronizer/blackboard.ts';
-import { DocumentStore } from '../../../../src/siblings/crdt-synchronizer/document-store.ts';
-import { Gossip } from '../../../../src/siblings/crdt-synchronizer/gossip.ts';
-import type { Operation } from '../../../../src/siblings/crdt-synchronizer/operation.ts';
-import { parsePeerRequest } from '../../../../src/siblings/crdt-synchronizer/peers.ts';
-import { unpack } from '../../../../src/swarm/client/wire.ts';
+import { type Outcome, SwarmError } from '#base/errors/errors.ts';
+import type { Millis, NodeId } from '#base/values/ids.ts';
+import { Presence } from '#siblings/crdt-synchronizer/blackboard.ts';
+import { DocumentStore } from '#siblings/crdt-synchronizer/document-store.ts';
+import { Gossip } from '#siblings/crdt-synchronizer/gossip.ts';
+import type { Operation } from '#siblings/crdt-synchronizer/operation.ts';
+import { parsePeerRequest } from '#siblings/crdt-synchronizer/peers.ts';
+import { unpack } from '#swarm/client/wire.ts';
 import { createNodeClock, VirtualTime } from '../../../support/simulation/virtual-time.ts';
 
 /** A seeded generator of numbers from 0 to 1 (mulberry32). */

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Outcome } from '../../../../src/base/errors/errors.ts';
-import { systemClock } from '../../../../src/base/time/clock.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { encodePeer, parsePulled } from '../../../../src/siblings/crdt-synchronizer/peers.ts';
-import { Links } from '../../../../src/siblings/crdt-synchronizer/plugin.ts';
-import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
+import type { Outcome } from '#base/errors/errors.ts';
+import { systemClock } from '#base/time/clock.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { encodePeer, parsePulled } from '#siblings/crdt-synchronizer/peers.ts';
+import { Links } from '#siblings/crdt-synchronizer/plugin.ts';
+import type { PluginHost } from '#swarm/server/instance-plugin.ts';
 import { idle, stand, until } from '../../../support/swarm/instances.ts';
 import { openDeadEnd } from '../../../support/transport/dead-end.ts';
 

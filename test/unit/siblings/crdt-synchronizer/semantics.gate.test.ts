@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { applyUpdate, Doc, encodeStateAsUpdate } from 'yjs';
-import { parseOperations, parsePath } from '../../../../src/siblings/crdt-synchronizer/operation.ts';
+import { parseOperations, parsePath } from '#siblings/crdt-synchronizer/operation.ts';
 import { heal, Replica } from '../../../support/siblings/crdt-synchronizer/replicas.ts';
 
 const inc = (path: string, by = 1) => ({ op: 'inc', path, by }) as const;

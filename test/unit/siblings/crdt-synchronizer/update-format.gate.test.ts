@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { applyUpdate, Doc, encodeStateAsUpdate, mergeUpdates } from 'yjs';
-import { covers } from '../../../../src/siblings/crdt-synchronizer/anti-entropy.ts';
-import { SharedDocument } from '../../../../src/siblings/crdt-synchronizer/document.ts';
-import type { Operation } from '../../../../src/siblings/crdt-synchronizer/operation.ts';
-import { checkUpdate, isStateVector, splitUpdate } from '../../../../src/siblings/crdt-synchronizer/update-format.ts';
+import { covers } from '#siblings/crdt-synchronizer/anti-entropy.ts';
+import { SharedDocument } from '#siblings/crdt-synchronizer/document.ts';
+import type { Operation } from '#siblings/crdt-synchronizer/operation.ts';
+import { checkUpdate, isStateVector, splitUpdate } from '#siblings/crdt-synchronizer/update-format.ts';
 import { heal, operation, Replica } from '../../../support/siblings/crdt-synchronizer/replicas.ts';
 
 /** 200 bytes that claim to have 13 million structs: Yjs would allocate them, in some 60 ms each time. */

@@ -11,8 +11,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { openUpdateStore, type UpdateStore } from '../../../../src/siblings/crdt-synchronizer/update-store.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { openUpdateStore, type UpdateStore } from '#siblings/crdt-synchronizer/update-store.ts';
 
 let folder = '';
 let drawn = 0;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { changeOf, compareRuns } from '../../../../src/siblings/performance-benchmarker/bench.ts';
+import { changeOf, compareRuns } from '#siblings/performance-benchmarker/bench.ts';
 
 describe('a change', () => {
   test.each([

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { sendLoad } from '../../../../src/siblings/performance-benchmarker/load.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { sendLoad } from '#siblings/performance-benchmarker/load.ts';
 
 /** These loads end when nothing is left to request. */
 const ENDLESS = { warmUpMs: 0, durationMs: 3_600_000 };

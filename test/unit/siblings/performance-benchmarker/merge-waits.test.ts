@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { whySlow } from '../../../../src/siblings/performance-benchmarker/why-slow.ts';
+import { whySlow } from '#siblings/performance-benchmarker/why-slow.ts';
 import { FAILURE, ShownQueue } from '../../../support/tasks/shown-queue.ts';
 
 function why(log: ShownQueue, only?: string) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { performanceBenchmarker } from '../../../../src/siblings/performance-benchmarker/client.ts';
-import { WORKLOADS } from '../../../../src/siblings/performance-benchmarker/workloads.ts';
+import { performanceBenchmarker } from '#siblings/performance-benchmarker/client.ts';
+import { WORKLOADS } from '#siblings/performance-benchmarker/workloads.ts';
 import { idle, stand, until } from '../../../support/swarm/instances.ts';
 
 test('all instances measure themselves, and the coordinator the phases of commands', async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import { Times } from '../../../../src/siblings/performance-benchmarker/measure.ts';
-import type { NodeMeasurement } from '../../../../src/siblings/performance-benchmarker/requests.ts';
-import { type WhySlow, whySlow } from '../../../../src/siblings/performance-benchmarker/why-slow.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { Times } from '#siblings/performance-benchmarker/measure.ts';
+import type { NodeMeasurement } from '#siblings/performance-benchmarker/requests.ts';
+import { type WhySlow, whySlow } from '#siblings/performance-benchmarker/why-slow.ts';
 import { Log } from '../../../support/tasks/log.ts';
 import { RunLog } from '../../../support/tasks/run-log.ts';
 

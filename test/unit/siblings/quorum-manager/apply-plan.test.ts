@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { configuration } from '../../../../src/base/protocol/state.ts';
-import { systemClock } from '../../../../src/base/time/clock.ts';
-import { type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
-import { type MembershipChange, nextConfiguration } from '../../../../src/consensus/raft/membership.ts';
-import { applyPlan } from '../../../../src/siblings/quorum-manager/apply-plan.ts';
-import type { Observation } from '../../../../src/siblings/quorum-manager/observer.ts';
-import { plan } from '../../../../src/siblings/quorum-manager/plan.ts';
-import type { Policy } from '../../../../src/siblings/quorum-manager/policy.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { configuration } from '#base/protocol/state.ts';
+import { systemClock } from '#base/time/clock.ts';
+import { type NodeId, nodeId } from '#base/values/ids.ts';
+import { type MembershipChange, nextConfiguration } from '#consensus/raft/membership.ts';
+import { applyPlan } from '#siblings/quorum-manager/apply-plan.ts';
+import type { Observation } from '#siblings/quorum-manager/observer.ts';
+import { plan } from '#siblings/quorum-manager/plan.ts';
+import type { Policy } from '#siblings/quorum-manager/policy.ts';
 import { HOUR, leader, learner, policy, silent, voter } from './members.ts';
 
 type Context = Parameters<typeof applyPlan>[1];

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { configuration } from '../../../../src/base/protocol/state.ts';
-import { type Millis, type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
-import type { NodeStatus, PeerStatus } from '../../../../src/consensus/node/port.ts';
-import { Autopilot, type AutopilotAction, TRIAL_MS } from '../../../../src/siblings/quorum-manager/autopilot.ts';
-import type { Policy } from '../../../../src/siblings/quorum-manager/policy.ts';
+import { configuration } from '#base/protocol/state.ts';
+import { type Millis, type NodeId, nodeId } from '#base/values/ids.ts';
+import type { NodeStatus, PeerStatus } from '#consensus/node/port.ts';
+import { Autopilot, type AutopilotAction, TRIAL_MS } from '#siblings/quorum-manager/autopilot.ts';
+import type { Policy } from '#siblings/quorum-manager/policy.ts';
 import { policy } from './members.ts';
 
 const BEAT_MS = 100;

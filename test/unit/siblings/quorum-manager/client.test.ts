@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { type ErrorCode, SwarmError } from '../../../../src/base/errors/errors.ts';
-import { quorumManager } from '../../../../src/siblings/quorum-manager/client.ts';
-import { plan } from '../../../../src/siblings/quorum-manager/plan.ts';
-import { decodeRequest } from '../../../../src/siblings/quorum-manager/requests.ts';
-import { pack } from '../../../../src/swarm/client/wire.ts';
+import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
+import { quorumManager } from '#siblings/quorum-manager/client.ts';
+import { plan } from '#siblings/quorum-manager/plan.ts';
+import { decodeRequest } from '#siblings/quorum-manager/requests.ts';
+import { pack } from '#swarm/client/wire.ts';
 import { leader, learner, policy, voter } from './members.ts';
 
 const made = plan([leader('a'), voter('b'), learner('c')], policy());

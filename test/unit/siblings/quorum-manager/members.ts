@@ -1,6 +1,6 @@
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import type { Observation } from '../../../../src/siblings/quorum-manager/observer.ts';
-import { defaultPolicy, type Policy } from '../../../../src/siblings/quorum-manager/policy.ts';
+import { nodeId } from '#base/values/ids.ts';
+import type { Observation } from '#siblings/quorum-manager/observer.ts';
+import { defaultPolicy, type Policy } from '#siblings/quorum-manager/policy.ts';
 
 const SOUND: Omit<Observation, 'id'> = {
   voter: false,

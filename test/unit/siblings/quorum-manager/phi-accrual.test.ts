@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { PhiAccrual } from '../../../../src/siblings/quorum-manager/phi-accrual.ts';
+import { PhiAccrual } from '#siblings/quorum-manager/phi-accrual.ts';
 
 /** A detector after heartbeats at these intervals, and the time of the last one. */
 function observed(intervals: readonly number[]): { readonly detector: PhiAccrual; readonly at: number } {

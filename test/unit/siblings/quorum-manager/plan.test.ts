@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import type { Observation } from '../../../../src/siblings/quorum-manager/observer.ts';
-import { plan, whyUnsafe } from '../../../../src/siblings/quorum-manager/plan.ts';
-import { type Policy, STRATEGIES } from '../../../../src/siblings/quorum-manager/policy.ts';
+import { nodeId } from '#base/values/ids.ts';
+import type { Observation } from '#siblings/quorum-manager/observer.ts';
+import { plan, whyUnsafe } from '#siblings/quorum-manager/plan.ts';
+import { type Policy, STRATEGIES } from '#siblings/quorum-manager/policy.ts';
 import { HOUR, leader, learner, policy, silent, voter } from './members.ts';
 
 interface Row {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { quorumManager } from '../../../../src/siblings/quorum-manager/client.ts';
-import { ClusterClient } from '../../../../src/swarm/client/client.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { quorumManager } from '#siblings/quorum-manager/client.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 
 const [FIRST, SECOND, THIRD, FOURTH, FIFTH] = [1, 2, 3, 4, 5].map((at) => `raft-manager-${at}`) as [

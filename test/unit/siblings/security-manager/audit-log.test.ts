@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { MAX_AUDIT_RECORDS } from '../../../../src/base/limits/security.ts';
-import type { RecordWrite } from '../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_AUDIT_RECORDS } from '#base/limits/security.ts';
+import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import {
   type AuditEvent,
   type AuditStore,
@@ -11,7 +11,7 @@ import {
   readAuditRecords,
   type StoredValue,
   verifyChain,
-} from '../../../../src/siblings/security-manager/audit-log.ts';
+} from '#siblings/security-manager/audit-log.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 function raised(): Log {

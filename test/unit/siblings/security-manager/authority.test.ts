@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { certifiedIdentity } from '../../../../src/consensus/transport/port.ts';
+import { certifiedIdentity } from '#consensus/transport/port.ts';
 import {
   createRequest,
   fingerprintOf,
   newKey,
   publicHalf,
   verifyRequest,
-} from '../../../../src/siblings/security-manager/authority.ts';
-import { authorityWarnings } from '../../../../src/siblings/security-manager/reconcile.ts';
-import { whyDistrusted } from '../../../../src/swarm/data-dir/link-credentials.ts';
+} from '#siblings/security-manager/authority.ts';
+import { authorityWarnings } from '#siblings/security-manager/reconcile.ts';
+import { whyDistrusted } from '#swarm/data-dir/link-credentials.ts';
 import { authority, certify, HOUR_MS, trustIn, x509 } from '../../../support/siblings/security-manager/pki.ts';
 
 describe('a certificate', () => {

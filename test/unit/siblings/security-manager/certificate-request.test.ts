@@ -1,13 +1,13 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { createRequest, newKey, signProof } from '../../../../src/siblings/security-manager/authority.ts';
-import { whyNotSigned } from '../../../../src/siblings/security-manager/reconcile.ts';
+import { createRequest, newKey, signProof } from '#siblings/security-manager/authority.ts';
+import { whyNotSigned } from '#siblings/security-manager/reconcile.ts';
 import {
   type RequestRecord,
   readRecords,
   recordWrite,
   type SecurityRecords,
-} from '../../../../src/siblings/security-manager/records.ts';
-import type { KeyPair } from '../../../../src/swarm/data-dir/security-folder.ts';
+} from '#siblings/security-manager/records.ts';
+import type { KeyPair } from '#swarm/data-dir/security-folder.ts';
 import { authority, certify } from '../../../support/siblings/security-manager/pki.ts';
 
 describe('a request for a certificate of a new id', () => {

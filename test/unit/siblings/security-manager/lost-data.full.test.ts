@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { idsOfOneKey, revoke } from '../../../../src/siblings/security-manager/manager.ts';
-import { readRecords, recordWrite } from '../../../../src/siblings/security-manager/records.ts';
+import { idsOfOneKey, revoke } from '#siblings/security-manager/manager.ts';
+import { readRecords, recordWrite } from '#siblings/security-manager/records.ts';
 import { GUEST, type Guest, invite, type SecuredSwarm, secured } from './secured-swarm.ts';
 
 /** Removes log and identity. The former id and the key are stored elsewhere. */

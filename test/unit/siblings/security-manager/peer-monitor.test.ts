@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
-import type { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { AUDIT_WINDOW_MS, MAX_AUDIT_TALLIES } from '../../../../src/base/limits/security.ts';
-import { clusterId, nodeId, term } from '../../../../src/base/values/ids.ts';
+import type { SwarmError } from '#base/errors/errors.ts';
+import { AUDIT_WINDOW_MS, MAX_AUDIT_TALLIES } from '#base/limits/security.ts';
+import { clusterId, nodeId, term } from '#base/values/ids.ts';
 import {
   type AuditRecord,
   readAuditRecords,
   recordOperatorAction,
   verifyChain,
-} from '../../../../src/siblings/security-manager/audit-log.ts';
-import { EventAggregator } from '../../../../src/siblings/security-manager/peer-monitor.ts';
-import { QUARANTINE_POLICY, quarantineOf } from '../../../../src/swarm/data-dir/identity.ts';
-import { loadRoster, loadToken } from '../../../../src/swarm/data-dir/roster.ts';
+} from '#siblings/security-manager/audit-log.ts';
+import { EventAggregator } from '#siblings/security-manager/peer-monitor.ts';
+import { QUARANTINE_POLICY, quarantineOf } from '#swarm/data-dir/identity.ts';
+import { loadRoster, loadToken } from '#swarm/data-dir/roster.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 import { dialAs, greetNumbered } from '../../../support/transport/stranger.ts';
 

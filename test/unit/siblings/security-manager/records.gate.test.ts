@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { MAX_FORMER_CERTIFICATES, MAX_SPENT_TOKENS } from '../../../../src/base/limits/security.ts';
-import { MAX_RECORD_WRITES } from '../../../../src/base/limits/tasks.ts';
-import { pruneRecords, readRecords, recordWrite } from '../../../../src/siblings/security-manager/records.ts';
+import { MAX_FORMER_CERTIFICATES, MAX_SPENT_TOKENS } from '#base/limits/security.ts';
+import { MAX_RECORD_WRITES } from '#base/limits/tasks.ts';
+import { pruneRecords, readRecords, recordWrite } from '#siblings/security-manager/records.ts';
 import { secured } from './secured-swarm.ts';
 
 const NOW = 1_000;

@@ -1,11 +1,11 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { AUDIT_NAMESPACE, readAuditRecords } from '../../../../src/siblings/security-manager/audit-log.ts';
-import { beginRotation, createJoinToken } from '../../../../src/siblings/security-manager/manager.ts';
-import type { SecurityState } from '../../../../src/siblings/security-manager/status.ts';
-import { ClusterClient } from '../../../../src/swarm/client/client.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { AUDIT_NAMESPACE, readAuditRecords } from '#siblings/security-manager/audit-log.ts';
+import { beginRotation, createJoinToken } from '#siblings/security-manager/manager.ts';
+import type { SecurityState } from '#siblings/security-manager/status.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
 import { HOUR_MS } from '../../../support/siblings/security-manager/pki.ts';
 import { invite, type SecuredSwarm, secured } from './secured-swarm.ts';
 

@@ -1,17 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import { openClientLink } from '../../../../src/consensus/transport/client-link.ts';
-import type { LinkCredentials, LinkRole } from '../../../../src/consensus/transport/port.ts';
-import type { Authority } from '../../../../src/siblings/security-manager/authority.ts';
-import {
-  authorize,
-  formatLinkToken,
-  hashSecret,
-  newSecret,
-} from '../../../../src/siblings/security-manager/authorization.ts';
-import { readRecords, recordWrite } from '../../../../src/siblings/security-manager/records.ts';
-import type { KeyPair } from '../../../../src/swarm/data-dir/security-folder.ts';
+import type { SwarmError } from '#base/errors/errors.ts';
+import { nodeId } from '#base/values/ids.ts';
+import { openClientLink } from '#consensus/transport/client-link.ts';
+import type { LinkCredentials, LinkRole } from '#consensus/transport/port.ts';
+import type { Authority } from '#siblings/security-manager/authority.ts';
+import { authorize, formatLinkToken, hashSecret, newSecret } from '#siblings/security-manager/authorization.ts';
+import { readRecords, recordWrite } from '#siblings/security-manager/records.ts';
+import type { KeyPair } from '#swarm/data-dir/security-folder.ts';
 import {
   authority,
   certify,

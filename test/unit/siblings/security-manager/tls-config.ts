@@ -1,8 +1,8 @@
-import type { LinkSecurity } from '../../../../src/consensus/transport/port.ts';
-import type { Authority } from '../../../../src/siblings/security-manager/authority.ts';
-import { type AuthorizationInputs, authorize } from '../../../../src/siblings/security-manager/authorization.ts';
-import { readRecords } from '../../../../src/siblings/security-manager/records.ts';
-import type { KeyPair } from '../../../../src/swarm/data-dir/security-folder.ts';
+import type { LinkSecurity } from '#consensus/transport/port.ts';
+import type { Authority } from '#siblings/security-manager/authority.ts';
+import { type AuthorizationInputs, authorize } from '#siblings/security-manager/authorization.ts';
+import { readRecords } from '#siblings/security-manager/records.ts';
+import type { KeyPair } from '#swarm/data-dir/security-folder.ts';
 import { certify, credentials, trustIn } from '../../../support/siblings/security-manager/pki.ts';
 import type { JoinOptions } from '../../../support/transport/ws-lab.ts';
 

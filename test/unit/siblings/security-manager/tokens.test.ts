@@ -8,7 +8,7 @@ import {
   newSecret,
   parseJoinToken,
   parseLinkToken,
-} from '../../../../src/siblings/security-manager/authorization.ts';
+} from '#siblings/security-manager/authorization.ts';
 
 const JOIN = { clusterId: 'c0ffee', pin: 'a'.repeat(64), name: 'j1', secret: newSecret() };
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_BALLOT_TERMS } from '../../../../src/base/limits/security.ts';
-import { nodeId, term } from '../../../../src/base/values/ids.ts';
-import { decodeBallots, encodeBallots, VoteLedger } from '../../../../src/siblings/security-manager/vote-ledger.ts';
-import { pack } from '../../../../src/swarm/client/wire.ts';
+import { MAX_BALLOT_TERMS } from '#base/limits/security.ts';
+import { nodeId, term } from '#base/values/ids.ts';
+import { decodeBallots, encodeBallots, VoteLedger } from '#siblings/security-manager/vote-ledger.ts';
+import { pack } from '#swarm/client/wire.ts';
 
 describe('the vote ledger', () => {
   const [a, b, c, x] = ['a', 'b', 'c', 'x'].map(nodeId) as [never, never, never, never];

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { createSwarm } from '../../../../src/surfaces/api/create-swarm.ts';
-import type { Work } from '../../../../src/surfaces/api/work.ts';
+import { createSwarm } from '#surfaces/api/create-swarm.ts';
+import type { Work } from '#surfaces/api/work.ts';
 import { openClient, openSwarm } from './swarms.ts';
 
 function openFolder(): string {

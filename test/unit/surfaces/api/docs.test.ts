@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { RETRY_SAFETY } from '../../../../src/base/errors/errors.ts';
-import * as api from '../../../../src/index.ts';
-import { RunHandle } from '../../../../src/surfaces/api/run-handle.ts';
+import { RETRY_SAFETY } from '#base/errors/errors.ts';
+import * as api from '#index.ts';
+import { RunHandle } from '#surfaces/api/run-handle.ts';
 
 const PAGE = readFileSync(new URL('../../../../docs/reference/api.md', import.meta.url), 'utf8');
 

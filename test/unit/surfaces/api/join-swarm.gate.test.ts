@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import type { InProcessSwarm } from '../../../../src/surfaces/api/create-swarm.ts';
-import { type JoinSwarmOptions, joinSwarm } from '../../../../src/surfaces/api/join-swarm.ts';
-import { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import { findSwarm } from '../../../../src/swarm/data-dir/discovery.ts';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { InProcessSwarm } from '#surfaces/api/create-swarm.ts';
+import { type JoinSwarmOptions, joinSwarm } from '#surfaces/api/join-swarm.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { findSwarm } from '#swarm/data-dir/discovery.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { openDeadEnd } from '../../../support/transport/dead-end.ts';
 import { openSwarm } from './swarms.ts';
 

@@ -1,10 +1,10 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import type { RenewCommand, ResultValues } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { RunChange } from '../../../../src/runs/read/watch.ts';
-import { LeaseKeeper } from '../../../../src/surfaces/api/lease-keeper.ts';
-import { Notices } from '../../../../src/surfaces/api/notices.ts';
-import type { Notice, Swarm } from '../../../../src/swarm/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { RenewCommand, ResultValues } from '#consensus/tasks/commands/command.ts';
+import type { RunChange } from '#runs/read/watch.ts';
+import { LeaseKeeper } from '#surfaces/api/lease-keeper.ts';
+import { Notices } from '#surfaces/api/notices.ts';
+import type { Notice, Swarm } from '#swarm/port.ts';
 
 type Answer = (command: RenewCommand) => ResultValues['renew'];
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import type { RunChange } from '../../../../src/runs/read/watch.ts';
-import { EventQueue, Notices, type SwarmEvent } from '../../../../src/surfaces/api/notices.ts';
-import type { Swarm } from '../../../../src/swarm/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { RunChange } from '#runs/read/watch.ts';
+import { EventQueue, Notices, type SwarmEvent } from '#surfaces/api/notices.ts';
+import type { Swarm } from '#swarm/port.ts';
 
 const applied = (index: number): SwarmEvent => ({ type: 'applied', index, events: [], tasks: [] });
 const RESYNC: SwarmEvent = { type: 'resync' };

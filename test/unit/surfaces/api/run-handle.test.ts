@@ -1,12 +1,12 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RunJson } from '../../../../src/consensus/tasks/run/run.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { RunHandle } from '../../../../src/surfaces/api/run-handle.ts';
-import { openHosting } from '../../../../src/surfaces/api/run-hosting.ts';
-import { newRunKey, runFolderOf, saveArchive } from '../../../../src/swarm/data-dir/run-folder.ts';
-import { openProject, prepareStateFolder } from '../../../../src/swarm/data-dir/state-folder.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { RunHandle } from '#surfaces/api/run-handle.ts';
+import { openHosting } from '#surfaces/api/run-hosting.ts';
+import { newRunKey, runFolderOf, saveArchive } from '#swarm/data-dir/run-folder.ts';
+import { openProject, prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 
 test('sees a change that was made while the program was blocked, as in execFileSync', async () => {

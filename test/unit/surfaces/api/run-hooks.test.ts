@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { loadAgentFile } from '../../../../src/definitions/agents/load.ts';
-import { openTrustStore, runHooks } from '../../../../src/work/executors/trust/hook-policy.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { openTrustStore, runHooks } from '#work/executors/trust/hook-policy.ts';
 
 let folder = '';
 beforeEach(() => {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { taskDefaults } from '../../../../src/definitions/task-file/fields.ts';
-import { parseTaskFile } from '../../../../src/definitions/task-file/task-file.ts';
-import type { PlanOptions } from '../../../../src/runs/host/plan.ts';
-import { checkNoWorktrees } from '../../../../src/runs/host/worktree-plan.ts';
-import { checkOptions, planOptionsOf } from '../../../../src/surfaces/api/run-options.ts';
-import type { RunPlanOptions } from '../../../../src/surfaces/api/run-port.ts';
+import { taskDefaults } from '#definitions/task-file/fields.ts';
+import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import type { PlanOptions } from '#runs/host/plan.ts';
+import { checkNoWorktrees } from '#runs/host/worktree-plan.ts';
+import { checkOptions, planOptionsOf } from '#surfaces/api/run-options.ts';
+import type { RunPlanOptions } from '#surfaces/api/run-port.ts';
 
 function read(options: RunPlanOptions): PlanOptions {
   checkOptions('runPlan', options);

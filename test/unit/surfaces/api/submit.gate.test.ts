@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectSwarm } from '../../../../src/surfaces/api/connect.ts';
-import { findSwarm } from '../../../../src/swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../../../src/swarm/data-dir/roster.ts';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { connectSwarm } from '#surfaces/api/connect.ts';
+import { findSwarm } from '#swarm/data-dir/discovery.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 import { openSwarm } from './swarms.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Claim } from '../../../../src/surfaces/api/client-port.ts';
-import { SwarmClient } from '../../../../src/surfaces/api/swarm-client.ts';
+import type { Claim } from '#surfaces/api/client-port.ts';
+import { SwarmClient } from '#surfaces/api/swarm-client.ts';
 import { eventually } from '../../../support/claude-code/playground.ts';
 import { openClient, openSwarm } from './swarms.ts';
 

@@ -1,11 +1,7 @@
 import { onTestFinished } from 'vitest';
-import type { ClientOptions } from '../../../../src/surfaces/api/client-port.ts';
-import {
-  type CreateSwarmOptions,
-  createSwarm,
-  type InProcessSwarm,
-} from '../../../../src/surfaces/api/create-swarm.ts';
-import { SwarmClient } from '../../../../src/surfaces/api/swarm-client.ts';
+import type { ClientOptions } from '#surfaces/api/client-port.ts';
+import { type CreateSwarmOptions, createSwarm, type InProcessSwarm } from '#surfaces/api/create-swarm.ts';
+import { SwarmClient } from '#surfaces/api/swarm-client.ts';
 
 /** A swarm of one in this process, gone with the test. */
 export async function openSwarm(options: CreateSwarmOptions = {}): Promise<InProcessSwarm> {

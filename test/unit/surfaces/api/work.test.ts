@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../../../../src/base/limits/tasks.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { runWork, type Work } from '../../../../src/surfaces/api/work.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { runWork, type Work } from '#surfaces/api/work.ts';
 
 const ABOUT = {
   taskId: 'prune',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { activityText } from '../../../../src/surfaces/board/activity.ts';
+import { activityText } from '#surfaces/board/activity.ts';
 
 const PLACE = { taskId: 'date', runId: 'plan-1', repository: '/my work/app' };
 const WORKTREE = '/my work/app.worktrees/plan-1/date';

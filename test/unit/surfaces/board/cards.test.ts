@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { type CachedTask, Cards, cardOf, choicesFor, columnOf, costOf } from '../../../../src/surfaces/board/cards.ts';
-import type { Choice, Column } from '../../../../src/surfaces/board/wire.ts';
+import { type CachedTask, Cards, cardOf, choicesFor, columnOf, costOf } from '#surfaces/board/cards.ts';
+import type { Choice, Column } from '#surfaces/board/wire.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const PROMPT: CachedTask = { ...TASK, state: 'queued', isPrompt: true, attempts: 1 };

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { changesIn, readTaskChanges } from '../../../../src/surfaces/board/changes.ts';
-import { checkRepository } from '../../../../src/work/worktree/open/check.ts';
-import { readResultTip } from '../../../../src/work/worktree/result/result-branch.ts';
-import { openWorktree } from '../../../../src/work/worktree/worktree.ts';
+import { changesIn, readTaskChanges } from '#surfaces/board/changes.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
+import { readResultTip } from '#work/worktree/result/result-branch.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { commitWork, TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const NOT_ABORTED = new AbortController().signal;

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import type { RunContext } from '../../../../src/runs/context.ts';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import type { RunContext } from '#runs/context.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 
 /** A project in a temporary directory. `dir`: the data directory of its swarm; default: it has none. */
 export function testContext(dir?: string): RunContext {

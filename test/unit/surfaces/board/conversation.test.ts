@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { AttemptTranscript } from '../../../../src/runs/read/transcript.ts';
-import { type ConversationSource, checksOf, conversationPage } from '../../../../src/surfaces/board/conversation.ts';
-import { appendItems, prependItems, stepsOf } from '../../../../src/surfaces/board/page/conversation-items.ts';
-import type { UntimedEntry } from '../../../../src/swarm/data-dir/transcript-file.ts';
+import type { AttemptTranscript } from '#runs/read/transcript.ts';
+import { type ConversationSource, checksOf, conversationPage } from '#surfaces/board/conversation.ts';
+import { appendItems, prependItems, stepsOf } from '#surfaces/board/page/conversation-items.ts';
+import type { UntimedEntry } from '#swarm/data-dir/transcript-file.ts';
 
 const NOTE = { at: 1, index: 5, agent: 'ann', text: 'Use /tree/a.ts\n\nand test it', isAnswer: true } as const;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { DiffstatSampler } from '../../../../src/surfaces/board/diffstat-sampler.ts';
+import { DiffstatSampler } from '#surfaces/board/diffstat-sampler.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 
 function sample(ids: string[], durationMs = 0) {

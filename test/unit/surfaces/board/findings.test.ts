@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Review } from '../../../../src/consensus/tasks/task/evidence.ts';
-import { changesIn } from '../../../../src/surfaces/board/changes.ts';
-import { findingsOn } from '../../../../src/surfaces/board/findings.ts';
+import type { Review } from '#consensus/tasks/task/evidence.ts';
+import { changesIn } from '#surfaces/board/changes.ts';
+import { findingsOn } from '#surfaces/board/findings.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 
 test('a finding follows its line, and is kept if the diff does not have that line', async () => {

@@ -4,7 +4,7 @@ import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { SubjectAlternativeNameExtension, X509CertificateGenerator } from '@peculiar/x509';
 import { expect, test } from 'vitest';
-import { type ServeOptions, serveBoard } from '../../../../src/surfaces/board/main.ts';
+import { type ServeOptions, serveBoard } from '#surfaces/board/main.ts';
 import { testContext } from './context.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { hashSecret } from '../../../../src/siblings/security-manager/authorization.ts';
-import { recordWrite } from '../../../../src/siblings/security-manager/records.ts';
+import { hashSecret } from '#siblings/security-manager/authorization.ts';
+import { recordWrite } from '#siblings/security-manager/records.ts';
 import { LogSwarm } from './log-swarm.ts';
 
 const SECRET = 'x'.repeat(40);

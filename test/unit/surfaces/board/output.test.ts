@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { AttemptTranscript } from '../../../../src/runs/read/transcript.ts';
-import { transcriptPage } from '../../../../src/surfaces/board/output.ts';
+import type { AttemptTranscript } from '#runs/read/transcript.ts';
+import { transcriptPage } from '#surfaces/board/output.ts';
 
 test('a transcript is paged like the output in the log, without prompts and tool results', () => {
   const printed = Array.from({ length: 600 }, (_, at) => `line ${at}\n`).join('');

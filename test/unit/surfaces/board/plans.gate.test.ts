@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { serveBoard } from '../../../../src/surfaces/board/main.ts';
-import type { DraftedPlan, PlanMessage, PlanQuestions } from '../../../../src/surfaces/board/plan-wire.ts';
+import { serveBoard } from '#surfaces/board/main.ts';
+import type { DraftedPlan, PlanMessage, PlanQuestions } from '#surfaces/board/plan-wire.ts';
 import { boardClient } from '../../../support/board/client.ts';
 import { jsonLines } from '../../../support/board/json-lines.ts';
 import { eventually } from '../../../support/process/harness.ts';

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { Board } from '../../../../src/surfaces/board/board.ts';
-import { Cards } from '../../../../src/surfaces/board/cards.ts';
-import { overviewOfRun } from '../../../../src/swarm/client/run-view.ts';
-import { overviewOf } from '../../../../src/swarm/server/queries.ts';
+import { Board } from '#surfaces/board/board.ts';
+import { Cards } from '#surfaces/board/cards.ts';
+import { overviewOfRun } from '#swarm/client/run-view.ts';
+import { overviewOf } from '#swarm/server/queries.ts';
 import { runEntry } from '../../../support/board/scripted-server.ts';
 import { FAILURE, ShownQueue } from '../../../support/tasks/shown-queue.ts';
 

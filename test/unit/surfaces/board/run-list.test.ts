@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { RunJson, RunState } from '../../../../src/consensus/tasks/run/run.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { chooseRun, entryOf } from '../../../../src/surfaces/board/run-list.ts';
+import type { RunJson, RunState } from '#consensus/tasks/run/run.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { chooseRun, entryOf } from '#surfaces/board/run-list.ts';
 
 /** `b:running a:finished`, newest first. */
 function runsOf(text: string): readonly RunJson[] {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { OutputPage } from '../../../../src/surfaces/board/task-wire.ts';
-import type { BoardMessage, Card, Foot } from '../../../../src/surfaces/board/wire.ts';
+import type { OutputPage } from '#surfaces/board/task-wire.ts';
+import type { BoardMessage, Card, Foot } from '#surfaces/board/wire.ts';
 import { LogSwarm, nextOf } from './log-swarm.ts';
 
 const JSON_BODY = { 'content-type': 'application/json', authorization: 'Bearer secret' };

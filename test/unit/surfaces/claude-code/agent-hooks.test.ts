@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { loadAgentFile } from '../../../../src/definitions/agents/load.ts';
-import { TrustStore } from '../../../../src/definitions/hooks/trust.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { TrustStore } from '#definitions/hooks/trust.ts';
 import { openPlayground, type Playground, recorded, startSwarm } from '../../../support/claude-code/playground.ts';
 
 const AGENT = 'builder';

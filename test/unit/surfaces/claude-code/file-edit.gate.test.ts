@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import {
   openPlayground,
   type Playground,

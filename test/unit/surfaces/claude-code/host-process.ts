@@ -1,7 +1,7 @@
 // A session's process as a process of its own, so that a test can kill it.
-import { startInstance } from '../../../../src/compose.ts';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
-import { SubagentHost } from '../../../../src/swarm/hosting/subagent-host.ts';
+import { startInstance } from '#compose.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
+import { SubagentHost } from '#swarm/hosting/subagent-host.ts';
 
 const [state = '', sessionId = ''] = process.argv.slice(2);
 const host = new SubagentHost({

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { ClaimCommand } from '../../../../src/consensus/tasks/commands/command.ts';
+import type { ClaimCommand } from '#consensus/tasks/commands/command.ts';
 import {
   openPlayground,
   RECORDED,

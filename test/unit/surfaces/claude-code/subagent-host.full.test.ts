@@ -2,9 +2,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { startInstance } from '../../../../src/compose.ts';
-import { listSubagents, sessionFolder } from '../../../../src/swarm/data-dir/claude-session.ts';
-import { SubagentHost } from '../../../../src/swarm/hosting/subagent-host.ts';
+import { startInstance } from '#compose.ts';
+import { listSubagents, sessionFolder } from '#swarm/data-dir/claude-session.ts';
+import { SubagentHost } from '#swarm/hosting/subagent-host.ts';
 import {
   eventually,
   openPlayground,

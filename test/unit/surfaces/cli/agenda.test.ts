@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { RunJson } from '../../../../src/consensus/tasks/run/run.ts';
-import { agendaLines } from '../../../../src/surfaces/cli/view/agenda.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { agendaLines } from '#surfaces/cli/view/agenda.ts';
 import { RUN } from '../../../support/tasks/ended-task.ts';
 
 const VIEW = { command: 'rm', now: RUN.createdAt, hasNewPlan: false };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type BenchReport, benchLines, comparisonLines } from '../../../../src/surfaces/cli/view/bench.ts';
-import { benchPage } from '../../../../src/surfaces/cli/view/bench-page.ts';
-import { table } from '../../../../src/surfaces/cli/view/table.ts';
+import { type BenchReport, benchLines, comparisonLines } from '#surfaces/cli/view/bench.ts';
+import { benchPage } from '#surfaces/cli/view/bench-page.ts';
+import { table } from '#surfaces/cli/view/table.ts';
 
 const times = { count: 9, mean: 2, p50: 1, p90: 2, p99: 3, p999: 4, p9999: 5, max: 6 };
 

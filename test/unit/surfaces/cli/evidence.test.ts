@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { evidenceSummaryLines, labelledLines } from '../../../../src/surfaces/cli/view/evidence.ts';
-import { runPage } from '../../../../src/surfaces/cli/view/run-page.ts';
-import { reportLines } from '../../../../src/surfaces/cli/view/run-report.ts';
-import { runAnswer } from '../../../../src/surfaces/mcp/run-view.ts';
-import { evidenceLines } from '../../../../src/views/evidence-text.ts';
-import { describeTask } from '../../../../src/views/history.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { evidenceSummaryLines, labelledLines } from '#surfaces/cli/view/evidence.ts';
+import { runPage } from '#surfaces/cli/view/run-page.ts';
+import { reportLines } from '#surfaces/cli/view/run-report.ts';
+import { runAnswer } from '#surfaces/mcp/run-view.ts';
+import { evidenceLines } from '#views/evidence-text.ts';
+import { describeTask } from '#views/history.ts';
 import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
 import { mergedTask, REVIEW, taskSaying, VERIFICATION } from '../../../support/tasks/evidence.ts';
 

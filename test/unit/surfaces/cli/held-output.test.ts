@@ -1,6 +1,6 @@
 import type { writeSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { HeldOutput } from '../../../../src/surfaces/cli/held-output.ts';
+import { HeldOutput } from '#surfaces/cli/held-output.ts';
 
 /** A file on a disk with so much room: what it holds, and more of it. */
 function disk() {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { html, htmlPage } from '../../../../src/surfaces/cli/view/html-page.ts';
+import { html, htmlPage } from '#surfaces/cli/view/html-page.ts';
 
 test.each([
   { why: 'markup', text: '<script>alert(1)</script>', shown: '&lt;script&gt;alert(1)&lt;/script&gt;' },

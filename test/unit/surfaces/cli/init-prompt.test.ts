@@ -1,6 +1,6 @@
 import { PassThrough, Writable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { askExtent } from '../../../../src/surfaces/cli/init-prompt.ts';
+import { askExtent } from '#surfaces/cli/init-prompt.ts';
 
 /** Written once at the start of each prompt. */
 const HIDE_CURSOR = '\u001B[?25l';

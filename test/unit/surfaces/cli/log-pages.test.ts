@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { linesFrom } from '../../../../src/surfaces/cli/commands/cluster/log.ts';
-import type { LogLine } from '../../../../src/swarm/port.ts';
+import { linesFrom } from '#surfaces/cli/commands/cluster/log.ts';
+import type { LogLine } from '#swarm/port.ts';
 
 /** An instance whose log begins behind a snapshot. */
 function logOf(first: number, last: number) {

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { schemaText } from '../../../../src/definitions/task-file/json-schema.ts';
-import { printable } from '../../../../src/surfaces/cli/exit.ts';
-import { instanceOptions } from '../../../../src/surfaces/cli/own-package.ts';
-import { createProgram } from '../../../../src/surfaces/cli/program.ts';
+import { schemaText } from '#definitions/task-file/json-schema.ts';
+import { printable } from '#surfaces/cli/exit.ts';
+import { instanceOptions } from '#surfaces/cli/own-package.ts';
+import { createProgram } from '#surfaces/cli/program.ts';
 
 test('the help lists each command as its file declares it, without loading the file', async () => {
   const [listed, loaded] = await Promise.all([createProgram(['help', '--all']), createProgram()]);

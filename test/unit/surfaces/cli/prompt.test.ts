@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { askKey } from '../../../../src/surfaces/cli/prompt.ts';
+import { askKey } from '#surfaces/cli/prompt.ts';
 
 const OPTIONS = [
   { key: 'v', label: 'view', hint: 'show it again' },

@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import type { Decision } from '../../../../src/consensus/tasks/task/decision.ts';
-import type { TaskDetail } from '../../../../src/consensus/tasks/task/task.ts';
-import { checkChoice, checkDecision, checkMayDecide } from '../../../../src/runs/act/decide.ts';
-import { type ReviewTerminal, reviewTasks } from '../../../../src/surfaces/cli/review-dialogue.ts';
-import { decidedLines, listedLines } from '../../../../src/surfaces/cli/view/review.ts';
+import type { Decision } from '#consensus/tasks/task/decision.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { checkChoice, checkDecision, checkMayDecide } from '#runs/act/decide.ts';
+import { type ReviewTerminal, reviewTasks } from '#surfaces/cli/review-dialogue.ts';
+import { decidedLines, listedLines } from '#surfaces/cli/view/review.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const LONG = `make\u202E ${'x'.repeat(3_000)}`;

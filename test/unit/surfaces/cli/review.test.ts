@@ -1,16 +1,11 @@
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import {
-  choicesOf,
-  type Decision,
-  dependentsOf,
-  waitsForPerson,
-} from '../../../../src/consensus/tasks/task/decision.ts';
-import type { TaskDetail } from '../../../../src/consensus/tasks/task/task.ts';
-import { type ReviewTerminal, reviewTasks } from '../../../../src/surfaces/cli/review-dialogue.ts';
-import { decidedLines, headerLines, listedLines } from '../../../../src/surfaces/cli/view/review.ts';
-import { recordLines } from '../../../../src/surfaces/cli/view/task-record.ts';
-import { ANNOUNCEMENTS, lastVerifyOutput } from '../../../../src/views/failed-verification.ts';
+import { choicesOf, type Decision, dependentsOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { type ReviewTerminal, reviewTasks } from '#surfaces/cli/review-dialogue.ts';
+import { decidedLines, headerLines, listedLines } from '#surfaces/cli/view/review.ts';
+import { recordLines } from '#surfaces/cli/view/task-record.ts';
+import { ANNOUNCEMENTS, lastVerifyOutput } from '#views/failed-verification.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const WAITING: TaskDetail = {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { AttemptJson, TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { runPage } from '../../../../src/surfaces/cli/view/run-page.ts';
+import type { AttemptJson, TaskJson } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { runPage } from '#surfaces/cli/view/run-page.ts';
 import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
 
 const EVIL = '</pre><script>alert(1)</script>\u202E';

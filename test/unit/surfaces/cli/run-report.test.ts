@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { reportJson } from '../../../../src/runs/host/report.ts';
-import { reportLines } from '../../../../src/surfaces/cli/view/run-report.ts';
-import { recordLines } from '../../../../src/surfaces/cli/view/task-record.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { reportJson } from '#runs/host/report.ts';
+import { reportLines } from '#surfaces/cli/view/run-report.ts';
+import { recordLines } from '#surfaces/cli/view/task-record.ts';
 import { HOOK, RUN, TASK } from '../../../support/tasks/ended-task.ts';
 
 const SHOWN = { resume: 'again', outputFile: (taskId: string): string => `/run/${taskId}.txt` };

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { RunJson } from '../../../../src/consensus/tasks/run/run.ts';
-import { noTasks, type TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { stagesOf } from '../../../../src/runs/host/plan.ts';
-import { historyLines, previewLines, runTable } from '../../../../src/surfaces/cli/view/runs.ts';
-import { runAnswer } from '../../../../src/surfaces/mcp/run-view.ts';
-import { describeRun } from '../../../../src/views/history.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { noTasks, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { stagesOf } from '#runs/host/plan.ts';
+import { historyLines, previewLines, runTable } from '#surfaces/cli/view/runs.ts';
+import { runAnswer } from '#surfaces/mcp/run-view.ts';
+import { describeRun } from '#views/history.ts';
 import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
 import { RunLog } from '../../../support/tasks/run-log.ts';
 

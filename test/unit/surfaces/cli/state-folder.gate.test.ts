@@ -2,13 +2,13 @@ import { existsSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { exitCodeOf } from '../../../../src/surfaces/cli/exit.ts';
-import { createProgram } from '../../../../src/surfaces/cli/program.ts';
-import { publishEndpoint } from '../../../../src/swarm/data-dir/endpoints.ts';
-import { createSwarmFolder, updateToken } from '../../../../src/swarm/data-dir/roster.ts';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { exitCodeOf } from '#surfaces/cli/exit.ts';
+import { createProgram } from '#surfaces/cli/program.ts';
+import { publishEndpoint } from '#swarm/data-dir/endpoints.ts';
+import { createSwarmFolder, updateToken } from '#swarm/data-dir/roster.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { ARGUMENTS, commandsOf } from '../../../support/cli/every-command.ts';
 
 /** They use no state folder, or take it from the process that starts them. */

@@ -1,16 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { configuration } from '../../../../src/base/protocol/state.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { noTasks } from '../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import {
-  briefLine,
-  changedLines,
-  type Look,
-  stateWords,
-  statusLines,
-} from '../../../../src/surfaces/cli/view/status.ts';
-import type { ClusterStatus, NodeJson } from '../../../../src/swarm/client/status.ts';
+import { configuration } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { noTasks } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { briefLine, changedLines, type Look, stateWords, statusLines } from '#surfaces/cli/view/status.ts';
+import type { ClusterStatus, NodeJson } from '#swarm/client/status.ts';
 
 const ids = (text: string): NodeId[] => text.split(' ') as NodeId[];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { exitOf } from '../../../../src/surfaces/cli/commands/cluster/verify.ts';
+import { exitOf } from '#surfaces/cli/commands/cluster/verify.ts';
 
 test.each([
   { why: 'all say the same', verdicts: ['equal', 'equal', 'equal'], exit: 0 },

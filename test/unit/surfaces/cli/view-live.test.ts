@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { LiveScreen } from '../../../../src/surfaces/cli/view/live-screen.ts';
+import { LiveScreen } from '#surfaces/cli/view/live-screen.ts';
 
 /** A terminal that understands what the screen writes, and a clock that is moved by hand. */
 function bench(lines: readonly string[], size: { columns: number; rows: number } = { columns: 20, rows: 10 }) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { patchForTerminal } from '../../../../src/surfaces/cli/view/patch.ts';
+import { patchForTerminal } from '#surfaces/cli/view/patch.ts';
 
 test('a patch keeps its tabs in a terminal, and cannot hide a part of itself', () => {
   expect(patchForTerminal(' a\n+\tb\r\u001B[Kc\n', (style, text) => `${style}:${text}`)).toBe(

@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
-import { toDetail } from '../../../../src/consensus/tasks/task/task.ts';
-import { queueLines } from '../../../../src/surfaces/cli/view/queue.ts';
-import { runFrame } from '../../../../src/surfaces/cli/view/run-frame.ts';
-import { runLine } from '../../../../src/surfaces/cli/view/run-lines.ts';
-import { type RunOrigin, RunProgress } from '../../../../src/surfaces/cli/view/run-progress.ts';
-import { historyLines } from '../../../../src/surfaces/cli/view/runs.ts';
-import { queuesOf } from '../../../../src/surfaces/cli/view/status.ts';
-import { noColours } from '../../../../src/surfaces/cli/view/table.ts';
-import { recordLines } from '../../../../src/surfaces/cli/view/task-record.ts';
-import { overviewOfRun } from '../../../../src/swarm/client/run-view.ts';
-import { overviewOf } from '../../../../src/swarm/server/queries.ts';
-import { describeRun } from '../../../../src/views/history.ts';
+import { toDetail } from '#consensus/tasks/task/task.ts';
+import { queueLines } from '#surfaces/cli/view/queue.ts';
+import { runFrame } from '#surfaces/cli/view/run-frame.ts';
+import { runLine } from '#surfaces/cli/view/run-lines.ts';
+import { type RunOrigin, RunProgress } from '#surfaces/cli/view/run-progress.ts';
+import { historyLines } from '#surfaces/cli/view/runs.ts';
+import { queuesOf } from '#surfaces/cli/view/status.ts';
+import { noColours } from '#surfaces/cli/view/table.ts';
+import { recordLines } from '#surfaces/cli/view/task-record.ts';
+import { overviewOfRun } from '#swarm/client/run-view.ts';
+import { overviewOf } from '#swarm/server/queries.ts';
+import { describeRun } from '#views/history.ts';
 import { FAILURE, ShownQueue } from '../../../support/tasks/shown-queue.ts';
 
 const LOCKED = 'retrying after an error: cannot lock ref';

@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { plain } from '../../../../src/base/shell/plain-text.ts';
-import { nodeId, term } from '../../../../src/base/values/ids.ts';
-import type { NodeStatus } from '../../../../src/consensus/node/port.ts';
-import type { TaskEvent } from '../../../../src/consensus/tasks/machine/change.ts';
-import type { TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { runFrame } from '../../../../src/surfaces/cli/view/run-frame.ts';
-import { runLine } from '../../../../src/surfaces/cli/view/run-lines.ts';
-import { type ProgressEvent, RunProgress, type RunView } from '../../../../src/surfaces/cli/view/run-progress.ts';
-import { colours, noColours, width } from '../../../../src/surfaces/cli/view/table.ts';
-import type { Notice } from '../../../../src/swarm/port.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { nodeId, term } from '#base/values/ids.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { runFrame } from '#surfaces/cli/view/run-frame.ts';
+import { runLine } from '#surfaces/cli/view/run-lines.ts';
+import { type ProgressEvent, RunProgress, type RunView } from '#surfaces/cli/view/run-progress.ts';
+import { colours, noColours, width } from '#surfaces/cli/view/table.ts';
+import type { Notice } from '#swarm/port.ts';
 import { HOOK, TASK } from '../../../support/tasks/ended-task.ts';
 
 const NO_COUNTS: RunView['counts'] = {

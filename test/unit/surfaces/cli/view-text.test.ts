@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { plain, plainLines } from '../../../../src/base/shell/plain-text.ts';
-import { elapsed } from '../../../../src/base/values/duration.ts';
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { elapsed } from '#base/values/duration.ts';
 import {
   type Column,
   colours,
@@ -13,7 +13,7 @@ import {
   paintLine,
   table,
   width,
-} from '../../../../src/surfaces/cli/view/table.ts';
+} from '#surfaces/cli/view/table.ts';
 
 describe('plain', () => {
   test.each([

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { priceOfTools } from '../../../../src/surfaces/mcp/main.ts';
-import { sessionName } from '../../../../src/surfaces/mcp/session.ts';
+import { priceOfTools } from '#surfaces/mcp/main.ts';
+import { sessionName } from '#surfaces/mcp/session.ts';
 import { openPlayground } from '../../../support/claude-code/playground.ts';
 import { connectClient } from '../../../support/mcp/client.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { excerptOf } from '../../../../src/surfaces/mcp/tools/documents.ts';
+import { excerptOf } from '#surfaces/mcp/tools/documents.ts';
 import { eventually, openPlayground, startSwarm } from '../../../support/claude-code/playground.ts';
 import { connectClient, type TestClient } from '../../../support/mcp/client.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { GoalJson } from '../../../../src/consensus/tasks/goal/goal.ts';
-import type { RunJson } from '../../../../src/consensus/tasks/run/run.ts';
-import type { TaskJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { runAnswer } from '../../../../src/surfaces/mcp/run-view.ts';
+import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { runAnswer } from '#surfaces/mcp/run-view.ts';
 import { ShownQueue } from '../../../support/tasks/shown-queue.ts';
 
 const GOAL: GoalJson = {

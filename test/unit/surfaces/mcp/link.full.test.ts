@@ -1,10 +1,10 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { startInstance } from '../../../../src/compose.ts';
-import { loadRoster } from '../../../../src/swarm/data-dir/roster.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { startInstance } from '#compose.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { eventually, openPlayground, type Playground, startSwarm } from '../../../support/claude-code/playground.ts';
 import { connectClient, type Taken } from '../../../support/mcp/client.ts';
 

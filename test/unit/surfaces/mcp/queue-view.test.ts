@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runAnswer } from '../../../../src/surfaces/mcp/run-view.ts';
+import { runAnswer } from '#surfaces/mcp/run-view.ts';
 import { ShownQueue } from '../../../support/tasks/shown-queue.ts';
 
 test('run_status has the queue and the phases, and marks the text of commands as data', () => {

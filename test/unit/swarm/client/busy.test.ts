@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { requestedPauseMs } from '../../../../src/base/time/request-retry.ts';
-import { logIndex, term } from '../../../../src/base/values/ids.ts';
-import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { CommandSession } from '../../../../src/swarm/client/session.ts';
-import { packError, unpackError } from '../../../../src/swarm/client/wire.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { requestedPauseMs } from '#base/time/request-retry.ts';
+import { logIndex, term } from '#base/values/ids.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { CommandSession } from '#swarm/client/session.ts';
+import { packError, unpackError } from '#swarm/client/wire.ts';
 
 const BUSY = new SwarmError('BUSY', 'too much to do', { retryAfterMs: 40, peer: 'n1' });
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { SwarmError } from '../../../../src/base/errors/errors.ts';
-import type { SubmitCommand, TaskCommand } from '../../../../src/consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import { ABANDONED } from '../../../../src/consensus/tasks/task/submission.ts';
-import { isLarge, submitLarge } from '../../../../src/swarm/client/large-submission.ts';
+import type { SwarmError } from '#base/errors/errors.ts';
+import type { SubmitCommand, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { ABANDONED } from '#consensus/tasks/task/submission.ts';
+import { isLarge, submitLarge } from '#swarm/client/large-submission.ts';
 import { Log } from '../../../support/tasks/log.ts';
 import { clientOf, LARGE } from './large-submission.ts';
 

@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { MAX_COMMAND_BYTES } from '../../../../src/base/limits/log.ts';
-import { encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
-import type { SubmitCommand } from '../../../../src/consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import { toJson } from '../../../../src/consensus/tasks/task/task.ts';
-import type { Swarm } from '../../../../src/swarm/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { SubmitCommand } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { toJson } from '#consensus/tasks/task/task.ts';
+import type { Swarm } from '#swarm/port.ts';
 import type { Log } from '../../../support/tasks/log.ts';
 
 /** A client that reaches the log with its first `commands` commands only. */

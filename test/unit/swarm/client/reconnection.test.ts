@@ -1,10 +1,10 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
-import { STATUS_OK } from '../../../../src/consensus/transport/client-codec.ts';
-import { ClusterClient, type Dialler } from '../../../../src/swarm/client/client.ts';
-import { pack } from '../../../../src/swarm/client/wire.ts';
-import type { Notice } from '../../../../src/swarm/port.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import { STATUS_OK } from '#consensus/transport/client-codec.ts';
+import { ClusterClient, type Dialler } from '#swarm/client/client.ts';
+import { pack } from '#swarm/client/wire.ts';
+import type { Notice } from '#swarm/port.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 
 const applied = (index: number): Notice => ({ type: 'applied', index, events: [], tasks: [] });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findRun } from '../../../../src/swarm/client/run-scope.ts';
+import { findRun } from '#swarm/client/run-scope.ts';
 
 const RUNS = ['plan-1226-0715-2', 'plan-1226-0716-21', 'docs-1226-0715'].map((id, at) => ({
   id,

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { MAX_SESSION_RESULTS } from '../../../../src/base/limits/tasks.ts';
-import { logIndex, term } from '../../../../src/base/values/ids.ts';
-import { encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
-import type { TaskCommand, TaskResult } from '../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { CommandSession } from '../../../../src/swarm/client/session.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_SESSION_RESULTS } from '#base/limits/tasks.ts';
+import { logIndex, term } from '#base/values/ids.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { CommandSession } from '#swarm/client/session.ts';
 
 /** A machine and the log in front of it, as far as a session sees them. */
 function openLog() {

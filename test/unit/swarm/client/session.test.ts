@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { logIndex, term } from '../../../../src/base/values/ids.ts';
-import { decodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
-import type { SubmitCommand, TaskResult } from '../../../../src/consensus/tasks/commands/command.ts';
-import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { CommandSession } from '../../../../src/swarm/client/session.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { logIndex, term } from '#base/values/ids.ts';
+import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { SubmitCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { CommandSession } from '#swarm/client/session.ts';
 
 /** A log of its own with a machine behind it; `trouble` decides what happens to each command on the way. */
 function openLog(trouble: (sent: number) => 'none' | 'lost before' | 'lost after') {

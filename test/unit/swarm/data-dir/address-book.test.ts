@@ -2,14 +2,14 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { loadAgentFile } from '../../../../src/definitions/agents/load.ts';
-import { PACKAGE_AGENTS } from '../../../../src/definitions/agents/places.ts';
-import { AddressBook, knownAddresses, publishEndpoint } from '../../../../src/swarm/data-dir/endpoints.ts';
-import { adoptIdentity } from '../../../../src/swarm/data-dir/identity.ts';
-import { createSwarmFolder } from '../../../../src/swarm/data-dir/roster.ts';
-import { planSwarm } from '../../../../src/swarm/hosting/plan-swarm.ts';
+import { nodeId } from '#base/values/ids.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
+import { AddressBook, knownAddresses, publishEndpoint } from '#swarm/data-dir/endpoints.ts';
+import { adoptIdentity } from '#swarm/data-dir/identity.ts';
+import { createSwarmFolder } from '#swarm/data-dir/roster.ts';
+import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
 
 const [one, two] = ['raft-manager-1', 'raft-manager-2'].map(nodeId) as [never, never];
 

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { BlobStore, nameOf } from '../../../../src/swarm/data-dir/blob-store.ts';
+import { BlobStore, nameOf } from '#swarm/data-dir/blob-store.ts';
 
 function ownFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'raft-manager-blobs-'));

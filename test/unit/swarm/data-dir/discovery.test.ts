@@ -2,12 +2,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { lockFolder } from '../../../../src/consensus/storage/folder-lock.ts';
-import { findSwarm, findSwarmOrJoined } from '../../../../src/swarm/data-dir/discovery.ts';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
-import { takeOverProject } from '../../../../src/swarm/hosting/take-over.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { lockFolder } from '#consensus/storage/folder-lock.ts';
+import { findSwarm, findSwarmOrJoined } from '#swarm/data-dir/discovery.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
+import { takeOverProject } from '#swarm/hosting/take-over.ts';
 
 /** A state folder with a standing swarm, a run and a joined instance, none of them up. */
 function stateFolder(): string {

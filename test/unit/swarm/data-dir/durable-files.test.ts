@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { openUpdateStore } from '../../../../src/siblings/crdt-synchronizer/update-store.ts';
-import { BlobStore } from '../../../../src/swarm/data-dir/blob-store.ts';
+import { openUpdateStore } from '#siblings/crdt-synchronizer/update-store.ts';
+import { BlobStore } from '#swarm/data-dir/blob-store.ts';
 
 /** Names of the synced files and folders, in order. */
 const synced: string[] = [];

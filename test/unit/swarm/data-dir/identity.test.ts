@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type SwarmFolder, swarmFolder } from '../../../../src/base/state/state-layout.ts';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import { adoptIdentity, confirmIdentity, foundIdentity, standingOf } from '../../../../src/swarm/data-dir/identity.ts';
+import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import { nodeId } from '#base/values/ids.ts';
+import { adoptIdentity, confirmIdentity, foundIdentity, standingOf } from '#swarm/data-dir/identity.ts';
 
 const name = nodeId('n1');
 const second = nodeId('n1.7');

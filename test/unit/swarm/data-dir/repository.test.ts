@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { locateProject, swarmFolder } from '../../../../src/base/state/state-layout.ts';
+import { locateProject, swarmFolder } from '#base/state/state-layout.ts';
 
 let home = '';
 

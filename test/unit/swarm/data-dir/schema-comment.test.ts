@@ -2,10 +2,10 @@ import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
-import { schemaText } from '../../../../src/definitions/task-file/json-schema.ts';
-import { importToFile } from '../../../../src/integrations/import/import-work.ts';
-import { markdownSource } from '../../../../src/integrations/import/sources.ts';
-import { refreshSchemaCopy, withSchemaComment } from '../../../../src/swarm/data-dir/schema-comment.ts';
+import { schemaText } from '#definitions/task-file/json-schema.ts';
+import { importToFile } from '#integrations/import/import-work.ts';
+import { markdownSource } from '#integrations/import/sources.ts';
+import { refreshSchemaCopy, withSchemaComment } from '#swarm/data-dir/schema-comment.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const PLAN = 'tasks: [{ id: a, run: b }]\n';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { stateIn } from '../../../../src/siblings/crdt-synchronizer/document-store.ts';
-import { soundJson } from '../../../../src/swarm/data-dir/checked-json.ts';
+import { stateIn } from '#siblings/crdt-synchronizer/document-store.ts';
+import { soundJson } from '#swarm/data-dir/checked-json.ts';
 
 const schema = z.object({ weight: z.number() });
 

@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { MAX_APPLIED_AT_ONCE } from '../../../../src/base/limits/log.ts';
-import { configuration, type SnapshotMeta } from '../../../../src/base/protocol/state.ts';
-import { type ClusterId, logIndex, type NodeId, term } from '../../../../src/base/values/ids.ts';
-import { startInstance } from '../../../../src/compose.ts';
-import { openWal } from '../../../../src/consensus/storage/wal.ts';
-import { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { weightWrite } from '../../../../src/siblings/quorum-manager/policy.ts';
-import { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import { completeState } from '../../../../src/swarm/data-dir/stored-state.ts';
+import { MAX_APPLIED_AT_ONCE } from '#base/limits/log.ts';
+import { configuration, type SnapshotMeta } from '#base/protocol/state.ts';
+import { type ClusterId, logIndex, type NodeId, term } from '#base/values/ids.ts';
+import { startInstance } from '#compose.ts';
+import { openWal } from '#consensus/storage/wal.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { weightWrite } from '#siblings/quorum-manager/policy.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { completeState } from '#swarm/data-dir/stored-state.ts';
 import { found, idle } from '../../../support/swarm/instances.ts';
 import { Log } from '../../../support/tasks/log.ts';
 

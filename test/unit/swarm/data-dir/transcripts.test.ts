@@ -15,10 +15,10 @@ import {
   MAX_ATTEMPT_TRANSCRIPT_BYTES,
   MAX_TASK_TRANSCRIPT_BYTES,
   MAX_TRANSCRIPT_ENTRY_CHARS,
-} from '../../../../src/base/limits/local.ts';
-import { readTranscriptFile, type UntimedEntry } from '../../../../src/swarm/data-dir/transcript-file.ts';
-import { historyName, TranscriptFolder } from '../../../../src/swarm/data-dir/transcript-folder.ts';
-import { TranscriptWriter } from '../../../../src/swarm/data-dir/transcript-writer.ts';
+} from '#base/limits/local.ts';
+import { readTranscriptFile, type UntimedEntry } from '#swarm/data-dir/transcript-file.ts';
+import { historyName, TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
+import { TranscriptWriter } from '#swarm/data-dir/transcript-writer.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 
 const HEADER = { task: 'roses', attempt: 1, fence: 7, agent: 'gardener-1', executor: 'claude' };

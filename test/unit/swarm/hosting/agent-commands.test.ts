@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { loadAgentFile } from '../../../../src/definitions/agents/load.ts';
-import { stepsIn } from '../../../../src/swarm/hosting/agent-commands.ts';
-import { openTrustStore } from '../../../../src/work/executors/trust/hook-policy.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { stepsIn } from '#swarm/hosting/agent-commands.ts';
+import { openTrustStore } from '#work/executors/trust/hook-policy.ts';
 
 test('commands of an agent file prove tasks only after a person has allowed them', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'raft-manager-test-'));

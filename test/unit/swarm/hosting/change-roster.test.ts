@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { DEFAULT_AGENT, PACKAGE_AGENTS } from '../../../../src/definitions/agents/places.ts';
-import { executorOf } from '../../../../src/swarm/data-dir/roster.ts';
-import type { ProjectFolder } from '../../../../src/swarm/data-dir/state-folder.ts';
-import { BOOTSTRAP_DEFAULTS, planFromOptions } from '../../../../src/swarm/hosting/bootstrap.ts';
-import { changeRoster, type GivenOptions } from '../../../../src/swarm/hosting/change-roster.ts';
+import { DEFAULT_AGENT, PACKAGE_AGENTS } from '#definitions/agents/places.ts';
+import { executorOf } from '#swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import { BOOTSTRAP_DEFAULTS, planFromOptions } from '#swarm/hosting/bootstrap.ts';
+import { changeRoster, type GivenOptions } from '#swarm/hosting/change-roster.ts';
 
 const [A, B] = ['exec: cat {promptFile}', 'exec: wc {promptFile}'] as const;
 const CODER = join(PACKAGE_AGENTS, 'coder.md');

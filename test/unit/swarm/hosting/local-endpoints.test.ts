@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { SwarmFolder } from '../../../../src/base/state/state-layout.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { loadAgentFile } from '../../../../src/definitions/agents/load.ts';
-import { PACKAGE_AGENTS } from '../../../../src/definitions/agents/places.ts';
-import { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import { loadRoster, updateRoster } from '../../../../src/swarm/data-dir/roster.ts';
-import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
-import { prepareJoinedFolder } from '../../../../src/swarm/members/joined-folder.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { loadRoster, updateRoster } from '#swarm/data-dir/roster.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
+import { prepareJoinedFolder } from '#swarm/members/joined-folder.ts';
 import { idle, stand } from '../../../support/swarm/instances.ts';
 import { openDeadEnd } from '../../../support/transport/dead-end.ts';
 

@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import type { AgentDefinition } from '../../../../src/definitions/agents/definition.ts';
-import { lintAgent } from '../../../../src/definitions/agents/load.ts';
-import { foundingLevel } from '../../../../src/swarm/data-dir/roster.ts';
-import { planSwarm } from '../../../../src/swarm/hosting/plan-swarm.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { lintAgent } from '#definitions/agents/load.ts';
+import { foundingLevel } from '#swarm/data-dir/roster.ts';
+import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
 
 function agent(name: string, extra = ''): AgentDefinition {
   const text = `---\nname: ${name}\ndescription: d\n${extra}---\n`;

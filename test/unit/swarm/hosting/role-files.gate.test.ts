@@ -1,16 +1,16 @@
 import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
-import { loadAgentFile } from '../../../../src/definitions/agents/load.ts';
-import { packagedFile } from '../../../../src/definitions/agents/roles.ts';
-import { loadRosterAgents } from '../../../../src/swarm/data-dir/node-agents.ts';
-import { fromStored, type Roster, toStored } from '../../../../src/swarm/data-dir/roster.ts';
-import type { ProjectFolder } from '../../../../src/swarm/data-dir/state-folder.ts';
-import { applyAssignment } from '../../../../src/swarm/hosting/assignment.ts';
-import { BOOTSTRAP_DEFAULTS, planFromOptions } from '../../../../src/swarm/hosting/bootstrap.ts';
-import { changeRoster, type GivenOptions } from '../../../../src/swarm/hosting/change-roster.ts';
-import { openTrustStore } from '../../../../src/work/executors/trust/hook-policy.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { packagedFile } from '#definitions/agents/roles.ts';
+import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
+import { fromStored, type Roster, toStored } from '#swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
+import { applyAssignment } from '#swarm/hosting/assignment.ts';
+import { BOOTSTRAP_DEFAULTS, planFromOptions } from '#swarm/hosting/bootstrap.ts';
+import { changeRoster, type GivenOptions } from '#swarm/hosting/change-roster.ts';
+import { openTrustStore } from '#work/executors/trust/hook-policy.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 import { write } from '../../../support/worktree/repository.ts';
 

@@ -3,12 +3,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { InvariantError, SwarmError } from '../../../../src/base/errors/errors.ts';
-import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import { lockFolder } from '../../../../src/consensus/storage/folder-lock.ts';
-import { Supervisor, type SupervisorEvent } from '../../../../src/swarm/hosting/supervisor.ts';
-import { asDiskFull, INSTANCE_EXIT, instanceExitCode } from '../../../../src/swarm/server/exit-codes.ts';
+import { InvariantError, SwarmError } from '#base/errors/errors.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import { nodeId } from '#base/values/ids.ts';
+import { lockFolder } from '#consensus/storage/folder-lock.ts';
+import { Supervisor, type SupervisorEvent } from '#swarm/hosting/supervisor.ts';
+import { asDiskFull, INSTANCE_EXIT, instanceExitCode } from '#swarm/server/exit-codes.ts';
 import { processesWith } from '../../../support/processes.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raft-manager-supervisor-'));

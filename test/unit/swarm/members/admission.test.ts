@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { type Configuration, configuration } from '../../../../src/base/protocol/state.ts';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import type { PeerStatus } from '../../../../src/consensus/node/port.ts';
-import { applySimple, enterJoint, MembershipError } from '../../../../src/consensus/raft/membership.ts';
-import { type AdmissionProgress, type AdmissionStep, nextStep } from '../../../../src/swarm/members/membership.ts';
+import { type Configuration, configuration } from '#base/protocol/state.ts';
+import { nodeId } from '#base/values/ids.ts';
+import type { PeerStatus } from '#consensus/node/port.ts';
+import { applySimple, enterJoint, MembershipError } from '#consensus/raft/membership.ts';
+import { type AdmissionProgress, type AdmissionStep, nextStep } from '#swarm/members/membership.ts';
 
 const a = nodeId('a');
 const b = nodeId('b');

@@ -1,14 +1,14 @@
 import { rmSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { isVoter } from '../../../../src/base/protocol/state.ts';
-import type { SwarmFolder } from '../../../../src/base/state/state-layout.ts';
-import { retry } from '../../../../src/base/time/request-retry.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { type RunningInstance, startInstance } from '../../../../src/compose.ts';
-import type { NodeStatus } from '../../../../src/consensus/node/port.ts';
-import { ClusterClient } from '../../../../src/swarm/client/client.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { isVoter } from '#base/protocol/state.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { retry } from '#base/time/request-retry.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { type RunningInstance, startInstance } from '#compose.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 
 const CHANGES = 10;

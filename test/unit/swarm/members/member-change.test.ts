@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { type Configuration, configuration, isVoter, members } from '../../../../src/base/protocol/state.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import type { ClusterStatus, NodeJson } from '../../../../src/swarm/client/status.ts';
-import { changesFor, checkDanger, type MembershipRequest } from '../../../../src/swarm/members/membership.ts';
+import { type Configuration, configuration, isVoter, members } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { ClusterStatus, NodeJson } from '#swarm/client/status.ts';
+import { changesFor, checkDanger, type MembershipRequest } from '#swarm/members/membership.ts';
 
 const ids = (text: string): NodeId[] => text.split(' ').filter((id) => id !== '') as NodeId[];
 

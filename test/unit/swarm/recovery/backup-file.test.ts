@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { configuration } from '../../../../src/base/protocol/state.ts';
-import { SnapshotEncoder } from '../../../../src/consensus/storage/snapshot-file.ts';
-import { nameOf } from '../../../../src/swarm/data-dir/blob-store.ts';
-import type { Roster } from '../../../../src/swarm/data-dir/roster.ts';
-import { type Backup, decodeBackup, encodeBackup, initialStateOf } from '../../../../src/swarm/recovery/backup-file.ts';
+import { configuration } from '#base/protocol/state.ts';
+import { SnapshotEncoder } from '#consensus/storage/snapshot-file.ts';
+import { nameOf } from '#swarm/data-dir/blob-store.ts';
+import type { Roster } from '#swarm/data-dir/roster.ts';
+import { type Backup, decodeBackup, encodeBackup, initialStateOf } from '#swarm/recovery/backup-file.ts';
 import { iterated, Log } from '../../../support/tasks/log.ts';
 
 const ROSTER: Roster = {

@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
-import { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import { quarantineOf } from '../../../../src/swarm/data-dir/identity.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { type NodeId, nodeId } from '#base/values/ids.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import { quarantineOf } from '#swarm/data-dir/identity.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 import { tamper } from '../../../support/swarm/tampering.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { type NodeId, nodeId } from '../../../../src/base/values/ids.ts';
-import type { Instance } from '../../../../src/consensus/tasks/machine/state.ts';
-import { Auditor, type HashReport } from '../../../../src/swarm/server/auditor.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { type NodeId, nodeId } from '#base/values/ids.ts';
+import type { Instance } from '#consensus/tasks/machine/state.ts';
+import { Auditor, type HashReport } from '#swarm/server/auditor.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 
 const EVERY_MS = 1_000;

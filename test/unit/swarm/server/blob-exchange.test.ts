@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { type Configuration, configuration } from '../../../../src/base/protocol/state.ts';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { BlobStore, nameOf } from '../../../../src/swarm/data-dir/blob-store.ts';
-import { BlobExchange, type BlobPeer } from '../../../../src/swarm/server/blob-exchange.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { type Configuration, configuration } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { BlobStore, nameOf } from '#swarm/data-dir/blob-store.ts';
+import { BlobExchange, type BlobPeer } from '#swarm/server/blob-exchange.ts';
 
 const CONTENT = new TextEncoder().encode('turn three');
 const ids = (text: string): NodeId[] => text.split(' ').filter((id) => id !== '') as NodeId[];

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { DEFAULT_LEASE_MS } from '../../../../src/base/limits/tasks.ts';
-import { encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import { submitLarge } from '../../../../src/swarm/client/large-submission.ts';
-import { Coordinator } from '../../../../src/swarm/server/coordinator.ts';
+import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { submitLarge } from '#swarm/client/large-submission.ts';
+import { Coordinator } from '#swarm/server/coordinator.ts';
 import { Log } from '../../../support/tasks/log.ts';
 import { clientOf, LARGE } from '../client/large-submission.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ClientConnection } from '../../../../src/consensus/transport/client-connection.ts';
-import { Callers, type Demand, IdleTimer, isNeeded } from '../../../../src/swarm/server/demand.ts';
+import type { ClientConnection } from '#consensus/transport/client-connection.ts';
+import { Callers, type Demand, IdleTimer, isNeeded } from '#swarm/server/demand.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 const isOwn = (member: string): boolean => member === 'own';

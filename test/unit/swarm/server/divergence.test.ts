@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { nodeId } from '../../../../src/base/values/ids.ts';
-import { present } from '../../../../src/base/values/present.ts';
-import { findDivergence, type HashReport } from '../../../../src/swarm/server/auditor.ts';
+import { nodeId } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { findDivergence, type HashReport } from '#swarm/server/auditor.ts';
 
 /** `a=X b=Y/log c=-`: hash of the state, of the log, or silence. */
 function reports(text: string): readonly HashReport[] {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { IdleWatch } from '../../../../src/swarm/server/coordinator.ts';
+import { IdleWatch } from '#swarm/server/coordinator.ts';
 
 const lease = (key: string, version: number) => ({ key, version, allowedMs: 100 });
 

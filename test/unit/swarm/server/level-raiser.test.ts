@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import { admitDuringUpgrade, operationsInFlight } from '../../../../src/consensus/tasks/machine/upgrade.ts';
-import { LevelRaiser, type LevelRaiserOptions } from '../../../../src/swarm/server/level-raiser.ts';
-import { overviewOf } from '../../../../src/swarm/server/queries.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { admitDuringUpgrade, operationsInFlight } from '#consensus/tasks/machine/upgrade.ts';
+import { LevelRaiser, type LevelRaiserOptions } from '#swarm/server/level-raiser.ts';
+import { overviewOf } from '#swarm/server/queries.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 const MINUTE = 60_000;

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { CommandSession } from '../../../../src/swarm/client/session.ts';
-import { explained } from '../../../../src/swarm/server/service.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { CommandSession } from '#swarm/client/session.ts';
+import { explained } from '#swarm/server/service.ts';
 import { idle, stand } from '../../../support/swarm/instances.ts';
 import { Log } from '../../../support/tasks/log.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { pack } from '../../../../src/swarm/client/wire.ts';
-import { parseQuery } from '../../../../src/swarm/server/queries.ts';
+import { pack } from '#swarm/client/wire.ts';
+import { parseQuery } from '#swarm/server/queries.ts';
 
 describe('a query from a client', () => {
   test.each([

@@ -1,12 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { configuration } from '../../../../src/base/protocol/state.ts';
-import { swarmFolder } from '../../../../src/base/state/state-layout.ts';
-import { logIndex, nodeId } from '../../../../src/base/values/ids.ts';
-import type { Node } from '../../../../src/consensus/node/node.ts';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import type { ApplyResult } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { Instance, type InstanceOptions } from '../../../../src/swarm/server/instance.ts';
-import { Worker } from '../../../../src/work/attempt/worker/worker.ts';
+import { configuration } from '#base/protocol/state.ts';
+import { swarmFolder } from '#base/state/state-layout.ts';
+import { logIndex, nodeId } from '#base/values/ids.ts';
+import type { Node } from '#consensus/node/node.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { ApplyResult } from '#consensus/tasks/machine/machine.ts';
+import { Instance, type InstanceOptions } from '#swarm/server/instance.ts';
+import { Worker } from '#work/attempt/worker/worker.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 const ID = nodeId('n1');

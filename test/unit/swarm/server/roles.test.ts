@@ -1,16 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '../../../../src/consensus/tasks/commands/command.ts';
-import type { LinkRole } from '../../../../src/consensus/transport/port.ts';
-import { REQUEST } from '../../../../src/swarm/client/wire.ts';
-import {
-  checkCommand,
-  checkControl,
-  checkDocuments,
-  checkQuery,
-  checkRequest,
-} from '../../../../src/swarm/server/roles.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { LinkRole } from '#consensus/transport/port.ts';
+import { REQUEST } from '#swarm/client/wire.ts';
+import { checkCommand, checkControl, checkDocuments, checkQuery, checkRequest } from '#swarm/server/roles.ts';
 
 const ROLES: readonly LinkRole[] = ['newcomer', 'read', 'work', 'operate', 'member'];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createSwarmTools, type SwarmToolsOptions } from '../../../../src/swarm/server/swarm-tools.ts';
+import { createSwarmTools, type SwarmToolsOptions } from '#swarm/server/swarm-tools.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 const PLACE = { run: 'tasks', base: 'a'.repeat(40), verify: 'npm test' };

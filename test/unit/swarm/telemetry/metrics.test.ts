@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { toJson } from '../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import { overviewOf } from '../../../../src/swarm/server/queries.ts';
-import { SwarmMetrics, type SwarmView } from '../../../../src/swarm/telemetry/swarm-metrics.ts';
+import { toJson } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { overviewOf } from '#swarm/server/queries.ts';
+import { SwarmMetrics, type SwarmView } from '#swarm/telemetry/swarm-metrics.ts';
 import { Log } from '../../../support/tasks/log.ts';
 import { ShownQueue } from '../../../support/tasks/shown-queue.ts';
 

@@ -1,10 +1,10 @@
 import { EventEmitter, once } from 'node:events';
 import { describe, expect, test } from 'vitest';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
-import { isSampled, otlpSettings, type Span } from '../../../../src/swarm/telemetry/otlp.ts';
-import { OtlpExporter } from '../../../../src/swarm/telemetry/otlp-exporter.ts';
-import { TaskTracer } from '../../../../src/swarm/telemetry/task-tracer.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { PluginHost } from '#swarm/server/instance-plugin.ts';
+import { isSampled, otlpSettings, type Span } from '#swarm/telemetry/otlp.ts';
+import { OtlpExporter } from '#swarm/telemetry/otlp-exporter.ts';
+import { TaskTracer } from '#swarm/telemetry/task-tracer.ts';
 import { openCollector } from '../../../support/swarm/otlp-collector.ts';
 import { Log } from '../../../support/tasks/log.ts';
 import { RunLog } from '../../../support/tasks/run-log.ts';

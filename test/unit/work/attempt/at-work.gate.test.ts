@@ -1,13 +1,13 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
-import { isSettled, type TaskDetail } from '../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE, type Usage } from '../../../../src/consensus/tasks/task/usage.ts';
-import { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import type { Notice } from '../../../../src/swarm/port.ts';
-import type { Execution, ExecutionResult, Executor, SavedTurn } from '../../../../src/work/executors/port.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { isSettled, type TaskDetail } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { ClusterClient } from '#swarm/client/client.ts';
+import type { Notice } from '#swarm/port.ts';
+import type { Execution, ExecutionResult, Executor, SavedTurn } from '#work/executors/port.ts';
 import { stand, until } from '../../../support/swarm/instances.ts';
 
 const done = (output: string, more: Partial<ExecutionResult> = {}): ExecutionResult => ({

@@ -1,8 +1,8 @@
 import { EventEmitter, once } from 'node:events';
 import { expect, test } from 'vitest';
-import { WAITING_FOR_AGENT } from '../../../../src/base/errors/reasons.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import { UNATTENDED_LEVEL } from '../../../../src/consensus/tasks/task/unattended-level.ts';
+import { WAITING_FOR_AGENT } from '#base/errors/reasons.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 

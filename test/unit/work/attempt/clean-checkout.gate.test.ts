@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { cleanWorktrees } from '../../../../src/work/worktree/cleanup/clean-up.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { UserMessage } from '../../../../src/work/executors/inbox.ts';
-import type { Execution } from '../../../../src/work/executors/port.ts';
+import type { UserMessage } from '#work/executors/inbox.ts';
+import type { Execution } from '#work/executors/port.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { concernsIn, joinedConcerns, readFinalMessage } from '../../../../src/definitions/agents/final-message.ts';
-import { endingOf } from '../../../../src/work/executors/agent-result.ts';
+import { concernsIn, joinedConcerns, readFinalMessage } from '#definitions/agents/final-message.ts';
+import { endingOf } from '#work/executors/agent-result.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 test.each([

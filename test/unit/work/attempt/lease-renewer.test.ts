@@ -1,9 +1,9 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { MAX_BATCH } from '../../../../src/base/limits/tasks.ts';
-import type { RenewCommand } from '../../../../src/consensus/tasks/commands/command.ts';
-import { type HeldLease, LeaseRenewer } from '../../../../src/work/attempt/lease-renewer.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_BATCH } from '#base/limits/tasks.ts';
+import type { RenewCommand } from '#consensus/tasks/commands/command.ts';
+import { type HeldLease, LeaseRenewer } from '#work/attempt/lease-renewer.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 
 type Refusals = readonly { readonly id: string; readonly why: string }[];

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { planContextOf } from '../../../../src/consensus/tasks/machine/plan-context.ts';
-import { resumePrompt, taskPrompt } from '../../../../src/work/executors/prompt.ts';
+import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
+import { resumePrompt, taskPrompt } from '#work/executors/prompt.ts';
 import { Log } from '../../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../../support/tasks/run-log.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { claimantVerdict, type Retry, Revisions } from '../../../../src/work/attempt/policy.ts';
+import { claimantVerdict, type Retry, Revisions } from '#work/attempt/policy.ts';
 
 function retryOf(about: Retry['about'], commit = 'a'): Retry {
   const work = { branch: 'task', commit, merged: false, verified: false };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { LATEST_LEVEL } from '../../../../src/consensus/tasks/commands/level.ts';
-import type { TaskMachine } from '../../../../src/consensus/tasks/machine/machine.ts';
-import { ProgressFeed } from '../../../../src/work/attempt/progress-feed.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { ProgressFeed } from '#work/attempt/progress-feed.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 const TASK = { taskId: 'a', fence: 7 };

@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import { expect, test } from 'vitest';
-import { leaseOf } from '../../../../src/consensus/tasks/task/task.ts';
-import { UNATTENDED_LEVEL } from '../../../../src/consensus/tasks/task/unattended-level.ts';
+import { leaseOf } from '#consensus/tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 

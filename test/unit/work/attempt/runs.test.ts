@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { NodeId } from '../../../../src/base/values/ids.ts';
-import { startInstance } from '../../../../src/compose.ts';
-import type { TaskSpec } from '../../../../src/consensus/tasks/commands/command.ts';
-import { completeClaim } from '../../../../src/runs/act/claim.ts';
-import { execute } from '../../../../src/swarm/client/task-requests.ts';
-import { standingSwarm } from '../../../../src/swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../../../src/swarm/data-dir/roster.ts';
-import { createCrew } from '../../../../src/swarm/hosting/crew.ts';
-import type { Execution } from '../../../../src/work/executors/port.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { startInstance } from '#compose.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { completeClaim } from '#runs/act/claim.ts';
+import { execute } from '#swarm/client/task-requests.ts';
+import { standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { createCrew } from '#swarm/hosting/crew.ts';
+import type { Execution } from '#work/executors/port.ts';
 import {
   openPlayground,
   type Playground,

@@ -1,26 +1,20 @@
 import { join } from 'node:path';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { present } from '../../../../src/base/values/present.ts';
-import { encodeEnvelope } from '../../../../src/consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '../../../../src/consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../../../src/consensus/tasks/commands/schema.ts';
-import type { RunGoal } from '../../../../src/consensus/tasks/goal/goal.ts';
-import type { ReviewSpec } from '../../../../src/consensus/tasks/task/evidence.ts';
-import {
-  isSettled,
-  PROMPT_WORK,
-  type TaskJson,
-  toJson,
-  WORKTREE_WORK,
-} from '../../../../src/consensus/tasks/task/task.ts';
-import { bareId } from '../../../../src/consensus/tasks/task/task-id.ts';
-import { createSwarmTools } from '../../../../src/swarm/server/swarm-tools.ts';
-import type { AttemptOptions, InstanceServices } from '../../../../src/work/attempt/worker/attempt-options.ts';
-import { mergeSettingsOf } from '../../../../src/work/attempt/worker/queue-workspace.ts';
-import { Worker } from '../../../../src/work/attempt/worker/worker.ts';
-import { createAttemptRunner } from '../../../../src/work/attempt/worker/worker-attempt.ts';
-import type { Execution, ExecutionResult, Executor } from '../../../../src/work/executors/port.ts';
-import { QueueKeeper } from '../../../../src/work/merge-queue/keeper.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
+import { isSettled, PROMPT_WORK, type TaskJson, toJson, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { createSwarmTools } from '#swarm/server/swarm-tools.ts';
+import type { AttemptOptions, InstanceServices } from '#work/attempt/worker/attempt-options.ts';
+import { mergeSettingsOf } from '#work/attempt/worker/queue-workspace.ts';
+import { Worker } from '#work/attempt/worker/worker.ts';
+import { createAttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
+import type { Execution, ExecutionResult, Executor } from '#work/executors/port.ts';
+import { QueueKeeper } from '#work/merge-queue/keeper.ts';
 import { agentOf } from '../../../support/executors/execution.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { Log } from '../../../support/tasks/log.ts';

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { holderOf } from '../../../../src/consensus/storage/folder-lock.ts';
-import { takeVerifySeat } from '../../../../src/work/checks/verify-seats.ts';
-import { lockOneOf, machineFolder } from '../../../../src/work/git/locks.ts';
+import { holderOf } from '#consensus/storage/folder-lock.ts';
+import { takeVerifySeat } from '#work/checks/verify-seats.ts';
+import { lockOneOf, machineFolder } from '#work/git/locks.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 
 function setUp(): string {

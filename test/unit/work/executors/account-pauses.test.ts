@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { AccountPauses } from '../../../../src/work/executors/account-pauses.ts';
-import type { ExecutionResult } from '../../../../src/work/executors/port.ts';
+import { AccountPauses } from '#work/executors/account-pauses.ts';
+import type { ExecutionResult } from '#work/executors/port.ts';
 
 const MINUTE = 60_000;
 const NOW = 1_000 * MINUTE;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { answerSchemaOf, endingOf } from '../../../../src/work/executors/agent-result.ts';
+import { answerSchemaOf, endingOf } from '#work/executors/agent-result.ts';
 
 test.each([
   {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withRelativeCalls } from '../../../../src/work/executors/call-line.ts';
+import { withRelativeCalls } from '#work/executors/call-line.ts';
 
 test.each([
   ['→ Edit: /my app/src/a.ts\n', '→ Edit: src/a.ts\n'],

@@ -1,9 +1,9 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { MAX_OUTPUT_CHARS } from '../../../../src/base/limits/tasks.ts';
-import { commandExecutor } from '../../../../src/work/executors/command.ts';
-import type { Execution, ExecutionResult } from '../../../../src/work/executors/port.ts';
+import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
+import { commandExecutor } from '#work/executors/command.ts';
+import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { executionOf } from '../../../support/executors/execution.ts';
 import { hearing, ownFolder, PATH } from '../../../support/shell/playground.ts';
 

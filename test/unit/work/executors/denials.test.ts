@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { MAX_DENIALS, MAX_GRANTED_CHARS } from '../../../../src/consensus/tasks/task/denial.ts';
-import { whyNotInGemini, whyNotInOpenCode } from '../../../../src/work/executors/agent-cli/exact-command.ts';
-import { Denials, grantedCommands } from '../../../../src/work/executors/denials.ts';
+import { MAX_DENIALS, MAX_GRANTED_CHARS } from '#consensus/tasks/task/denial.ts';
+import { whyNotInGemini, whyNotInOpenCode } from '#work/executors/agent-cli/exact-command.ts';
+import { Denials, grantedCommands } from '#work/executors/denials.ts';
 import { says, use, wants } from '../../../support/anthropic-api/script.ts';
 import { agentWith } from '../../../support/executors/execution.ts';
 import { openGarden } from './anthropic-api/garden.ts';

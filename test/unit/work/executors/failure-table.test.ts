@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { verdictOf } from '../../../../src/work/executors/agent-cli/outcome.ts';
-import { classify, classifyFinish, type FailureReport } from '../../../../src/work/executors/failure-table.ts';
+import { verdictOf } from '#work/executors/agent-cli/outcome.ts';
+import { classify, classifyFinish, type FailureReport } from '#work/executors/failure-table.ts';
 
 const QUOTA = 'You exceeded your current quota, please check your plan and billing details.';
 const THROTTLED = 'API Error: Server is temporarily limiting requests (not your usage limit)';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { narrowed, withheldFrom } from '../../../../src/work/executors/narrowing.ts';
-import { ownModelOf } from '../../../../src/work/executors/trust/named-agents.ts';
-import { sandboxModeOf } from '../../../../src/work/executors/trust/sandbox-trust.ts';
+import { narrowed, withheldFrom } from '#work/executors/narrowing.ts';
+import { ownModelOf } from '#work/executors/trust/named-agents.ts';
+import { sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
 import { agentOf } from '../../../support/executors/execution.ts';
 
 const agentWith = (keys: string) => agentOf(`---\nname: a\ndescription: d\n${keys}\n---\nBody.\n`);

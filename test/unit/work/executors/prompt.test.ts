@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { asBlock } from '../../../../src/base/values/quote.ts';
-import { promptOf, readerOf } from '../../../../src/work/executors/agent-cli/prompt.ts';
-import { answerSchemaOf } from '../../../../src/work/executors/agent-result.ts';
-import { systemPrompt } from '../../../../src/work/executors/prompt.ts';
+import { asBlock } from '#base/values/quote.ts';
+import { promptOf, readerOf } from '#work/executors/agent-cli/prompt.ts';
+import { answerSchemaOf } from '#work/executors/agent-result.ts';
+import { systemPrompt } from '#work/executors/prompt.ts';
 import { executionOf } from '../../../support/executors/execution.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 

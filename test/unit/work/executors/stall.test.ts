@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '../../../../src/consensus/tasks/task/usage.ts';
-import type { Activity, Execution, Executor } from '../../../../src/work/executors/port.ts';
-import { outlastingStalls } from '../../../../src/work/executors/stall.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { Activity, Execution, Executor } from '#work/executors/port.ts';
+import { outlastingStalls } from '#work/executors/stall.ts';
 import { executionOf, MemoryHistory } from '../../../support/executors/execution.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { configuresAgent, withoutSession } from '../../../../src/work/executors/variables.ts';
+import { configuresAgent, withoutSession } from '#work/executors/variables.ts';
 
 test("a detached run keeps the user's account and restrictions, and nothing of the session", () => {
   const kept = [

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { advanceBranch } from '../../../../src/work/git/branches.ts';
+import { advanceBranch } from '#work/git/branches.ts';
 import { read, TestRepository, write } from '../../../support/worktree/repository.ts';
 
 /** `main` is checked out at `from`, and `to` follows it. */

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { listCheckouts } from '../../../../src/work/git/checkouts.ts';
+import { listCheckouts } from '#work/git/checkouts.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 test.each(['project', 'bare.git'])('lists the checkouts of %s as git does', (name) => {

@@ -1,10 +1,10 @@
 import { chmodSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { missingProgramIn, packageOfHooks } from '../../../../src/work/git/hook-programs.ts';
-import { missingFrom } from '../../../../src/work/worktree/commit/ignored-files.ts';
-import { openCheckout } from '../../../../src/work/worktree/open/merge-checkout.ts';
-import { openWorktree } from '../../../../src/work/worktree/worktree.ts';
+import { missingProgramIn, packageOfHooks } from '#work/git/hook-programs.ts';
+import { missingFrom } from '#work/worktree/commit/ignored-files.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { commitWork, read, startedRun, type TestRepository, write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../attempt/worktree-swarm.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { unconfinedGitPrograms } from '../../../../src/work/git/git-programs.ts';
+import { unconfinedGitPrograms } from '#work/git/git-programs.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 
 const HARMLESS = {

@@ -1,10 +1,10 @@
 import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Checkout } from '../../../../src/work/checks/test-results/checkout.ts';
-import { runVerify } from '../../../../src/work/checks/verify.ts';
-import { textInWorktree } from '../../../../src/work/git/versions.ts';
-import { openWorktree } from '../../../../src/work/worktree/worktree.ts';
+import { Checkout } from '#work/checks/test-results/checkout.ts';
+import { runVerify } from '#work/checks/verify.ts';
+import { textInWorktree } from '#work/git/versions.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { startedRun, write } from '../../../support/worktree/repository.ts';
 
 const TAP = '1..1\nok 1 - outside\n';

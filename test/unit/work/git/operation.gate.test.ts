@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { advanceBranch } from '../../../../src/work/git/branches.ts';
-import { operationOn } from '../../../../src/work/git/operation.ts';
+import { advanceBranch } from '#work/git/branches.ts';
+import { operationOn } from '#work/git/operation.ts';
 import { commitOn } from '../../../support/worktree/queue.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 

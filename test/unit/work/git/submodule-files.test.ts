@@ -1,7 +1,7 @@
 import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { moveForward } from '../../../../src/work/git/branches.ts';
+import { moveForward } from '#work/git/branches.ts';
 import { read, TestRepository, write } from '../../../support/worktree/repository.ts';
 
 test.each([

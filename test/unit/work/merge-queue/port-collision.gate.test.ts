@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { checkClean } from '../../../../src/work/merge-queue/clean-check.ts';
-import type { WaitListener } from '../../../../src/work/merge-queue/port.ts';
-import { openCheckout } from '../../../../src/work/worktree/open/merge-checkout.ts';
-import { guardSharedState } from '../../../../src/work/worktree/shared-state/guard.ts';
+import { checkClean } from '#work/merge-queue/clean-check.ts';
+import type { WaitListener } from '#work/merge-queue/port.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { guardSharedState } from '#work/worktree/shared-state/guard.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { preparedTask } from '../../../support/worktree/prepared.ts';
 import { write } from '../../../support/worktree/repository.ts';

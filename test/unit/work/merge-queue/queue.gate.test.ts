@@ -1,8 +1,8 @@
 import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/base/errors/errors.ts';
-import { toJson } from '../../../../src/consensus/tasks/task/task.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { toJson } from '#consensus/tasks/task/task.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../attempt/worktree-swarm.ts';
 

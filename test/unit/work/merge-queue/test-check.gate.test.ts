@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RequestedWork } from '../../../../src/consensus/tasks/commands/queue-command.ts';
-import type { RequestView } from '../../../../src/consensus/tasks/queue/queue-view.ts';
-import { GitWorkspace } from '../../../../src/work/merge-queue/git-workspace.ts';
-import { TestCheck } from '../../../../src/work/merge-queue/test-check.ts';
-import { recordFolder } from '../../../../src/work/worktree/record.ts';
+import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
+import { TestCheck } from '#work/merge-queue/test-check.ts';
+import { recordFolder } from '#work/worktree/record.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { read, TestRepository, write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../attempt/worktree-swarm.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { TestResults } from '../../../../src/work/checks/test-results/results.ts';
-import type { VerifyRun } from '../../../../src/work/merge-queue/port.ts';
-import { baselineOf, describeLoss, findLoss, type Waivers } from '../../../../src/work/merge-queue/test-loss.ts';
+import type { TestResults } from '#work/checks/test-results/results.ts';
+import type { VerifyRun } from '#work/merge-queue/port.ts';
+import { baselineOf, describeLoss, findLoss, type Waivers } from '#work/merge-queue/test-loss.ts';
 
 /** Names, separated by commas. `-` before one: skipped. `!`: failed. */
 function named(text: string): TestResults {

@@ -1,7 +1,7 @@
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { mavenVariables } from '../../../../src/work/sandbox/maven.ts';
+import { mavenVariables } from '#work/sandbox/maven.ts';
 import { type Files, writeFiles } from '../../../support/executors/agent-cli/files.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 

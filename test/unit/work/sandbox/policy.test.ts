@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { confine } from '../../../../src/work/sandbox/confine.ts';
-import { mayRead, mayWrite } from '../../../../src/work/sandbox/policy.ts';
-import { registriesIn, userRegistries } from '../../../../src/work/sandbox/registries.ts';
+import { confine } from '#work/sandbox/confine.ts';
+import { mayRead, mayWrite } from '#work/sandbox/policy.ts';
+import { registriesIn, userRegistries } from '#work/sandbox/registries.ts';
 import { makeMachine } from '../../../e2e/sandbox/machine.ts';
 import { openBench } from '../../../support/executors/anthropic-api/tools-of.ts';
 import { emptySwarm } from '../../../support/executors/execution.ts';

@@ -1,11 +1,11 @@
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { lintAgent, loadAgentFile } from '../../../../src/definitions/agents/load.ts';
-import { RELEASED_AGENTS, WORKTREE_AGENT } from '../../../../src/definitions/agents/places.ts';
-import { openTrustStore } from '../../../../src/work/executors/trust/hook-policy.ts';
-import { decideUnasked, sandboxModeOf, taskHosts } from '../../../../src/work/executors/trust/sandbox-trust.ts';
-import { readRegistryFile } from '../../../../src/work/sandbox/repository-registries.ts';
+import { lintAgent, loadAgentFile } from '#definitions/agents/load.ts';
+import { RELEASED_AGENTS, WORKTREE_AGENT } from '#definitions/agents/places.ts';
+import { openTrustStore } from '#work/executors/trust/hook-policy.ts';
+import { decideUnasked, sandboxModeOf, taskHosts } from '#work/executors/trust/sandbox-trust.ts';
+import { readRegistryFile } from '#work/sandbox/repository-registries.ts';
 import { makeMachine } from '../../../e2e/sandbox/machine.ts';
 import { agentWith } from '../../../support/executors/execution.ts';
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { moveTakenResult } from '../../../../src/work/git/branches.ts';
-import { changedPaths } from '../../../../src/work/worktree/commit/commit.ts';
-import { catchUpWithHead } from '../../../../src/work/worktree/conflicts/catch-up.ts';
-import { hasMergeOf } from '../../../../src/work/worktree/task-start.ts';
-import { openWorktree } from '../../../../src/work/worktree/worktree.ts';
+import { moveTakenResult } from '#work/git/branches.ts';
+import { changedPaths } from '#work/worktree/commit/commit.ts';
+import { catchUpWithHead } from '#work/worktree/conflicts/catch-up.ts';
+import { hasMergeOf } from '#work/worktree/task-start.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { committed, commitWork, finish, startedRun, write } from '../../../support/worktree/repository.ts';
 
 test('a task goes from its worktree to the result, and its merge is found again', async () => {

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { agentEnvironment, idOf, refName } from '../../../../src/work/git/place.ts';
-import { openWorktree } from '../../../../src/work/worktree/worktree.ts';
+import { agentEnvironment, idOf, refName } from '#work/git/place.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { commitWork, read, startedRun, type TestRepository, write } from '../../../support/worktree/repository.ts';
 
 test('every id has a name that git accepts, also where case is ignored', async () => {

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { checkpointDocuments } from '../../../../siblings/crdt-synchronizer/checkpoint-all.ts';
-import { encodeBackup } from '../../../../swarm/recovery/backup-file.ts';
-import { createBackup, writeDurably } from '../../../../swarm/recovery/create-backup.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { checkpointDocuments } from '#siblings/crdt-synchronizer/checkpoint-all.ts';
+import { encodeBackup } from '#swarm/recovery/backup-file.ts';
+import { createBackup, writeDurably } from '#swarm/recovery/create-backup.ts';
 import { type ReachOptions, withReach } from '../../options.ts';
 import { packageVersion } from '../../own-package.ts';
 import { OPERATOR, printResult, reachableFolder } from '../../reach.ts';

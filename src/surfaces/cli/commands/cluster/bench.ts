@@ -1,28 +1,28 @@
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { MAX_VOTERS, MAX_WORK_CHARS } from '../../../../base/limits/tasks.ts';
-import { stateAround } from '../../../../base/state/user-folder.ts';
-import { present } from '../../../../base/values/present.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_VOTERS, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import { stateAround } from '#base/state/user-folder.ts';
+import { present } from '#base/values/present.ts';
 import {
   type BenchOptions,
   type BenchRun,
   comparableSchema,
   compareRuns,
-} from '../../../../siblings/performance-benchmarker/bench.ts';
-import { performanceBenchmarker } from '../../../../siblings/performance-benchmarker/client.ts';
+} from '#siblings/performance-benchmarker/bench.ts';
+import { performanceBenchmarker } from '#siblings/performance-benchmarker/client.ts';
 import {
   type Interruption,
   type TemporarySwarm,
   type TemporarySwarmOptions,
   withTemporarySwarm,
-} from '../../../../siblings/performance-benchmarker/temporary-swarm.ts';
-import { WORKLOADS, type Workload } from '../../../../siblings/performance-benchmarker/workloads.ts';
-import { installAuthority } from '../../../../siblings/security-manager/authority.ts';
-import { readJsonText } from '../../../../swarm/data-dir/checked-json.ts';
-import { writeWhole } from '../../../../swarm/data-dir/files.ts';
-import { hasSecurity } from '../../../../swarm/data-dir/security-folder.ts';
-import { NODE_COMMAND } from '../../../../swarm/hosting/own-program.ts';
+} from '#siblings/performance-benchmarker/temporary-swarm.ts';
+import { WORKLOADS, type Workload } from '#siblings/performance-benchmarker/workloads.ts';
+import { installAuthority } from '#siblings/security-manager/authority.ts';
+import { readJsonText } from '#swarm/data-dir/checked-json.ts';
+import { writeWhole } from '#swarm/data-dir/files.ts';
+import { hasSecurity } from '#swarm/data-dir/security-folder.ts';
+import { NODE_COMMAND } from '#swarm/hosting/own-program.ts';
 import { EXIT, Interrupts, warn } from '../../exit.ts';
 import {
   jsonOption,

@@ -1,8 +1,8 @@
 import { Command, Option } from 'commander';
-import { ifCode, SwarmError } from '../../../../base/errors/errors.ts';
-import { parseJson } from '../../../../base/protocol/stored-format.ts';
-import { present } from '../../../../base/values/present.ts';
-import { CrdtClient } from '../../../../siblings/crdt-synchronizer/client.ts';
+import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { present } from '#base/values/present.ts';
+import { CrdtClient } from '#siblings/crdt-synchronizer/client.ts';
 import {
   type ChangedJson,
   DATA_TYPES,
@@ -10,7 +10,7 @@ import {
   type Json,
   type ListedJson,
   type ReadingJson,
-} from '../../../../siblings/crdt-synchronizer/operation.ts';
+} from '#siblings/crdt-synchronizer/operation.ts';
 import { parseInteger, type ReachOptions, withReach } from '../../options.ts';
 import { printResult, reachableFolder, tableLines, withClient } from '../../reach.ts';
 import { claimantName } from '../../task-requests.ts';

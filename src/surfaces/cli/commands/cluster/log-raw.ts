@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { plain } from '../../../../base/shell/plain-text.ts';
-import { isId, type NodeId } from '../../../../base/values/ids.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { isId, type NodeId } from '#base/values/ids.ts';
 import {
   checkData,
   findOfflineLog,
@@ -13,10 +13,10 @@ import {
   readOfflineSegment,
   readStretches,
   type Stretch,
-} from '../../../../consensus/storage/offline-log.ts';
-import { decodeEnvelope } from '../../../../consensus/tasks/commands/codec.ts';
-import { findInstance } from '../../../../swarm/data-dir/discovery.ts';
-import { openProject } from '../../../../swarm/data-dir/state-folder.ts';
+} from '#consensus/storage/offline-log.ts';
+import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import { findInstance } from '#swarm/data-dir/discovery.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { EXIT } from '../../exit.ts';
 import type { PlaceOptions } from '../../options.ts';
 import { printResult } from '../../reach.ts';

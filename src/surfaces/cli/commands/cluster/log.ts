@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { plain } from '../../../../base/shell/plain-text.ts';
-import type { LogLine } from '../../../../swarm/port.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import type { LogLine } from '#swarm/port.ts';
 import { parseInteger, type ReachOptions, withReach } from '../../options.ts';
 import { printResult, withSwarm } from '../../reach.ts';
 import { printRawLog } from './log-raw.ts';

@@ -1,16 +1,16 @@
 import { Command } from 'commander';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { type Configuration, members } from '../../../../base/protocol/state.ts';
-import type { NodeId } from '../../../../base/values/ids.ts';
-import type { ClusterStatus } from '../../../../swarm/client/status.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { type Configuration, members } from '#base/protocol/state.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import type { ClusterStatus } from '#swarm/client/status.ts';
 import {
   applyChange,
   type Changed,
   type MembershipAccess,
   promoteOnceReady,
   withCoordinator,
-} from '../../../../swarm/members/change-members.ts';
-import type { MembershipRequest } from '../../../../swarm/members/membership.ts';
+} from '#swarm/members/change-members.ts';
+import type { MembershipRequest } from '#swarm/members/membership.ts';
 import { type ReachOptions, withReach } from '../../options.ts';
 import { packageVersion } from '../../own-package.ts';
 import { OPERATOR, printResult, reachableFolder, tableLines } from '../../reach.ts';

@@ -1,11 +1,11 @@
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { MAX_VOTERS } from '../../../../base/limits/tasks.ts';
-import { durationText } from '../../../../base/values/duration.ts';
-import { present } from '../../../../base/values/present.ts';
-import { counted } from '../../../../base/values/text.ts';
-import { type QuorumManager, quorumManager } from '../../../../siblings/quorum-manager/client.ts';
-import type { Adjustment, Policy, Strategy } from '../../../../siblings/quorum-manager/policy.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_VOTERS } from '#base/limits/tasks.ts';
+import { durationText } from '#base/values/duration.ts';
+import { present } from '#base/values/present.ts';
+import { counted } from '#base/values/text.ts';
+import { type QuorumManager, quorumManager } from '#siblings/quorum-manager/client.ts';
+import type { Adjustment, Policy, Strategy } from '#siblings/quorum-manager/policy.ts';
 import {
   type MemberView,
   type Plan,
@@ -13,8 +13,8 @@ import {
   type PolicyChanges,
   planSchema,
   type QuorumStatus,
-} from '../../../../siblings/quorum-manager/requests.ts';
-import { readJsonText } from '../../../../swarm/data-dir/checked-json.ts';
+} from '#siblings/quorum-manager/requests.ts';
+import { readJsonText } from '#swarm/data-dir/checked-json.ts';
 import { parseInteger, parseTime, type ReachOptions, readGiven, withReach } from '../../options.ts';
 import { printResult, tableLines, withSwarm } from '../../reach.ts';
 import type { Column } from '../../view/table.ts';

@@ -1,16 +1,16 @@
 import type { Command } from 'commander';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { standingSwarm } from '../../../../swarm/data-dir/discovery.ts';
-import { openProject } from '../../../../swarm/data-dir/state-folder.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { openProject } from '#swarm/data-dir/state-folder.ts';
 import {
   findSurvivingData,
   hasMajority,
   type InitialState,
   initialStateFrom,
   type SurvivingData,
-} from '../../../../swarm/data-dir/surviving-data.ts';
-import { isImplicit } from '../../../../swarm/hosting/reshape.ts';
-import { finishReplacement, foundersOf, replaceSwarm } from '../../../../swarm/hosting/take-over.ts';
+} from '#swarm/data-dir/surviving-data.ts';
+import { isImplicit } from '#swarm/hosting/reshape.ts';
+import { finishReplacement, foundersOf, replaceSwarm } from '#swarm/hosting/take-over.ts';
 import { EXIT } from '../../exit.ts';
 import { type PlaceOptions, withPlace } from '../../options.ts';
 import { printResult } from '../../reach.ts';

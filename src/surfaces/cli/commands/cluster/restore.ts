@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { moveRunsOut } from '../../../../runs/host/move-out.ts';
-import { type CompactOptions, chooseRetention } from '../../../../swarm/data-dir/etcd-retention.ts';
-import { restoreSwarm } from '../../../../swarm/recovery/restore.ts';
+import { moveRunsOut } from '#runs/host/move-out.ts';
+import { type CompactOptions, chooseRetention } from '#swarm/data-dir/etcd-retention.ts';
+import { restoreSwarm } from '#swarm/recovery/restore.ts';
 import { compactOption } from '../../compact-etcd.ts';
 import { warn } from '../../exit.ts';
 import { collect, engineOption, type PlaceOptions, readGiven, withPlace } from '../../options.ts';

@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import type { NodeId } from '../../../../base/values/ids.ts';
-import { writeAccessFolder } from '../../../../siblings/security-manager/access-folder.ts';
-import { certifyClient, createClient, createJoinToken, revoke } from '../../../../siblings/security-manager/manager.ts';
-import { CLIENT_ROLES, type ClientRole } from '../../../../siblings/security-manager/records.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { NodeId } from '#base/values/ids.ts';
+import { writeAccessFolder } from '#siblings/security-manager/access-folder.ts';
+import { certifyClient, createClient, createJoinToken, revoke } from '#siblings/security-manager/manager.ts';
+import { CLIENT_ROLES, type ClientRole } from '#siblings/security-manager/records.ts';
 import { parseTime, parseTimeOrOff, type ReachOptions, withReach } from '../../options.ts';
 import {
   clusterStatusOf,

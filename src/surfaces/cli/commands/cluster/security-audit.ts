@@ -1,16 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Command, Option } from 'commander';
-import { SwarmError } from '../../../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import {
   AUDIT_NAMESPACE,
   type AuditRecord,
   readAuditRecords,
   recordOperatorAction,
   verifyChain,
-} from '../../../../siblings/security-manager/audit-log.ts';
-import type { QuarantinePolicy } from '../../../../siblings/security-manager/peer-monitor.ts';
-import type { ClusterClient } from '../../../../swarm/client/client.ts';
-import { QUARANTINE_POLICY } from '../../../../swarm/data-dir/identity.ts';
+} from '#siblings/security-manager/audit-log.ts';
+import type { QuarantinePolicy } from '#siblings/security-manager/peer-monitor.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
+import { QUARANTINE_POLICY } from '#swarm/data-dir/identity.ts';
 import { EXIT } from '../../exit.ts';
 import { type ReachOptions, withReach } from '../../options.ts';
 import { OPERATOR, printJson, printLine, printLines, printResult, tableLines, withSwarm } from '../../reach.ts';

@@ -1,10 +1,10 @@
 import { Command } from 'commander';
-import type { SwarmFolder } from '../../../../base/state/state-layout.ts';
-import type { LinkReport } from '../../../../consensus/transport/port.ts';
-import { DAY_MS } from '../../../../siblings/security-manager/authority.ts';
-import type { LinksAnswer } from '../../../../siblings/security-manager/request-handler.ts';
-import { type SecurityState, securityState } from '../../../../siblings/security-manager/status.ts';
-import { pack, REQUEST, unpack } from '../../../../swarm/client/wire.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { LinkReport } from '#consensus/transport/port.ts';
+import { DAY_MS } from '#siblings/security-manager/authority.ts';
+import type { LinksAnswer } from '#siblings/security-manager/request-handler.ts';
+import { type SecurityState, securityState } from '#siblings/security-manager/status.ts';
+import { pack, REQUEST, unpack } from '#swarm/client/wire.ts';
 import { warn } from '../../exit.ts';
 import { type ReachOptions, withReach } from '../../options.ts';
 import {

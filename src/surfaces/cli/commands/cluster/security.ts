@@ -1,15 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Command, Option } from 'commander';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import {
-  DEFAULT_CERTIFICATE_DAYS,
-  MAX_CERTIFICATE_DAYS,
-  MIN_CERTIFICATE_DAYS,
-} from '../../../../base/limits/security.ts';
-import { DAY_MS } from '../../../../siblings/security-manager/authority.ts';
-import { initAuthority } from '../../../../siblings/security-manager/init-authority.ts';
-import { beginRotation } from '../../../../siblings/security-manager/manager.ts';
-import { type SecurityState, securityState } from '../../../../siblings/security-manager/status.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_CERTIFICATE_DAYS, MAX_CERTIFICATE_DAYS, MIN_CERTIFICATE_DAYS } from '#base/limits/security.ts';
+import { DAY_MS } from '#siblings/security-manager/authority.ts';
+import { initAuthority } from '#siblings/security-manager/init-authority.ts';
+import { beginRotation } from '#siblings/security-manager/manager.ts';
+import { type SecurityState, securityState } from '#siblings/security-manager/status.ts';
 import { collect, type PlaceOptions, parseInteger, type ReachOptions, withPlace, withReach } from '../../options.ts';
 import { OPERATOR, printJson, printLine, printResult, reachableFolder, withSwarm } from '../../reach.ts';
 import { accessCommands } from './security-access.ts';

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import type { SwarmFolder } from '../../../../base/state/state-layout.ts';
-import type { NodeJson } from '../../../../swarm/client/status.ts';
-import type { SnapshotTaken } from '../../../../swarm/client/wire.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { NodeJson } from '#swarm/client/status.ts';
+import type { SnapshotTaken } from '#swarm/client/wire.ts';
 import { EXIT } from '../../exit.ts';
 import { type ReachOptions, withReach } from '../../options.ts';
 import { clusterStatusOf, printResult, reachableFolder, withClient } from '../../reach.ts';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { majority } from '../../../../base/protocol/state.ts';
-import { compareNodes, type Verdict } from '../../../../swarm/server/auditor.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { majority } from '#base/protocol/state.ts';
+import { compareNodes, type Verdict } from '#swarm/server/auditor.ts';
 import { EXIT } from '../../exit.ts';
 import { type ReachOptions, withReach } from '../../options.ts';
 import { packageVersion } from '../../own-package.ts';

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
-import { plain } from '../../../../base/shell/plain-text.ts';
-import { durationText } from '../../../../base/values/duration.ts';
-import { counted } from '../../../../base/values/text.ts';
-import { performanceBenchmarker } from '../../../../siblings/performance-benchmarker/client.ts';
-import type { SlowPart } from '../../../../siblings/performance-benchmarker/slow-parts.ts';
-import type { Wait, WhySlow } from '../../../../siblings/performance-benchmarker/why-slow.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { durationText } from '#base/values/duration.ts';
+import { counted } from '#base/values/text.ts';
+import { performanceBenchmarker } from '#siblings/performance-benchmarker/client.ts';
+import type { SlowPart } from '#siblings/performance-benchmarker/slow-parts.ts';
+import type { Wait, WhySlow } from '#siblings/performance-benchmarker/why-slow.ts';
 import { type ReachOptions, withReach } from '../../options.ts';
 import { printResult, tableLines, withSwarm } from '../../reach.ts';
 import type { Column } from '../../view/table.ts';

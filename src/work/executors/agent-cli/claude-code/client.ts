@@ -1,5 +1,5 @@
-import { AND_RESTART } from '../../../../base/errors/reasons.ts';
-import { usdOf } from '../../../../consensus/tasks/task/usage.ts';
+import { AND_RESTART } from '#base/errors/reasons.ts';
+import { usdOf } from '#consensus/tasks/task/usage.ts';
 import { Denials } from '../../denials.ts';
 import { systemPrompt } from '../../prompt.ts';
 import { covers } from '../../restrictions.ts';

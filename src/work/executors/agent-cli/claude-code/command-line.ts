@@ -1,4 +1,4 @@
-import type { AgentDefinition } from '../../../../definitions/agents/definition.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Execution, JsonSchema } from '../../port.ts';
 import {
   ALL_EDIT_TOOLS,

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { parseJson } from '../../../../base/protocol/stored-format.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
 import type { Denials } from '../../denials.ts';
 import { contentText } from '../../history.ts';
 import type { Execution } from '../../port.ts';

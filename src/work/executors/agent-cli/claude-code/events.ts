@@ -1,13 +1,6 @@
 import * as z from 'zod';
-import { parseJson } from '../../../../base/protocol/stored-format.ts';
-import {
-  addUsage,
-  furthest,
-  microsOf,
-  NO_USAGE,
-  tokensOf,
-  type Usage,
-} from '../../../../consensus/tasks/task/usage.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { addUsage, furthest, microsOf, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
 import { reportText } from '../../agent-result.ts';
 import { costOf } from '../../anthropic-api/models.ts';
 import { callLine } from '../../call-line.ts';

@@ -2,7 +2,7 @@
  * Keeps all work of Claude Code within its turn. The client would move a slow command or a subagent to the background, and
  * promise the model a notification. The model then ends its turn, which ends the call, and the work would be killed halfway.
  */
-import type { Millis } from '../../../../base/values/ids.ts';
+import type { Millis } from '#base/values/ids.ts';
 import type { ClientCall, ClientCommand } from '../client.ts';
 
 /** They return at once, and promise a later turn. They remain when background tasks are disabled. */

@@ -4,8 +4,8 @@
  * Deny rules, ask rules and other hooks take precedence over the hook. Source: https://code.claude.com/docs/en/hooks
  */
 
-import { sha256Of } from '../../../../base/shell/digest.ts';
-import { shellWord } from '../../../../base/shell/processes.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { shellWord } from '#base/shell/processes.ts';
 import type { Settings } from './parent-settings.ts';
 
 export interface HookRules {

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
-import { isWithin } from '../../../../base/shell/files.ts';
-import { present } from '../../../../base/values/present.ts';
-import { clip } from '../../../../base/values/text.ts';
-import { readFinalMessage } from '../../../../definitions/agents/final-message.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
+import { readFinalMessage } from '#definitions/agents/final-message.ts';
 import { classify, classifyFinish, type FailureReport } from '../../failure-table.ts';
 import { FAILED } from '../../failures.ts';
 import type { Execution } from '../../port.ts';

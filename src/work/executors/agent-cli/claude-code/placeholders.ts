@@ -4,8 +4,8 @@
  */
 import { lstatSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { ifCode, orElse } from '../../../../base/errors/errors.ts';
-import { isWithin, mkdirSync, rmdirSync } from '../../../../base/shell/files.ts';
+import { ifCode, orElse } from '#base/errors/errors.ts';
+import { isWithin, mkdirSync, rmdirSync } from '#base/shell/files.ts';
 import type { Execution } from '../../port.ts';
 import { realPathOf } from '../settings-files.ts';
 

@@ -1,7 +1,7 @@
 /** What the settings files of Claude Code say about its sandbox. */
 import { basename, dirname, relative } from 'node:path';
 import * as z from 'zod';
-import { runGit } from '../../../../base/shell/git.ts';
+import { runGit } from '#base/shell/git.ts';
 import type { Execution } from '../../port.ts';
 import { patternOf, toolOf } from '../../restrictions.ts';
 import type { Environment } from '../client.ts';

@@ -1,8 +1,8 @@
 /** Builds the value of `--settings` for one call of Claude Code. */
 
 import { join } from 'node:path';
-import { MAX_SOCKET_DIRECTORY_BYTES, socketRoot } from '../../../../base/shell/files.ts';
-import { removeStalePlaceholders } from '../../../../base/shell/placeholders.ts';
+import { MAX_SOCKET_DIRECTORY_BYTES, socketRoot } from '#base/shell/files.ts';
+import { removeStalePlaceholders } from '#base/shell/placeholders.ts';
 import { grantedCommands } from '../../denials.ts';
 import type { ClientCall, ClientCommand } from '../client.ts';
 import { loginsDirectory } from '../confinement/access.ts';

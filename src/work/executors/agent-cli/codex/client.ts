@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { AND_RESTART } from '../../../../base/errors/reasons.ts';
-import { parseJson } from '../../../../base/protocol/stored-format.ts';
-import { NO_USAGE, type Usage, usageSince, withUnpriced } from '../../../../consensus/tasks/task/usage.ts';
+import { AND_RESTART } from '#base/errors/reasons.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { NO_USAGE, type Usage, usageSince, withUnpriced } from '#consensus/tasks/task/usage.ts';
 import { reportText } from '../../agent-result.ts';
 import { callLine } from '../../call-line.ts';
 import { Denials } from '../../denials.ts';

@@ -5,9 +5,9 @@
 import { constants } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { ifCode, ifSwarmError } from '../../../../base/errors/errors.ts';
-import { parseJson } from '../../../../base/protocol/stored-format.ts';
-import { open } from '../../../../base/shell/files.ts';
+import { ifCode, ifSwarmError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { open } from '#base/shell/files.ts';
 import type { Environment } from '../client.ts';
 import { Lines } from '../lines.ts';
 import { filesIn, homeOf } from '../settings-files.ts';

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import { allowsServer, covers, matchesWildcard, restrictsServers } from '../../restrictions.ts';
 import type { ClientCommand } from '../client.ts';

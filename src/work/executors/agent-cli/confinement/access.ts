@@ -1,8 +1,8 @@
 /** What a client needs in addition to the task's policy when its whole process is confined. */
 import { existsSync } from 'node:fs';
 import { basename, isAbsolute, join } from 'node:path';
-import { mkdir } from '../../../../base/shell/files.ts';
-import { trustFolder } from '../../../../base/state/user-folder.ts';
+import { mkdir } from '#base/shell/files.ts';
+import { trustFolder } from '#base/state/user-folder.ts';
 import { canonical } from '../../../sandbox/paths.ts';
 import type { ClientCall, ClientSession, Environment } from '../client.ts';
 import { filesIn } from '../settings-files.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { mkdir, writeFile } from '../../../../base/shell/files.ts';
-import { clip } from '../../../../base/values/text.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { mkdir, writeFile } from '#base/shell/files.ts';
+import { clip } from '#base/values/text.ts';
 import { type Confined, confine } from '../../../sandbox/confine.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import { covers, deniedRulesOf, editsOf } from '../../restrictions.ts';

@@ -1,8 +1,8 @@
 /** The policy for the whole process of a client under `sandbox: strict`. */
 import { existsSync, lstatSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { isWithin } from '../../../../base/shell/files.ts';
-import { shellWord } from '../../../../base/shell/processes.ts';
+import { isWithin } from '#base/shell/files.ts';
+import { shellWord } from '#base/shell/processes.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, realPathOf } from '../settings-files.ts';

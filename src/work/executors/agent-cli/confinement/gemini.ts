@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { sha256Of } from '../../../../base/shell/digest.ts';
-import { writeFile } from '../../../../base/shell/files.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { writeFile } from '#base/shell/files.ts';
 import { GEMINI_LOGINS } from '../../../sandbox/credentials.ts';
 import type { Environment } from '../client.ts';
 import { filesIn, homeOf, readSettingsText } from '../settings-files.ts';

@@ -3,12 +3,12 @@ import { closeSync, constants, fstatSync, lstatSync, readdirSync, readFileSync }
 import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { hasCode, ifCode, isCode, isSystemError, orElse } from '../../../../base/errors/errors.ts';
-import { parseJson } from '../../../../base/protocol/stored-format.ts';
-import { sha256Of } from '../../../../base/shell/digest.ts';
-import { mkdirSync, openSync, renameSync, rm, rmSync, writeFileSync } from '../../../../base/shell/files.ts';
-import { processStart } from '../../../../base/shell/processes.ts';
-import { lockFolder } from '../../../../consensus/storage/folder-lock.ts';
+import { hasCode, ifCode, isCode, isSystemError, orElse } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { sha256Of } from '#base/shell/digest.ts';
+import { mkdirSync, openSync, renameSync, rm, rmSync, writeFileSync } from '#base/shell/files.ts';
+import { processStart } from '#base/shell/processes.ts';
+import { lockFolder } from '#consensus/storage/folder-lock.ts';
 import { realPathOf, table } from '../settings-files.ts';
 import { type CopiedLogin, privateDirectory } from './access.ts';
 

@@ -7,8 +7,8 @@
  * its child always has the id 2, which in the outer namespace is the shell that lives as long as the sandbox.
  */
 import { join } from 'node:path';
-import { mkdir, writeFile } from '../../../../base/shell/files.ts';
-import { shellWord } from '../../../../base/shell/processes.ts';
+import { mkdir, writeFile } from '#base/shell/files.ts';
+import { shellWord } from '#base/shell/processes.ts';
 import { installedPath } from '../../../sandbox/paths.ts';
 import type { Environment } from '../client.ts';
 

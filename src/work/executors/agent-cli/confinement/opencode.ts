@@ -1,7 +1,7 @@
 import { isAbsolute, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parse as parseJsonc } from 'jsonc-parser';
-import { sha256Of } from '../../../../base/shell/digest.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, readSettingsFile, table } from '../settings-files.ts';
 import {

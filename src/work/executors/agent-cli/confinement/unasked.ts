@@ -1,6 +1,6 @@
 /** Lets a client that has no sandbox run any command in ours. */
 
-import { AND_RESTART } from '../../../../base/errors/reasons.ts';
+import { AND_RESTART } from '#base/errors/reasons.ts';
 import { hasShell } from '../../denials.ts';
 import type { ClientCall, ClientCommand, ShellRules } from '../client.ts';
 import { grantsOf } from '../grants.ts';

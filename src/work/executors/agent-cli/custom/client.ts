@@ -1,6 +1,6 @@
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import type { ExecutorName } from '../../../../definitions/agents/executor-name.ts';
-import { isStop, readFinalMessage } from '../../../../definitions/agents/final-message.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { isStop, readFinalMessage } from '#definitions/agents/final-message.ts';
 import { answerCollector } from '../../agent-result.ts';
 import {
   type AgentClient,

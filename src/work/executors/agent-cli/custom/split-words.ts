@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 
 /** Matches leading whitespace and one piece of a word: in single quotes, in double quotes, escaped, or plain. */
 const PIECE = /(\s*)(?:'([^']*)'|"((?:[^"\\]|\\[\s\S])*)"|\\([\s\S])|([^\s'"\\]+))/y;

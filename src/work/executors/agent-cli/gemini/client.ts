@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { AND_RESTART } from '../../../../base/errors/reasons.ts';
-import { parseJson } from '../../../../base/protocol/stored-format.ts';
-import { present } from '../../../../base/values/present.ts';
-import { NO_USAGE, type Usage, withUnpriced } from '../../../../consensus/tasks/task/usage.ts';
+import { AND_RESTART } from '#base/errors/reasons.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { present } from '#base/values/present.ts';
+import { NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
 import { callLine } from '../../call-line.ts';
 import { Denials } from '../../denials.ts';
 import { classifyFinish, type FailureReport } from '../../failure-table.ts';

@@ -5,9 +5,9 @@
 import { constants } from 'node:fs';
 import { basename, join } from 'node:path';
 import * as z from 'zod';
-import { isSystemError } from '../../../../base/errors/errors.ts';
-import { parseJson } from '../../../../base/protocol/stored-format.ts';
-import { open, rm } from '../../../../base/shell/files.ts';
+import { isSystemError } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { open, rm } from '#base/shell/files.ts';
 import type { ClientCall } from '../client.ts';
 
 /** The last response is followed by a few records of about 30 KB. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { stringify } from 'smol-toml';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { escapeRegExp } from '../../../../base/values/text.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { escapeRegExp } from '#base/values/text.ts';
 import { allowsServer, serverOf } from '../../restrictions.ts';
 import type { ClientCommand } from '../client.ts';
 import { geminiRegexOf, whyNotInGemini } from '../exact-command.ts';

@@ -1,7 +1,7 @@
 import { dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
-import { hasCode, SwarmError } from '../../../../base/errors/errors.ts';
-import { isWithin } from '../../../../base/shell/files.ts';
+import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { isWithin } from '#base/shell/files.ts';
 import type { Environment } from '../client.ts';
 import { requireInWorktree } from '../main-checkout.ts';
 import {

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { SwarmError } from '../../../../base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import type { ClientCall } from '../client.ts';
 import { ALLOW_LIST, allowListBecause, runsUnasked, type ShellSetup, unaskedShell } from '../confinement/unasked.ts';
 import type { GeminiSettings } from './settings.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { AND_RESTART } from '../../../../base/errors/reasons.ts';
-import { parseJson } from '../../../../base/protocol/stored-format.ts';
-import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '../../../../consensus/tasks/task/usage.ts';
+import { AND_RESTART } from '#base/errors/reasons.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
 import { callLine } from '../../call-line.ts';
 import { Denials } from '../../denials.ts';
 import { classifyFinish } from '../../failure-table.ts';

@@ -1,5 +1,5 @@
 /** OpenCode repeats a failed request in silence, for as long as `Retry-After` says. Only its log has the error. */
-import { parseJson } from '../../../../base/protocol/stored-format.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
 
 /** These make the client print the errors of its log to standard error. */
 export const LOG_FLAGS = ['--print-logs', '--log-level=ERROR'];

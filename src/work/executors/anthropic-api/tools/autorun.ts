@@ -1,5 +1,5 @@
 import { getNodeValue, parseTree } from 'jsonc-parser';
-import { lintAgent } from '../../../../definitions/agents/load.ts';
+import { lintAgent } from '#definitions/agents/load.ts';
 import { matchesPath } from './wildcard.ts';
 
 /** A file that other programs execute or follow automatically, so that writing it has effects outside the task. */

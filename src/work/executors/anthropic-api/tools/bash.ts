@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { runBash } from '../../../../base/shell/bash.ts';
-import { failureOf, type ProgramRun } from '../../../../base/shell/program.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { runBash } from '#base/shell/bash.ts';
+import { failureOf, type ProgramRun } from '#base/shell/program.ts';
 import { runConfined } from '../../../sandbox/confine.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import type { Denials } from '../../denials.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { clip } from '../../../../base/values/text.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { clip } from '#base/values/text.ts';
 import { authorizeRead, authorizeWrite, type FileAccess, readText, writeText } from './file-access.ts';
 import { globTool, grepTool } from './search.ts';
 import { type AgentTool, defineTool } from './tool.ts';

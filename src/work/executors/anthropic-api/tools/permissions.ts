@@ -1,4 +1,4 @@
-import type { ToolRules } from '../../../../definitions/agents/fields.ts';
+import type { ToolRules } from '#definitions/agents/fields.ts';
 import { type Autorun, containsName, foldPath } from './autorun.ts';
 import { alternatives, matchesPath } from './wildcard.ts';
 

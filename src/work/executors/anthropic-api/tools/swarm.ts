@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod';
-import { SwarmError } from '../../../../base/errors/errors.ts';
-import { MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_PATTERNS, MAX_WORK_CHARS } from '../../../../base/limits/tasks.ts';
-import { ID_PATTERN } from '../../../../base/values/ids.ts';
-import { present } from '../../../../base/values/present.ts';
-import { asData } from '../../../../base/values/text.ts';
-import { PRIORITIES } from '../../../../consensus/tasks/commands/command.ts';
-import { countsText, isSettled, type TaskDetail } from '../../../../consensus/tasks/task/task.ts';
-import { costText } from '../../../../consensus/tasks/task/usage.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_PATTERNS, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
+import { ID_PATTERN } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { asData } from '#base/values/text.ts';
+import { PRIORITIES } from '#consensus/tasks/commands/command.ts';
+import { countsText, isSettled, type TaskDetail } from '#consensus/tasks/task/task.ts';
+import { costText } from '#consensus/tasks/task/usage.ts';
 import type { SwarmGlance, SwarmTools } from '../../port.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 

@@ -1,7 +1,7 @@
 import type { Tool } from '@anthropic-ai/sdk/resources/messages';
 import * as z from 'zod';
-import { isSystemError, SwarmError } from '../../../../base/errors/errors.ts';
-import { clip } from '../../../../base/values/text.ts';
+import { isSystemError, SwarmError } from '#base/errors/errors.ts';
+import { clip } from '#base/values/text.ts';
 
 /** The result of a call. After a refusal the model can try something else. */
 export interface ToolOutcome {

@@ -1,5 +1,5 @@
-import { filesOf } from '../../../../definitions/agents/definition.ts';
-import type { ToolRules } from '../../../../definitions/agents/fields.ts';
+import { filesOf } from '#definitions/agents/definition.ts';
+import type { ToolRules } from '#definitions/agents/fields.ts';
 import { stateSecrets } from '../../../sandbox/policy.ts';
 import { Denials, grantedCommands } from '../../denials.ts';
 import type { Execution, SwarmTools } from '../../port.ts';

@@ -1,7 +1,7 @@
 import { lstat, opendir, realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { ifCode, ifSwarmError, SwarmError } from '../../../../base/errors/errors.ts';
-import { isWithin } from '../../../../base/shell/files.ts';
+import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { isWithin } from '#base/shell/files.ts';
 import { mayRead, mayWrite, type SandboxPolicy } from '../../../sandbox/policy.ts';
 
 /** A path in the workspace, with all links resolved. */

@@ -1,10 +1,10 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
-import type { AgentDefinition } from '../../../../../src/definitions/agents/definition.ts';
-import { claudeCode } from '../../../../../src/work/executors/agent-cli/claude-code/client.ts';
-import { createClientExecutor } from '../../../../../src/work/executors/agent-cli/executor.ts';
-import type { Execution, ExecutionResult, SavedTurn } from '../../../../../src/work/executors/port.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
+import type { Execution, ExecutionResult, SavedTurn } from '#work/executors/port.ts';
 import { ownFolder, PATH } from '../../../shell/playground.ts';
 
 /** The stand-in executable. */

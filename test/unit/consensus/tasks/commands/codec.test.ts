@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, test } from 'vitest';
-import { decodeEnvelope, encodeEnvelope, isWellFormed } from '../../../../../src/consensus/tasks/commands/codec.ts';
-import type { Envelope } from '../../../../../src/consensus/tasks/commands/command.ts';
-import { parseCommand } from '../../../../../src/consensus/tasks/commands/schema.ts';
+import { decodeEnvelope, encodeEnvelope, isWellFormed } from '#consensus/tasks/commands/codec.ts';
+import type { Envelope } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 const plain = new Packr({ useRecords: false });

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../../src/base/errors/errors.ts';
-import { MAX_COMMAND_BYTES } from '../../../../../src/base/limits/log.ts';
-import { encodeEnvelope } from '../../../../../src/consensus/tasks/commands/codec.ts';
-import { parseCommand } from '../../../../../src/consensus/tasks/commands/schema.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 
 const submit = (spec: unknown) => ({ kind: 'submit', key: 'k', tasks: [spec] });
 

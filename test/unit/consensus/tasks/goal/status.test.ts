@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LANDING_SOURCE } from '../../../../../src/consensus/tasks/goal/goal.ts';
+import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
 
 function merged(goal = {}) {

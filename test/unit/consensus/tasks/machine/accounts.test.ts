@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { PROMPT_WORK } from '../../../../../src/consensus/tasks/task/task.ts';
+import { PROMPT_WORK } from '#consensus/tasks/task/task.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../../support/tasks/log.ts';
 
 const HOUR = 3_600_000;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { BoundedMap } from '../../../../../src/consensus/tasks/machine/state.ts';
+import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 
 test('keeps the most recently added keys, whatever was set again meanwhile', () => {
   fc.assert(

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
-import { LATEST_LEVEL } from '../../../../../src/consensus/tasks/commands/level.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 let log: Log;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { mayMean, normalisePattern, patternsOverlap } from '../../../../../src/consensus/tasks/machine/glob.ts';
+import { mayMean, normalisePattern, patternsOverlap } from '#consensus/tasks/machine/glob.ts';
 
 describe('overlap of two patterns', () => {
   test.each([

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { RunningHash } from '../../../../../src/consensus/tasks/machine/hash.ts';
+import { RunningHash } from '#consensus/tasks/machine/hash.ts';
 
 describe('the hash equals the published test vectors of FNV-1a, 64 bit', () => {
   test.each([

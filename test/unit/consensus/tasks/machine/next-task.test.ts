@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { ResultValues } from '../../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../../src/consensus/tasks/commands/level.ts';
-import { PROMPT_WORK } from '../../../../../src/consensus/tasks/task/task.ts';
+import type { ResultValues } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { PROMPT_WORK } from '#consensus/tasks/task/task.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 let log: Log;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { compareSlots, OrderedSet, type Slot } from '../../../../../src/consensus/tasks/machine/ordered-set.ts';
+import { compareSlots, OrderedSet, type Slot } from '#consensus/tasks/machine/ordered-set.ts';
 
 const anySlot = fc
   .record({ major: fc.nat(5), minor: fc.nat(400) })

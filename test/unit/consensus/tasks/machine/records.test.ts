@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_RECORD_CHARS, MAX_RECORDS } from '../../../../../src/base/limits/tasks.ts';
-import type { RecordWrite } from '../../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../../src/consensus/tasks/commands/level.ts';
+import { MAX_RECORD_CHARS, MAX_RECORDS } from '#base/limits/tasks.ts';
+import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../../support/tasks/log.ts';
 
 function raised(): Log {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { MAX_REMEMBERED, MAX_SESSION_RESULTS, MAX_SESSIONS } from '../../../../../src/base/limits/tasks.ts';
-import { EXACTLY_ONCE_LEVEL } from '../../../../../src/consensus/tasks/machine/session.ts';
+import { MAX_REMEMBERED, MAX_SESSION_RESULTS, MAX_SESSIONS } from '#base/limits/tasks.ts';
+import { EXACTLY_ONCE_LEVEL } from '#consensus/tasks/machine/session.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../../support/tasks/log.ts';
 
 let log: Log;

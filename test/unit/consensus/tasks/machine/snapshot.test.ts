@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { MAX_SNAPSHOT_PIECE_BYTES } from '../../../../../src/base/limits/log.ts';
-import { LATEST_LEVEL } from '../../../../../src/consensus/tasks/commands/level.ts';
-import { TaskMachine } from '../../../../../src/consensus/tasks/machine/machine.ts';
+import { MAX_SNAPSHOT_PIECE_BYTES } from '#base/limits/log.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { bytesOf, iterated, Log, restored } from '../../../../support/tasks/log.ts';
 
 /** A machine with at least one item of every kind. */

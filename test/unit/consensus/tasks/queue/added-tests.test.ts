@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { MergePolicy, UNCHECKED } from '../../../../../src/consensus/tasks/queue/merge-policy.ts';
-import { toJson } from '../../../../../src/consensus/tasks/task/task.ts';
-import { failsAlike } from '../../../../../src/work/checks/failure-signature.ts';
+import { MergePolicy, UNCHECKED } from '#consensus/tasks/queue/merge-policy.ts';
+import { toJson } from '#consensus/tasks/task/task.ts';
+import { failsAlike } from '#work/checks/failure-signature.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
 
 const requested = { commit: commitId(1), start: BASE, addedTests: ['a.test.js'] };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MergePolicy } from '../../../../../src/consensus/tasks/queue/merge-policy.ts';
+import { MergePolicy } from '#consensus/tasks/queue/merge-policy.ts';
 import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 
 /** `a` waits, and an earlier holder has measured 10 s for the `verify` of `timed`. */

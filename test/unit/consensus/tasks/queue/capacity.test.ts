@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { CapacityUse } from '../../../../../src/consensus/tasks/commands/queue-command.ts';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
+import type { CapacityUse } from '#consensus/tasks/commands/queue-command.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 
 function report(log: MergeLog, name: string, use: CapacityUse): void {

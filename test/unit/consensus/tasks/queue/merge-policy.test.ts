@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { heldPortReason } from '../../../../../src/base/errors/reasons.ts';
-import { type Batch, type Failure, MergePolicy } from '../../../../../src/consensus/tasks/queue/merge-policy.ts';
-import { bareId } from '../../../../../src/consensus/tasks/task/task-id.ts';
-import { failsAlike } from '../../../../../src/work/checks/failure-signature.ts';
+import { heldPortReason } from '#base/errors/reasons.ts';
+import { type Batch, type Failure, MergePolicy } from '#consensus/tasks/queue/merge-policy.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { failsAlike } from '#work/checks/failure-signature.ts';
 import { Chance } from '../../../../support/simulation/chance.ts';
 import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 

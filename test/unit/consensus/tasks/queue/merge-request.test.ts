@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 
 describe('submitted work', () => {

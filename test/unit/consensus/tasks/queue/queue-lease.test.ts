@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { validNotices } from '../../../../../src/consensus/tasks/queue/queue-record.ts';
-import { RUN_LEVEL } from '../../../../../src/consensus/tasks/run/run.ts';
+import { validNotices } from '#consensus/tasks/queue/queue-record.ts';
+import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import { bytesOf, iterated, Log, restored } from '../../../../support/tasks/log.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
 import { RunLog } from '../../../../support/tasks/run-log.ts';

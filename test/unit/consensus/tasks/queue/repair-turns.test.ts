@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { REPAIR_TURN_MS } from '../../../../../src/base/limits/tasks.ts';
-import { levelOf } from '../../../../../src/consensus/tasks/commands/level.ts';
-import { parseCommand } from '../../../../../src/consensus/tasks/commands/schema.ts';
-import { toJson } from '../../../../../src/consensus/tasks/task/task.ts';
-import { UNATTENDED_LEVEL } from '../../../../../src/consensus/tasks/task/unattended-level.ts';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
+import { REPAIR_TURN_MS } from '#base/limits/tasks.ts';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { toJson } from '#consensus/tasks/task/task.ts';
+import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
 
 class RepairLog extends MergeLog {

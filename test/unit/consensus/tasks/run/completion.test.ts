@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { allCompleted, canProgress, isFinal } from '../../../../../src/consensus/tasks/run/completion.ts';
-import type { TaskState } from '../../../../../src/consensus/tasks/task/task.ts';
+import { allCompleted, canProgress, isFinal } from '#consensus/tasks/run/completion.ts';
+import type { TaskState } from '#consensus/tasks/task/task.ts';
 
 /** Each task depends on the one before it. */
 const chain = (states: readonly TaskState[]) =>

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { RUN_LEVEL } from '../../../../../src/consensus/tasks/run/run.ts';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
+import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { iterated, Log, restored } from '../../../../support/tasks/log.ts';
 
 test.each([true, false])('a deleted run is no usage of the default run (shared budget: %s)', (sharesBudget) => {

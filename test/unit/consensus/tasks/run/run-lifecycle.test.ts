@@ -6,11 +6,11 @@ import {
   MAX_OUTPUT_CHARS,
   MAX_TASKS_PER_SUBMISSION,
   MAX_UNFINISHED_RUNS,
-} from '../../../../../src/base/limits/tasks.ts';
-import type { RunFence } from '../../../../../src/consensus/tasks/commands/command.ts';
-import { RUN_LEVEL, type RunState } from '../../../../../src/consensus/tasks/run/run.ts';
-import type { RunPhase } from '../../../../../src/consensus/tasks/run/run-record.ts';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
+} from '#base/limits/tasks.ts';
+import type { RunFence } from '#consensus/tasks/commands/command.ts';
+import { RUN_LEVEL, type RunState } from '#consensus/tasks/run/run.ts';
+import type { RunPhase } from '#consensus/tasks/run/run-record.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { bytesOf, iterated, Log, restored } from '../../../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { outageReason } from '../../../../../src/base/errors/reasons.ts';
-import { LATEST_LEVEL } from '../../../../../src/consensus/tasks/commands/level.ts';
-import { parseCommand } from '../../../../../src/consensus/tasks/commands/schema.ts';
-import { leaseOf, noTasks } from '../../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
+import { outageReason } from '#base/errors/reasons.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { leaseOf, noTasks } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { RunLedger } from '../../../../correctness/simulation/instances/run-ledger.ts';
 import { bytesOf, iterated, type Log, replay, restored } from '../../../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { budgetOver, RUN_LEVEL } from '../../../../../src/consensus/tasks/run/run.ts';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
+import { budgetOver, RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 /** A swarm with a budget of 100 tokens, and two tasks in each of three runs and outside them. */

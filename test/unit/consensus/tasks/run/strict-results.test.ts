@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MergePolicy } from '../../../../../src/consensus/tasks/queue/merge-policy.ts';
+import { MergePolicy } from '#consensus/tasks/queue/merge-policy.ts';
 import { BASE, MergeLog } from '../../../../support/tasks/merge-log.ts';
 
 const task = (name: string, more: Readonly<Record<string, unknown>> = {}, run = 'r') => ({

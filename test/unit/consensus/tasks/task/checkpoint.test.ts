@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Checkpoints } from '../../../../../src/consensus/tasks/machine/machine.ts';
+import { Checkpoints } from '#consensus/tasks/machine/machine.ts';
 
 const image = (): Iterator<Uint8Array> => [new Uint8Array(1)].values();
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { TaskMachine } from '../../../../../src/consensus/tasks/machine/machine.ts';
-import { spendingOf, spendingOfSwarm } from '../../../../../src/consensus/tasks/run/spending.ts';
-import { type TaskJson, toJson } from '../../../../../src/consensus/tasks/task/task.ts';
-import { addUsage, NO_USAGE, type Usage } from '../../../../../src/consensus/tasks/task/usage.ts';
+import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { spendingOf, spendingOfSwarm } from '#consensus/tasks/run/spending.ts';
+import { type TaskJson, toJson } from '#consensus/tasks/task/task.ts';
+import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 const used = (tokens: number, model?: string): Usage => ({

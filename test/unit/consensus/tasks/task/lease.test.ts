@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { leaseOf } from '../../../../../src/consensus/tasks/task/task.ts';
+import { leaseOf } from '#consensus/tasks/task/task.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 let log: Log;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { MAX_NOTE_CHARS, MAX_NOTES, MAX_UNDELIVERED_MESSAGES } from '../../../../../src/base/limits/tasks.ts';
-import { PROMPT_WORK, toJson } from '../../../../../src/consensus/tasks/task/task.ts';
+import { MAX_NOTE_CHARS, MAX_NOTES, MAX_UNDELIVERED_MESSAGES } from '#base/limits/tasks.ts';
+import { PROMPT_WORK, toJson } from '#consensus/tasks/task/task.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../../support/tasks/log.ts';
 import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { spendingOf } from '../../../../../src/consensus/tasks/run/spending.ts';
-import { spentByAgent } from '../../../../../src/consensus/tasks/task/review.ts';
-import { toDetail, toJson } from '../../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
+import { spendingOf } from '#consensus/tasks/run/spending.ts';
+import { spentByAgent } from '#consensus/tasks/task/review.ts';
+import { toDetail, toJson } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
 

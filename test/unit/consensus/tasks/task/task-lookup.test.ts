@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { RunPhase } from '../../../../../src/consensus/tasks/run/run-record.ts';
+import type { RunPhase } from '#consensus/tasks/run/run-record.ts';
 import { RunLog } from '../../../../support/tasks/run-log.ts';
 
 describe('the bare id a', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { LATEST_LEVEL } from '../../../../../src/consensus/tasks/commands/level.ts';
-import { toDetail, toJson } from '../../../../../src/consensus/tasks/task/task.ts';
-import { NO_USAGE, type Usage } from '../../../../../src/consensus/tasks/task/usage.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { toDetail, toJson } from '#consensus/tasks/task/task.ts';
+import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { Log, replay, restored } from '../../../../support/tasks/log.ts';
 
 const state = (text: string): Uint8Array => new TextEncoder().encode(text);

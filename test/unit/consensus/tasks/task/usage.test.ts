@@ -1,12 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  addUsage,
-  costText,
-  furthest,
-  NO_USAGE,
-  usageSince,
-  withUnpriced,
-} from '../../../../../src/consensus/tasks/task/usage.ts';
+import { addUsage, costText, furthest, NO_USAGE, usageSince, withUnpriced } from '#consensus/tasks/task/usage.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 const unknown = { ...NO_USAGE, inputTokens: 10, unpricedTokens: 10 };

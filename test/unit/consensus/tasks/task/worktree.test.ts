@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { resultAt } from '../../../../../src/consensus/tasks/commands/level.ts';
-import { PROMPT_WORK, toJson, WORKTREE_WORK } from '../../../../../src/consensus/tasks/task/task.ts';
+import { resultAt } from '#consensus/tasks/commands/level.ts';
+import { PROMPT_WORK, toJson, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 const BASE = 'a'.repeat(40);

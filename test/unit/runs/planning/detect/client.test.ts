@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { detectClient } from '../../../../../src/runs/planning/detect/client.ts';
+import { detectClient } from '#runs/planning/detect/client.ts';
 
 test.each([
   { why: 'the first in PATH', programs: ['opencode', 'codex'], value: 'codex', reason: 'also installed: opencode' },

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { detectCommands } from '../../../../../src/runs/planning/detect/commands.ts';
+import { detectCommands } from '#runs/planning/detect/commands.ts';
 import { TestRepository, write } from '../../../../support/worktree/repository.ts';
 
 type Files = Readonly<Record<string, string>>;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { testScriptOf } from '../../../../../src/runs/planning/detect/node-scripts.ts';
+import { testScriptOf } from '#runs/planning/detect/node-scripts.ts';
 
 test.each([
   'vitest',

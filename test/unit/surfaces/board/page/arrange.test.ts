@@ -6,9 +6,9 @@ import {
   initiallyExpanded,
   NO_OUTPUT,
   prependOutput,
-} from '../../../../../src/surfaces/board/page/arrange.ts';
-import type { ChangedFile, OutputLine } from '../../../../../src/surfaces/board/task-wire.ts';
-import type { Card } from '../../../../../src/surfaces/board/wire.ts';
+} from '#surfaces/board/page/arrange.ts';
+import type { ChangedFile, OutputLine } from '#surfaces/board/task-wire.ts';
+import type { Card } from '#surfaces/board/wire.ts';
 import { card } from '../../../../support/board/scripted-server.ts';
 
 const ids = (cards: readonly Card[]) => cards.map(({ id }) => id).join(' ');

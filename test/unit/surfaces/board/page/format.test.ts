@@ -1,13 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import {
-  amount,
-  clock,
-  cost,
-  duration,
-  membersText,
-  statusText,
-  visible,
-} from '../../../../../src/surfaces/board/page/format.ts';
+import { amount, clock, cost, duration, membersText, statusText, visible } from '#surfaces/board/page/format.ts';
 import { card } from '../../../../support/board/scripted-server.ts';
 
 const NOW = new Date(2026, 11, 23, 16, 5).getTime();

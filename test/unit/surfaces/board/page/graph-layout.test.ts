@@ -1,12 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  excerptOf,
-  type GraphTask,
-  layOut,
-  NODE,
-  neighbourOf,
-} from '../../../../../src/surfaces/board/page/graph-layout.ts';
+import { excerptOf, type GraphTask, layOut, NODE, neighbourOf } from '#surfaces/board/page/graph-layout.ts';
 
 /** `a b:a c:a,b` */
 function tasksOf(text: string): readonly GraphTask[] {

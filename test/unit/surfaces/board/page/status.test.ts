@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { statusOf } from '../../../../../src/surfaces/board/page/status.ts';
-import type { Card } from '../../../../../src/surfaces/board/wire.ts';
+import { statusOf } from '#surfaces/board/page/status.ts';
+import type { Card } from '#surfaces/board/wire.ts';
 import { card } from '../../../../support/board/scripted-server.ts';
 
 test.each<{ why: string; task: Partial<Card>; label: string }>([

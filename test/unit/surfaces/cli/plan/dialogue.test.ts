@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SwarmError } from '../../../../../src/base/errors/errors.ts';
-import { confirmPlan } from '../../../../../src/surfaces/cli/plan/dialogue.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { confirmPlan } from '#surfaces/cli/plan/dialogue.ts';
 
 /** An answer, or what another window writes to the file before the next answer. */
 type Input = string | { readonly file: string };

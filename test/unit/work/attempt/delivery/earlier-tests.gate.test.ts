@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { WorktreeSpec } from '../../../../../src/consensus/tasks/task/worktree.ts';
-import { checkEarlierTests } from '../../../../../src/work/attempt/delivery/earlier-tests.ts';
-import { openCheckout } from '../../../../../src/work/worktree/open/merge-checkout.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { checkEarlierTests } from '#work/attempt/delivery/earlier-tests.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { PATH } from '../../../../support/shell/playground.ts';
 import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
 

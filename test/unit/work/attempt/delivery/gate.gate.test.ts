@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { EDITED_TESTS, evidenceLines } from '../../../../../src/views/evidence-text.ts';
+import { EDITED_TESTS, evidenceLines } from '#views/evidence-text.ts';
 import { madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';

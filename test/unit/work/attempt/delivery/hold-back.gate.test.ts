@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { TaskDetail } from '../../../../../src/consensus/tasks/task/task.ts';
-import { itemsOfChecklist } from '../../../../../src/integrations/import/checklist-items.ts';
-import { listedLines } from '../../../../../src/surfaces/cli/view/review.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { itemsOfChecklist } from '#integrations/import/checklist-items.ts';
+import { listedLines } from '#surfaces/cli/view/review.ts';
 import { madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';

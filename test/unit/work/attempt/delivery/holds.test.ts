@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { MAX_LINE_CHARS } from '../../../../../src/base/limits/tasks.ts';
-import { HOLD_KINDS } from '../../../../../src/consensus/tasks/task/evidence.ts';
-import { acceptedKinds, holdReason, testsAllowance } from '../../../../../src/work/attempt/delivery/holds.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { HOLD_KINDS } from '#consensus/tasks/task/evidence.ts';
+import { acceptedKinds, holdReason, testsAllowance } from '#work/attempt/delivery/holds.ts';
 
 const approvals = [
   { by: 'user', at: 1, commit: 'first', holds: [{ kind: 'weakened', text: 'w' }] },

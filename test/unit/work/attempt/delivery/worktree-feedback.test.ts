@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { withMarkers } from '../../../../../src/work/attempt/claim/markers.ts';
-import { UNDECLARED_CHANGES } from '../../../../../src/work/attempt/delivery/worktree-ending.ts';
+import { withMarkers } from '#work/attempt/claim/markers.ts';
+import { UNDECLARED_CHANGES } from '#work/attempt/delivery/worktree-ending.ts';
 import {
   conflictText,
   lostTestsText,
   noChanges,
   rejectionText,
   setupText,
-} from '../../../../../src/work/attempt/delivery/worktree-feedback.ts';
+} from '#work/attempt/delivery/worktree-feedback.ts';
 
 const HUGE = `${'\0'.repeat(20_000)}\nforeign`;
 const conflict = (file: string, theirs = 'abc Add it') => ({ file, theirs, description: '', hasMarkers: true });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { MAX_OFFER_CHARS, offerOf } from '../../../../../src/work/attempt/goal/agent-offer.ts';
-import { replanQuestion } from '../../../../../src/work/attempt/goal/replanner.ts';
+import { MAX_OFFER_CHARS, offerOf } from '#work/attempt/goal/agent-offer.ts';
+import { replanQuestion } from '#work/attempt/goal/replanner.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
 
 function questionAfter(end: (log: GoalLog) => void) {

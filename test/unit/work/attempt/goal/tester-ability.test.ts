@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { checkRoles } from '../../../../../src/runs/submit/review-preflight.ts';
-import { whyTesterCannotExecute } from '../../../../../src/work/attempt/goal/tester-ability.ts';
-import { loadRoleAgent, readingWarnings } from '../../../../../src/work/attempt/reviewer/agent.ts';
+import { checkRoles } from '#runs/submit/review-preflight.ts';
+import { whyTesterCannotExecute } from '#work/attempt/goal/tester-ability.ts';
+import { loadRoleAgent, readingWarnings } from '#work/attempt/reviewer/agent.ts';
 import { agentOf } from '../../../../support/executors/execution.ts';
 import { ownFolder, PATH } from '../../../../support/shell/playground.ts';
 import { write } from '../../../../support/worktree/repository.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { CHECK_SCHEMA, readCheck } from '../../../../../src/work/attempt/goal/tester-answer.ts';
-import { keptAnswer } from '../../../../../src/work/executors/agent-result.ts';
+import { CHECK_SCHEMA, readCheck } from '#work/attempt/goal/tester-answer.ts';
+import { keptAnswer } from '#work/executors/agent-result.ts';
 
 const ASKED = {
   id: 'f00',

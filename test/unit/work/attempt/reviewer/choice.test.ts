@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { TaskSpec } from '../../../../../src/consensus/tasks/commands/command.ts';
-import type { ReviewSpec } from '../../../../../src/consensus/tasks/task/evidence.ts';
-import { loadAgentFile } from '../../../../../src/definitions/agents/load.ts';
-import { packagedFile } from '../../../../../src/definitions/agents/roles.ts';
-import { checkReviewers, chooseAgent, chooseReviewer } from '../../../../../src/work/attempt/reviewer/choice.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
+import { loadAgentFile } from '#definitions/agents/load.ts';
+import { packagedFile } from '#definitions/agents/roles.ts';
+import { checkReviewers, chooseAgent, chooseReviewer } from '#work/attempt/reviewer/choice.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 
 const agentFile = (name: string, ...lines: readonly string[]): string =>

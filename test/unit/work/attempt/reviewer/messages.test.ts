@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Note } from '../../../../../src/consensus/tasks/task/note.ts';
-import { type ReviewBrief, reviewMessage } from '../../../../../src/work/attempt/reviewer/messages.ts';
-import type { ReviewOrder } from '../../../../../src/work/attempt/reviewer/port.ts';
+import type { Note } from '#consensus/tasks/task/note.ts';
+import { type ReviewBrief, reviewMessage } from '#work/attempt/reviewer/messages.ts';
+import type { ReviewOrder } from '#work/attempt/reviewer/port.ts';
 
 function messageOf(order: Partial<ReviewOrder>, spec: ReviewBrief['spec'] = {}, notes: readonly Note[] = []): string {
   return reviewMessage({

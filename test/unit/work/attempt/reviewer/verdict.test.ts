@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readVerdict } from '../../../../../src/work/attempt/reviewer/verdict.ts';
+import { readVerdict } from '#work/attempt/reviewer/verdict.ts';
 
 const APPROVAL = { verdict: 'approve', summary: 'fine', comments: [] };
 const REQUEST = { verdict: 'request-changes', summary: 'no', comments: [{ file: 'a.js', line: 3, text: 'fix it' }] };

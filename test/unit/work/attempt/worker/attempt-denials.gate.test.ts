@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { AttemptDenials } from '../../../../../src/work/attempt/worker/attempt-denials.ts';
-import type { ExecutionResult } from '../../../../../src/work/executors/port.ts';
+import { AttemptDenials } from '#work/attempt/worker/attempt-denials.ts';
+import type { ExecutionResult } from '#work/executors/port.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../worktree-swarm.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Execution } from '../../../../../src/work/executors/port.ts';
+import type { Execution } from '#work/executors/port.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../worktree-swarm.ts';
 

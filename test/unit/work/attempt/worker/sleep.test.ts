@@ -1,15 +1,15 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_LEASE_MS } from '../../../../../src/base/limits/tasks.ts';
-import type { Clock } from '../../../../../src/base/time/clock.ts';
-import { createClock } from '../../../../../src/base/time/clock.ts';
-import { type NodeId, nodeId } from '../../../../../src/base/values/ids.ts';
-import { encodeEnvelope } from '../../../../../src/consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '../../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../../src/consensus/tasks/commands/level.ts';
-import type { TaskEvent } from '../../../../../src/consensus/tasks/machine/change.ts';
-import { Coordinator } from '../../../../../src/swarm/server/coordinator.ts';
-import { Worker } from '../../../../../src/work/attempt/worker/worker.ts';
+import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { createClock } from '#base/time/clock.ts';
+import { type NodeId, nodeId } from '#base/values/ids.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import { Coordinator } from '#swarm/server/coordinator.ts';
+import { Worker } from '#work/attempt/worker/worker.ts';
 import { VirtualTime } from '../../../../support/simulation/virtual-time.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 

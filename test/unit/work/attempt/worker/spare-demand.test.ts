@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { spareDemand } from '../../../../../src/work/attempt/worker/spare-demand.ts';
+import { spareDemand } from '#work/attempt/worker/spare-demand.ts';
 import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 
 // The tasks a and b have started. `c<a`: c depends on a.

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { AttemptOptions } from '../../../../../src/work/attempt/worker/attempt-options.ts';
-import { whyNotConfined } from '../../../../../src/work/attempt/worker/strict-attempt.ts';
-import { Build } from '../../../../../src/work/merge-queue/build.ts';
-import { GitWorkspace } from '../../../../../src/work/merge-queue/git-workspace.ts';
-import { NO_SANDBOX } from '../../../../../src/work/sandbox/availability.ts';
+import type { AttemptOptions } from '#work/attempt/worker/attempt-options.ts';
+import { whyNotConfined } from '#work/attempt/worker/strict-attempt.ts';
+import { Build } from '#work/merge-queue/build.ts';
+import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
+import { NO_SANDBOX } from '#work/sandbox/availability.ts';
 import { agentOf } from '../../../../support/executors/execution.ts';
 import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 import { TestRepository } from '../../../../support/worktree/repository.ts';

@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { type ErrorCode, SwarmError } from '../../../../../src/base/errors/errors.ts';
-import { DEFAULT_LEASE_MS } from '../../../../../src/base/limits/tasks.ts';
-import type { Clock } from '../../../../../src/base/time/clock.ts';
-import { systemClock } from '../../../../../src/base/time/clock.ts';
-import { encodeEnvelope } from '../../../../../src/consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '../../../../../src/consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '../../../../../src/consensus/tasks/commands/level.ts';
-import type { AttemptOutcome } from '../../../../../src/work/attempt/outcome.ts';
-import { Worker } from '../../../../../src/work/attempt/worker/worker.ts';
+import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
+import type { Clock } from '#base/time/clock.ts';
+import { systemClock } from '#base/time/clock.ts';
+import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { AttemptOutcome } from '#work/attempt/outcome.ts';
+import { Worker } from '#work/attempt/worker/worker.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 /** A worker whose registrations get these answers in turn. */

@@ -1,7 +1,7 @@
 import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findTestEdits, writeEarlierTree } from '../../../../../src/work/checks/earlier-tests/earlier-tree.ts';
+import { findTestEdits, writeEarlierTree } from '#work/checks/earlier-tests/earlier-tree.ts';
 import { TestRepository, write } from '../../../../support/worktree/repository.ts';
 
 type Files = Readonly<Record<string, string>>;

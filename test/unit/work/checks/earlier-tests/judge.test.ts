@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { judgeEarlierTests, type Subject, type Trial } from '../../../../../src/work/checks/earlier-tests/judge.ts';
+import { judgeEarlierTests, type Subject, type Trial } from '#work/checks/earlier-tests/judge.ts';
 
 const reason = '"npm test" failed: exit code 1';
 

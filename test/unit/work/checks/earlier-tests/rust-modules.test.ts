@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withEarlierModules } from '../../../../../src/work/checks/earlier-tests/rust-modules.ts';
+import { withEarlierModules } from '#work/checks/earlier-tests/rust-modules.ts';
 
 const tests = (body: string, head = '#[cfg(test)]\nmod tests'): string => `${head} {\n    ${body}\n}`;
 const OLD = 'fn sum() -> u8 { 5 }\n';

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { screenCommit } from '../../../../../src/work/checks/held/screen.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { screenCommit } from '#work/checks/held/screen.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { madeUp, madeUpKey, madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';
 import { startedRun, write } from '../../../../support/worktree/repository.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { searchFor, secretValuesOf } from '../../../../../src/work/checks/held/secret-values.ts';
-import { tokensIn } from '../../../../../src/work/checks/held/tokens.ts';
+import { searchFor, secretValuesOf } from '#work/checks/held/secret-values.ts';
+import { tokensIn } from '#work/checks/held/tokens.ts';
 import { madeUp, madeUpKey, madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';
 
 const [KEY_HEADER = ''] = madeUpKey().split('\n');

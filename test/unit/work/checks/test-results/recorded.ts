@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { Checkout } from '../../../../../src/work/checks/test-results/checkout.ts';
-import { TestOutputReader } from '../../../../../src/work/checks/test-results/output.ts';
-import type { TestResults } from '../../../../../src/work/checks/test-results/results.ts';
+import { Checkout } from '#work/checks/test-results/checkout.ts';
+import { TestOutputReader } from '#work/checks/test-results/output.ts';
+import type { TestResults } from '#work/checks/test-results/results.ts';
 
 export const OUTPUT = fileURLToPath(new URL('../../../../fixtures/runners/output/', import.meta.url));
 

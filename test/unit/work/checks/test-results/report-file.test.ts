@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { readReportFile } from '../../../../../src/work/checks/test-results/report-file.ts';
+import { readReportFile } from '#work/checks/test-results/report-file.ts';
 import { RecordedCheckout, recorded } from './recorded.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'reports-'));

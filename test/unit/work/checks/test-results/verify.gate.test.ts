@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { runVerify } from '../../../../../src/work/checks/verify.ts';
-import type { Step } from '../../../../../src/work/worktree/steps/step.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { runVerify } from '#work/checks/verify.ts';
+import type { Step } from '#work/worktree/steps/step.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { startedRun } from '../../../../support/worktree/repository.ts';
 
 const VITEST = fileURLToPath(new URL('../../../../../node_modules/.bin/vitest', import.meta.url));

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findWeakenedCi } from '../../../../../src/work/checks/weakened/ci.ts';
+import { findWeakenedCi } from '#work/checks/weakened/ci.ts';
 import { comparisonOf } from './findings.ts';
 
 const scripts = (lint: string) => ({ scripts: { lint, other: 'tsc' } });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { compareChecks, type Verification } from '../../../../../src/work/checks/weakened/compare.ts';
-import type { Comparison, Tree } from '../../../../../src/work/checks/weakened/trees.ts';
+import { compareChecks, type Verification } from '#work/checks/weakened/compare.ts';
+import type { Comparison, Tree } from '#work/checks/weakened/trees.ts';
 
 /** Contents by path. Objects are written as JSON, and undefined deletes a file. */
 export type Files = Readonly<Record<string, string | object | undefined>>;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { claudeCode } from '../../../../../src/work/executors/agent-cli/claude-code/client.ts';
-import { codex } from '../../../../../src/work/executors/agent-cli/codex/client.ts';
-import { gemini } from '../../../../../src/work/executors/agent-cli/gemini/client.ts';
-import { openCode } from '../../../../../src/work/executors/agent-cli/opencode/client.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import { codex } from '#work/executors/agent-cli/codex/client.ts';
+import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
+import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import { setUpClient } from './setup.ts';
 
 const command = { id: 'a', type: 'command_execution' };

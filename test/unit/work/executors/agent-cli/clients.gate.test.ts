@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { SUSPENDED } from '../../../../../src/work/executors/port.ts';
+import { SUSPENDED } from '#work/executors/port.ts';
 import { writeFiles } from '../../../../support/executors/agent-cli/files.ts';
 import { agentOf } from '../../../../support/executors/execution.ts';
 import { CODEX, GEMINI, OPENCODE } from './recorded.ts';

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
-import { claudeCode } from '../../../../../src/work/executors/agent-cli/claude-code/client.ts';
-import type { AgentClient, Transcript } from '../../../../../src/work/executors/agent-cli/client.ts';
-import { codex } from '../../../../../src/work/executors/agent-cli/codex/client.ts';
-import { gemini } from '../../../../../src/work/executors/agent-cli/gemini/client.ts';
-import { openCode } from '../../../../../src/work/executors/agent-cli/opencode/client.ts';
-import { failedRequestIn } from '../../../../../src/work/executors/agent-cli/opencode/log.ts';
-import { endingOf } from '../../../../../src/work/executors/agent-result.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import type { AgentClient, Transcript } from '#work/executors/agent-cli/client.ts';
+import { codex } from '#work/executors/agent-cli/codex/client.ts';
+import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
+import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
+import { failedRequestIn } from '#work/executors/agent-cli/opencode/log.ts';
+import { endingOf } from '#work/executors/agent-result.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
 
 function transcriptOf(client: AgentClient, events: readonly object[]): Transcript {

@@ -1,9 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import {
-  grantsOf,
-  unsupportedRestrictionError,
-  unsupportedRuleError,
-} from '../../../../../src/work/executors/agent-cli/grants.ts';
+import { grantsOf, unsupportedRestrictionError, unsupportedRuleError } from '#work/executors/agent-cli/grants.ts';
 import { agentWith } from '../../../../support/executors/execution.ts';
 
 const worktree = { verify: 'npm test' };

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Lines } from '../../../../../src/work/executors/agent-cli/lines.ts';
+import { Lines } from '#work/executors/agent-cli/lines.ts';
 
 function cut(pieces: readonly string[], maxChars?: number): { lines: string[]; rest: string } {
   const reader = new Lines(maxChars);

@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
-import type { Usage } from '../../../../../src/consensus/tasks/task/usage.ts';
-import type { AgentClient } from '../../../../../src/work/executors/agent-cli/client.ts';
-import { codex } from '../../../../../src/work/executors/agent-cli/codex/client.ts';
-import { gemini } from '../../../../../src/work/executors/agent-cli/gemini/client.ts';
-import { openCode } from '../../../../../src/work/executors/agent-cli/opencode/client.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { AgentClient } from '#work/executors/agent-cli/client.ts';
+import { codex } from '#work/executors/agent-cli/codex/client.ts';
+import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
+import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import type { Answer } from './setup.ts';
 
 // What the clients print, recorded with scripted APIs and shortened: Codex 0.177.3, Gemini CLI 0.72.0, OpenCode 1.19.5.

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AgentClient } from '../../../../../src/work/executors/agent-cli/client.ts';
-import { createClientExecutor } from '../../../../../src/work/executors/agent-cli/executor.ts';
-import type { Execution, ExecutionResult } from '../../../../../src/work/executors/port.ts';
+import type { AgentClient } from '#work/executors/agent-cli/client.ts';
+import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
+import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { executionOf, MemoryCheckpoint } from '../../../../support/executors/execution.ts';
 import { ownFolder, PATH } from '../../../../support/shell/playground.ts';
 

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { type ClaudeOptions, createClaudeExecutor } from '../../../../../src/work/executors/anthropic-api/executor.ts';
-import type { Execution, ExecutionResult } from '../../../../../src/work/executors/port.ts';
+import { type ClaudeOptions, createClaudeExecutor } from '#work/executors/anthropic-api/executor.ts';
+import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { type ClaudeApi, type Step, startClaudeApi } from '../../../../support/anthropic-api/server.ts';
 import { executionOf, MemoryCheckpoint } from '../../../../support/executors/execution.ts';
 import { ownFolder, PATH } from '../../../../support/shell/playground.ts';

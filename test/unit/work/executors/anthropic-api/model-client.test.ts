@@ -1,6 +1,6 @@
 import type { MessageParam } from '@anthropic-ai/sdk/resources/messages';
 import { expect, test } from 'vitest';
-import { withCacheBreakpoints } from '../../../../../src/work/executors/anthropic-api/model-client.ts';
+import { withCacheBreakpoints } from '#work/executors/anthropic-api/model-client.ts';
 
 /** One turn with `calls` parallel tool calls after a thought. */
 function turn(calls: number): MessageParam[] {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { NO_USAGE } from '../../../../../src/consensus/tasks/task/usage.ts';
-import { costOf, hasPrice, modelOf, thinksAdaptively } from '../../../../../src/work/executors/anthropic-api/models.ts';
-import type { Execution } from '../../../../../src/work/executors/port.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { costOf, hasPrice, modelOf, thinksAdaptively } from '#work/executors/anthropic-api/models.ts';
+import type { Execution } from '#work/executors/port.ts';
 import { fails, says, stops, use, wants } from '../../../../support/anthropic-api/script.ts';
 import { agentWith } from '../../../../support/executors/execution.ts';
 import { openGarden } from './garden.ts';

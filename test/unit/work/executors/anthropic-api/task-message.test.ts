@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { resumePrompt, taskPrompt } from '../../../../../src/work/executors/prompt.ts';
+import { resumePrompt, taskPrompt } from '#work/executors/prompt.ts';
 import { says } from '../../../../support/anthropic-api/script.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
 import { openGarden, TASK } from './garden.ts';

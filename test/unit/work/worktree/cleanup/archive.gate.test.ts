@@ -1,15 +1,10 @@
 import { existsSync, mkdirSync, readlinkSync, rmSync, statSync, symlinkSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import {
-  archiveWork,
-  listArchives,
-  pruneArchives,
-  removeArchives,
-} from '../../../../../src/work/worktree/cleanup/archive.ts';
-import { cleanWorktrees, closeWorktree } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import { recordFile } from '../../../../../src/work/worktree/record.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { archiveWork, listArchives, pruneArchives, removeArchives } from '#work/worktree/cleanup/archive.ts';
+import { cleanWorktrees, closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
+import { recordFile } from '#work/worktree/record.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
 
 const FILES = { '.gitignore': 'tmp/\n.env*\n', '.worktreeinclude': '.env*\n' };

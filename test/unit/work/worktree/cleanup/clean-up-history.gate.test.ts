@@ -1,9 +1,9 @@
 import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { cleanWorktrees, closeWorktree, listWorktrees } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import { openCheckout } from '../../../../../src/work/worktree/open/merge-checkout.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { cleanWorktrees, closeWorktree, listWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { commitIn, HISTORIES, land, restack } from '../../../../support/worktree/landing.ts';
 import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
 

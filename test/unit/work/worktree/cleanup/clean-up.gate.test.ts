@@ -1,13 +1,8 @@
 import { chmodSync, cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import {
-  cleanWorktrees,
-  closeWorktree,
-  listWorktrees,
-  sizesOf,
-} from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { cleanWorktrees, closeWorktree, listWorktrees, sizesOf } from '#work/worktree/cleanup/clean-up.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { preparedOnce, preparedTask } from '../../../../support/worktree/prepared.ts';
 import { committed, finish, startedRun, type TestRepository, write } from '../../../../support/worktree/repository.ts';
 

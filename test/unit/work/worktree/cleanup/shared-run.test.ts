@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { commitOf } from '../../../../../src/work/git/place.ts';
-import { cleanWorktrees } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import { removeRemoteBranches } from '../../../../../src/work/worktree/cleanup/remote-branches.ts';
-import { adoptResult } from '../../../../../src/work/worktree/result/local-result.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { commitOf } from '#work/git/place.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { removeRemoteBranches } from '#work/worktree/cleanup/remote-branches.ts';
+import { adoptResult } from '#work/worktree/result/local-result.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { addRemote, cloneOf, commitOn } from '../../../../support/worktree/queue.ts';
 import { committed, read, startedRun, write } from '../../../../support/worktree/repository.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { closingOnlyOwn } from '../../../../../src/work/worktree/commit/closing-keywords.ts';
-import { fallbackMessage } from '../../../../../src/work/worktree/commit/commit-message.ts';
+import { closingOnlyOwn } from '#work/worktree/commit/closing-keywords.ts';
+import { fallbackMessage } from '#work/worktree/commit/commit-message.ts';
 
 test.each([
   ['Fixes #1', 'Fixes (#1)'],

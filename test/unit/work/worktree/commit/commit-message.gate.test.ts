@@ -6,7 +6,7 @@ import {
   isFinal,
   lastLine,
   proposedMessage,
-} from '../../../../../src/work/worktree/commit/commit-message.ts';
+} from '#work/worktree/commit/commit-message.ts';
 
 const TRAILER = 'Raft-Task: r1/t';
 

@@ -1,10 +1,10 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { commitTask, recentSubjects } from '../../../../../src/work/worktree/commit/commit.ts';
-import { catchUpWithHead } from '../../../../../src/work/worktree/conflicts/catch-up.ts';
-import { checkRepository } from '../../../../../src/work/worktree/open/check.ts';
-import { changeRecord } from '../../../../../src/work/worktree/record.ts';
+import { commitTask, recentSubjects } from '#work/worktree/commit/commit.ts';
+import { catchUpWithHead } from '#work/worktree/conflicts/catch-up.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
+import { changeRecord } from '#work/worktree/record.ts';
 import { preparedTask } from '../../../../support/worktree/prepared.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 

@@ -1,9 +1,9 @@
 import { chmodSync, existsSync, mkdirSync, rmdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { watchCheckout } from '../../../../../src/work/git/changes.ts';
-import { commitTask } from '../../../../../src/work/worktree/commit/commit.ts';
-import { openWorktree, type TaskWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { watchCheckout } from '#work/git/changes.ts';
+import { commitTask } from '#work/worktree/commit/commit.ts';
+import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
 import { eventually } from '../../../../support/claude-code/playground.ts';
 import { freezeClock } from '../../../../support/freeze-clock.ts';
 import { preparedTask } from '../../../../support/worktree/prepared.ts';

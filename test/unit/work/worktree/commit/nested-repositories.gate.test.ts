@@ -1,10 +1,10 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { cleanWorktrees, closeWorktree } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import { existsElsewhere } from '../../../../../src/work/worktree/commit/local-commits.ts';
-import { attributeRepositories, nestedWork } from '../../../../../src/work/worktree/commit/nested-repositories.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { cleanWorktrees, closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
+import { existsElsewhere } from '#work/worktree/commit/local-commits.ts';
+import { attributeRepositories, nestedWork } from '#work/worktree/commit/nested-repositories.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { locked, preparedOnce } from '../../../../support/worktree/prepared.ts';
 import { TestRepository } from '../../../../support/worktree/repository.ts';
 import { withSubmodule } from '../../../../support/worktree/submodule.ts';

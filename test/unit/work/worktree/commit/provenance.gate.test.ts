@@ -2,18 +2,13 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { appendFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { excludeFile } from '../../../../../src/work/git/place.ts';
-import {
-  markGenerated,
-  provenanceFile,
-  uncommittedWork,
-  writtenBy,
-} from '../../../../../src/work/worktree/commit/provenance.ts';
-import { catchUpWithHead } from '../../../../../src/work/worktree/conflicts/catch-up.ts';
-import { readPatch } from '../../../../../src/work/worktree/diff/task-work.ts';
-import { changeRecord } from '../../../../../src/work/worktree/record.ts';
-import { runSetup } from '../../../../../src/work/worktree/steps/step.ts';
-import { openWorktree, type TaskWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { excludeFile } from '#work/git/place.ts';
+import { markGenerated, provenanceFile, uncommittedWork, writtenBy } from '#work/worktree/commit/provenance.ts';
+import { catchUpWithHead } from '#work/worktree/conflicts/catch-up.ts';
+import { readPatch } from '#work/worktree/diff/task-work.ts';
+import { changeRecord } from '#work/worktree/record.ts';
+import { runSetup } from '#work/worktree/steps/step.ts';
+import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
 import { preparedTask } from '../../../../support/worktree/prepared.ts';
 import {
   committed,

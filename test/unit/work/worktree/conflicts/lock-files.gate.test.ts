@@ -3,12 +3,8 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import type { Worktree } from '../../../../../src/work/git/place.ts';
-import {
-  deferLockConflicts,
-  isLockFile,
-  regenerateLockFiles,
-} from '../../../../../src/work/worktree/conflicts/lock-files.ts';
+import type { Worktree } from '#work/git/place.ts';
+import { deferLockConflicts, isLockFile, regenerateLockFiles } from '#work/worktree/conflicts/lock-files.ts';
 import { startNpmRegistry } from '../../../../support/worktree/npm-registry.ts';
 import { read, TestRepository, write } from '../../../../support/worktree/repository.ts';
 

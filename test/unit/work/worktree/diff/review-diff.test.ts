@@ -1,7 +1,7 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { diffId, isRestackOf, type Range, readDiff } from '../../../../../src/work/worktree/diff/review-diff.ts';
+import { diffId, isRestackOf, type Range, readDiff } from '#work/worktree/diff/review-diff.ts';
 import { read, TestRepository } from '../../../../support/worktree/repository.ts';
 
 /** Commits `a.txt` with this content on `start`. */

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { resultTip } from '../../../../../src/work/git/place.ts';
-import { cleanWorktrees } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import { findWork, readPatch } from '../../../../../src/work/worktree/diff/task-work.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { resultTip } from '#work/git/place.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { findWork, readPatch } from '#work/worktree/diff/task-work.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { commitIn, HISTORIES, land, restack } from '../../../../support/worktree/landing.ts';
 import { startedRun, write } from '../../../../support/worktree/repository.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { whyNotIsolated } from '../../../../../src/work/worktree/isolation/commands.ts';
+import { whyNotIsolated } from '#work/worktree/isolation/commands.ts';
 import { bash, openTask, pathWith } from '../../../../support/worktree/isolation.ts';
 import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
 

@@ -2,11 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { grantAccess, rm } from '../../../../../src/base/shell/files.ts';
-import { cleanWorktrees } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import { commitTask } from '../../../../../src/work/worktree/commit/commit.ts';
-import { asSetup } from '../../../../../src/work/worktree/commit/provenance.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { grantAccess, rm } from '#base/shell/files.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { commitTask } from '#work/worktree/commit/commit.ts';
+import { asSetup } from '#work/worktree/commit/provenance.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { startedRun, write } from '../../../../support/worktree/repository.ts';
 
 const shell = (cwd: string, script: string): unknown => execFileSync('bash', ['-ec', script], { cwd });

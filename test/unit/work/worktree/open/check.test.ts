@@ -1,7 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { checkRepository } from '../../../../../src/work/worktree/open/check.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
 import { read, TestRepository, write } from '../../../../support/worktree/repository.ts';
 
 const FILES = { 'a.txt': 'a' };

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ID_PATTERN } from '../../../../../src/base/values/ids.ts';
-import { directoryName, rootName } from '../../../../../src/work/worktree/open/directory-names.ts';
+import { ID_PATTERN } from '#base/values/ids.ts';
+import { directoryName, rootName } from '#work/worktree/open/directory-names.ts';
 
 const PLAIN = /^[\w.-]+$/;
 

@@ -1,9 +1,9 @@
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RunPlace } from '../../../../../src/work/git/place.ts';
-import { cleanWorktrees, listWorktrees } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import type { RunPlace } from '#work/git/place.ts';
+import { cleanWorktrees, listWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { committed, read, startedRun, write } from '../../../../support/worktree/repository.ts';
 
 const [REPOSITORY, ROOT] = ['project', 'project.worktrees'];

@@ -1,7 +1,7 @@
 import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { withReviewCheckout } from '../../../../../src/work/worktree/open/review-checkout.ts';
+import { withReviewCheckout } from '#work/worktree/open/review-checkout.ts';
 import { read, TestRepository } from '../../../../support/worktree/repository.ts';
 
 test("a reviewer sees the task's code with the user's settings, instructions and review script", async () => {

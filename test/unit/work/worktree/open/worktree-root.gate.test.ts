@@ -1,13 +1,13 @@
 import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Worktree } from '../../../../../src/work/git/place.ts';
-import { cleanWorktrees } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import { checkRepository, locateWorktrees } from '../../../../../src/work/worktree/open/check.ts';
-import { possibleRoots } from '../../../../../src/work/worktree/open/directory-names.ts';
-import { openCheckout } from '../../../../../src/work/worktree/open/merge-checkout.ts';
-import { changeRecord } from '../../../../../src/work/worktree/record.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import type { Worktree } from '#work/git/place.ts';
+import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { checkRepository, locateWorktrees } from '#work/worktree/open/check.ts';
+import { possibleRoots } from '#work/worktree/open/directory-names.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { changeRecord } from '#work/worktree/record.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { read, startedRun, type TestRepository, write } from '../../../../support/worktree/repository.ts';
 
 const ADD_SUBMODULE = '-c protocol.file.allow=always submodule add ./ lib';

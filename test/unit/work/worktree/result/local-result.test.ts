@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
-import { checkResult } from '../../../../../src/runs/land/manual-merge.ts';
-import { commitOf } from '../../../../../src/work/git/place.ts';
-import { recordOrigin } from '../../../../../src/work/worktree/result/later-base.ts';
-import { resultMergeCommand, updateLocalResult } from '../../../../../src/work/worktree/result/local-result.ts';
-import { followHead } from '../../../../../src/work/worktree/result/result-branch.ts';
+import { checkResult } from '#runs/land/manual-merge.ts';
+import { commitOf } from '#work/git/place.ts';
+import { recordOrigin } from '#work/worktree/result/later-base.ts';
+import { resultMergeCommand, updateLocalResult } from '#work/worktree/result/local-result.ts';
+import { followHead } from '#work/worktree/result/result-branch.ts';
 import { preparedOnce } from '../../../../support/worktree/prepared.ts';
 import { addRemote, cloneOf, commitOn } from '../../../../support/worktree/queue.ts';
 import { startedRun } from '../../../../support/worktree/repository.ts';

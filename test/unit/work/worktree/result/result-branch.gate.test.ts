@@ -1,9 +1,9 @@
 import { chmodSync, existsSync, renameSync, rmSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { isTransient, SwarmError } from '../../../../../src/base/errors/errors.ts';
-import { gitAt } from '../../../../../src/work/git/place.ts';
-import { fetchRun, pushTask } from '../../../../../src/work/worktree/result/remote.ts';
+import { isTransient, SwarmError } from '#base/errors/errors.ts';
+import { gitAt } from '#work/git/place.ts';
+import { fetchRun, pushTask } from '#work/worktree/result/remote.ts';
 import {
   dropStaging,
   fetchCommits,
@@ -11,8 +11,8 @@ import {
   followTasks,
   pinCandidate,
   readResultTip,
-} from '../../../../../src/work/worktree/result/result-branch.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+} from '#work/worktree/result/result-branch.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { preparedOnce } from '../../../../support/worktree/prepared.ts';
 import { addRemote, cloneOf, commitOn } from '../../../../support/worktree/queue.ts';
 import { read, startedRun, write } from '../../../../support/worktree/repository.ts';

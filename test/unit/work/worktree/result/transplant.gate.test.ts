@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { fateOfBase, hasDiscarded, reviewBase } from '../../../../../src/runs/land/landing-base.ts';
-import { openCheckout } from '../../../../../src/work/worktree/open/merge-checkout.ts';
-import { divideResult, hasTaskCommits } from '../../../../../src/work/worktree/result/base-commits.ts';
-import { type HistoryOptions, stackWork, updateResult } from '../../../../../src/work/worktree/result/stack.ts';
-import { transplant } from '../../../../../src/work/worktree/result/transplant.ts';
+import { fateOfBase, hasDiscarded, reviewBase } from '#runs/land/landing-base.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { divideResult, hasTaskCommits } from '#work/worktree/result/base-commits.ts';
+import { type HistoryOptions, stackWork, updateResult } from '#work/worktree/result/stack.ts';
+import { transplant } from '#work/worktree/result/transplant.ts';
 import { commitOn } from '../../../../support/worktree/queue.ts';
 import { startedRun } from '../../../../support/worktree/repository.ts';
 

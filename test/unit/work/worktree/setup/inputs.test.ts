@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { setupInputsDigest } from '../../../../../src/work/worktree/setup/inputs.ts';
-import { parseInstalls } from '../../../../../src/work/worktree/setup/inputs-command.ts';
+import { setupInputsDigest } from '#work/worktree/setup/inputs.ts';
+import { parseInstalls } from '#work/worktree/setup/inputs-command.ts';
 import { ownFolder } from '../../../../support/shell/playground.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 

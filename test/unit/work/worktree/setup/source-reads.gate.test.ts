@@ -1,7 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { SourceReads } from '../../../../../src/work/worktree/setup/source-reads.ts';
+import { SourceReads } from '#work/worktree/setup/source-reads.ts';
 import { bash, pathWith } from '../../../../support/worktree/isolation.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
 import { runWithSetup } from '../../../../support/worktree/setup-reuse.ts';

@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { cleanWorktrees, closeWorktree } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import { uncommittedWork, writtenBy } from '../../../../../src/work/worktree/commit/provenance.ts';
-import { setAsideOutput } from '../../../../../src/work/worktree/setup/store.ts';
-import { endDaemons } from '../../../../../src/work/worktree/steps/daemons.ts';
-import { runSetup } from '../../../../../src/work/worktree/steps/step.ts';
+import { cleanWorktrees, closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
+import { uncommittedWork, writtenBy } from '#work/worktree/commit/provenance.ts';
+import { setAsideOutput } from '#work/worktree/setup/store.ts';
+import { endDaemons } from '#work/worktree/steps/daemons.ts';
+import { runSetup } from '#work/worktree/steps/step.ts';
 import { bash } from '../../../../support/worktree/isolation.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
 import { disguisedEdit, runWithSetup } from '../../../../support/worktree/setup-reuse.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { commitTask } from '../../../../../src/work/worktree/commit/commit.ts';
-import { makeClean } from '../../../../../src/work/worktree/open/clean-checkout.ts';
-import { taskEnvironment } from '../../../../../src/work/worktree/steps/task-environment.ts';
+import { commitTask } from '#work/worktree/commit/commit.ts';
+import { makeClean } from '#work/worktree/open/clean-checkout.ts';
+import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
 import { guarded, guardedRun, shell } from './guarded-run.ts';
 

@@ -2,13 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readlinkSync, statSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { closeWorktree } from '../../../../../src/work/worktree/cleanup/clean-up.ts';
-import {
-  guardCommit,
-  guardSharedState,
-  takeSharedStateNotes,
-  watchClaim,
-} from '../../../../../src/work/worktree/shared-state/guard.ts';
+import { closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
+import { guardCommit, guardSharedState, takeSharedStateNotes, watchClaim } from '#work/worktree/shared-state/guard.ts';
 import { commitWork, read, write } from '../../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../../attempt/worktree-swarm.ts';
 import { guarded, guardedRun, shell } from './guarded-run.ts';

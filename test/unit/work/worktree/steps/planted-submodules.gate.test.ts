@@ -1,11 +1,11 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { gitIn } from '../../../../../src/work/git/place.ts';
-import { nestedWork } from '../../../../../src/work/worktree/commit/nested-repositories.ts';
-import { readPatch } from '../../../../../src/work/worktree/diff/task-work.ts';
-import { detachSubmodules } from '../../../../../src/work/worktree/steps/planted-submodules.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { gitIn } from '#work/git/place.ts';
+import { nestedWork } from '#work/worktree/commit/nested-repositories.ts';
+import { readPatch } from '#work/worktree/diff/task-work.ts';
+import { detachSubmodules } from '#work/worktree/steps/planted-submodules.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { withSubmodule } from '../../../../support/worktree/submodule.ts';
 
 /** A worktree with a clone at `path`, whose filter creates the file `ran`. */

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { runVerify } from '../../../../../src/work/checks/verify.ts';
-import { runSetup, type Step } from '../../../../../src/work/worktree/steps/step.ts';
-import { openWorktree } from '../../../../../src/work/worktree/worktree.ts';
+import { runVerify } from '#work/checks/verify.ts';
+import { runSetup, type Step } from '#work/worktree/steps/step.ts';
+import { openWorktree } from '#work/worktree/worktree.ts';
 import { pathWith } from '../../../../support/worktree/isolation.ts';
 import { preparedTask } from '../../../../support/worktree/prepared.ts';
 import { commitWork, read, startedRun, write } from '../../../../support/worktree/repository.ts';

@@ -1,9 +1,9 @@
 import { chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { toolVariables } from '../../../../../src/base/shell/tool-variables.ts';
-import { GitWorkspace } from '../../../../../src/work/merge-queue/git-workspace.ts';
-import { taskEnvironment } from '../../../../../src/work/worktree/steps/task-environment.ts';
+import { toolVariables } from '#base/shell/tool-variables.ts';
+import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
+import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
 import { openTask, pathWith } from '../../../../support/worktree/isolation.ts';
 import { startedRun, write } from '../../../../support/worktree/repository.ts';
 

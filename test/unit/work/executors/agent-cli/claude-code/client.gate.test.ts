@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_OUTPUT_CHARS } from '../../../../../../src/base/limits/tasks.ts';
+import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import {
   agent,
   line,

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import type { AgentDefinition } from '../../../../../../src/definitions/agents/definition.ts';
-import { claudeCode } from '../../../../../../src/work/executors/agent-cli/claude-code/client.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import {
   type ClaudeCall,
   claudeAgentError,
   clientArguments,
   permissionModeOf,
-} from '../../../../../../src/work/executors/agent-cli/claude-code/command-line.ts';
+} from '#work/executors/agent-cli/claude-code/command-line.ts';
 import { agent } from '../../../../../support/executors/agent-cli/claude-code/stand-in.ts';
 import { agentWith } from '../../../../../support/executors/execution.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { ProgramResult } from '../../../../../../src/base/shell/program.ts';
-import { NO_USAGE } from '../../../../../../src/consensus/tasks/task/usage.ts';
-import { claudeCode } from '../../../../../../src/work/executors/agent-cli/claude-code/client.ts';
-import type { ClientCall } from '../../../../../../src/work/executors/agent-cli/client.ts';
-import { verdictOf } from '../../../../../../src/work/executors/agent-cli/outcome.ts';
+import type { ProgramResult } from '#base/shell/program.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import type { ClientCall } from '#work/executors/agent-cli/client.ts';
+import { verdictOf } from '#work/executors/agent-cli/outcome.ts';
 import { line, type Step } from '../../../../../support/executors/agent-cli/claude-code/stand-in.ts';
 import { executionOf } from '../../../../../support/executors/execution.ts';
 

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { claudeCode } from '../../../../../../src/work/executors/agent-cli/claude-code/client.ts';
-import { createClientExecutor } from '../../../../../../src/work/executors/agent-cli/executor.ts';
+import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
 import { agent, CLIENT, openGarden, WORK } from '../../../../../support/executors/agent-cli/claude-code/stand-in.ts';
 import { ownFolder, PATH } from '../../../../../support/shell/playground.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../../../src/base/errors/errors.ts';
-import { NO_USAGE } from '../../../../../../src/consensus/tasks/task/usage.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import {
   agent,
   line,

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Steering } from '../../../../../../src/work/executors/agent-cli/claude-code/steering.ts';
+import { Steering } from '#work/executors/agent-cli/claude-code/steering.ts';
 import { line, openGarden, WORK } from '../../../../../support/executors/agent-cli/claude-code/stand-in.ts';
 import { openInbox } from '../../../../../support/executors/inbox.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { codexFailure } from '../../../../../../src/work/executors/agent-cli/codex/client.ts';
+import { codexFailure } from '#work/executors/agent-cli/codex/client.ts';
 
 const NOW = Date.parse('2026-12-23T12:42:00Z');
 

@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { omittedCommands } from '../../../../../../src/work/executors/agent-cli/codex/omitted-commands.ts';
+import { omittedCommands } from '#work/executors/agent-cli/codex/omitted-commands.ts';
 import { ownFolder } from '../../../../../support/shell/playground.ts';
 
 /** Created at 2026-12-26T23:59:59.999Z, and filed under the next day. */

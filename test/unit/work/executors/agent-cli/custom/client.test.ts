@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { customClient } from '../../../../../../src/work/executors/agent-cli/custom/client.ts';
-import { splitWords } from '../../../../../../src/work/executors/agent-cli/custom/split-words.ts';
+import { customClient } from '#work/executors/agent-cli/custom/client.ts';
+import { splitWords } from '#work/executors/agent-cli/custom/split-words.ts';
 import { CLIENT, setUpClient } from '../setup.ts';
 
 describe('a command line', () => {

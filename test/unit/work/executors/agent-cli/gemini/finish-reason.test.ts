@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { takeFinishReason } from '../../../../../../src/work/executors/agent-cli/gemini/finish-reason.ts';
+import { takeFinishReason } from '#work/executors/agent-cli/gemini/finish-reason.ts';
 import { ownFolder } from '../../../../../support/shell/playground.ts';
 
 function response(reasons: readonly string[], changed: object = {}): string {

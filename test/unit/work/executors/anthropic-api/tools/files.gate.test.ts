@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../../../src/base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { openBench } from '../../../../../support/executors/anthropic-api/tools-of.ts';
 import { agentOf, emptySwarm } from '../../../../../support/executors/execution.ts';
 import { ownFolder } from '../../../../../support/shell/playground.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../../../src/base/errors/errors.ts';
-import { MAX_TASKS_PER_SUBMISSION } from '../../../../../../src/base/limits/tasks.ts';
-import { NO_USAGE } from '../../../../../../src/consensus/tasks/task/usage.ts';
-import type { SwarmTools, TaskDraft } from '../../../../../../src/work/executors/port.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { SwarmTools, TaskDraft } from '#work/executors/port.ts';
 import { openBench } from '../../../../../support/executors/anthropic-api/tools-of.ts';
 import { emptySwarm } from '../../../../../support/executors/execution.ts';
 
