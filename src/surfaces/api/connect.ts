@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
-import { removeLog } from '#compose.ts';
+import { removeLog } from '#compose/log.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { locateProjectFile } from '#runs/config/project-file.ts';

@@ -2,7 +2,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { type RunningInstance, startInstance } from '#compose.ts';
+import { type RunningInstance, startInstance } from '#compose/instance.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
 import type { Assignment } from '#swarm/hosting/assignment.ts';
 import type { Executor } from '#work/executors/port.ts';

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { ifCode, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { removeLog } from '#compose.ts';
+import { removeLog } from '#compose/log.ts';
 import type { RunContext } from '#runs/context.ts';
 import { detachFollower } from '#runs/follow/detach.ts';
 import type { FollowOptions } from '#runs/follow/start.ts';

@@ -33,6 +33,6 @@ export function contextOf(project: ProjectFolder, { timeout: timeoutMs }: Option
     environment: process.env,
     identity: { name: OPERATOR, version: packageVersion(), ...present({ timeoutMs }) },
     warn,
-    removeLog: async (roster) => (await import('#compose.ts')).removeLog(roster),
+    removeLog: async (roster) => (await import('#compose/log.ts')).removeLog(roster),
   };
 }

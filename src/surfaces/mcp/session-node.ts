@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { mkdirSync, rmSync, writeFileSync } from '#base/shell/files.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { startInstance } from '#compose.ts';
+import { startInstance } from '#compose/instance.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { publishHost, type SessionFolder, sessionFolder } from '#swarm/data-dir/claude-session.ts';
 import { memberIdOf } from '#swarm/data-dir/identity.ts';

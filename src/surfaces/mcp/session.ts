@@ -182,7 +182,7 @@ export class Session {
       environment: caller.environment,
       identity: link.identity,
       warn: () => undefined,
-      removeLog: async (roster) => (await import('#compose.ts')).removeLog(roster),
+      removeLog: async (roster) => (await import('#compose/log.ts')).removeLog(roster),
     };
   }
 

@@ -27,6 +27,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['swarm'],
   ['integrations', 'siblings'],
   ['runs'],
+  ['compose'],
   ['surfaces/api', 'surfaces/cli', 'surfaces/mcp', 'surfaces/board', 'surfaces/claude-code'],
 ];
 
@@ -41,8 +42,10 @@ const SWARM_LAYERS: readonly (readonly string[])[] = [
   ['recovery'],
 ];
 
-/** The two files outside the folders: the wiring, and the public API. */
-const COMPOSE = 'src/compose.ts';
+/** The folder that connects ports to their adapters. */
+const COMPOSE = 'compose';
+
+/** The one file outside the folders: the public API. */
 const INDEX = 'src/index.ts';
 
 const SURFACE_LAYER = LAYERS.length - 1;
@@ -197,7 +200,7 @@ function placeViolations({ path }: Source): readonly string[] {
   for (const name of [...folders, file.replace(/\.ts$/, '')]) {
     if (VAGUE.test(name)) found.push(`${path}: "${name}" says nothing; name it after what it is about`);
   }
-  if (layerOf(path) === undefined && path !== COMPOSE && path !== INDEX) {
+  if (layerOf(path) === undefined && path !== INDEX) {
     found.push(`${path}: in no layer; move it into a directory of LAYERS`);
   }
   if (swarmPartOf(path)?.layer === -1) found.push(`${path}: in no layer; move it into a directory of SWARM_LAYERS`);
@@ -234,12 +237,6 @@ function wrongForm(from: string, { name, target }: Record<'name' | 'target', str
 function forbidden(from: string, target: string): string | undefined {
   if (from === INDEX) return undefined;
   if (target === INDEX) return 'the public surface is for people outside';
-  if (from === COMPOSE) {
-    return layerOf(target) === SURFACE_LAYER ? 'the wiring does not know the surfaces' : undefined;
-  }
-  if (target === COMPOSE) {
-    return layerOf(from) === SURFACE_LAYER ? undefined : 'only a surface may ask for a wired swarm';
-  }
   return (
     forbiddenBetweenSiblings(from, target) ??
     forbiddenInsideSwarm(from, target) ??
@@ -270,11 +267,12 @@ function forbiddenBetweenFolders(from: string, target: string): string | undefin
   const [layer, targetLayer] = [layerOf(from), layerOf(target)];
   if (here === there || layer === undefined || targetLayer === undefined) return undefined;
   if (targetLayer > layer) return `${there} is above ${here}`;
+  if (here === COMPOSE) return undefined;
   if (here === 'surfaces/cli' && FRONT_DOOR.test(target)) return undefined;
   if (targetLayer === layer) return `${here} and ${there} are in the same layer`;
   if (there === 'consensus/raft' && layer >= SIBLING_LAYER) return 'surfaces and siblings see the log through swarm/';
   if (ADAPTERS.includes(there ?? '') && !OPEN_TO_ALL.test(target)) {
-    return `${here} sees ${there} through its port; ${COMPOSE} wires the adapter`;
+    return `${here} sees ${there} through its port; src/${COMPOSE} wires the adapter`;
   }
   return undefined;
 }

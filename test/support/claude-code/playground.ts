@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { onTestFinished, vi } from 'vitest';
 import type { NodeId } from '#base/values/ids.ts';
-import { type RunningInstance, startInstance } from '#compose.ts';
+import { type RunningInstance, startInstance } from '#compose/instance.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
 import { replyTo } from '#surfaces/claude-code/main.ts';

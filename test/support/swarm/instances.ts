@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { type RunningInstance, startInstance } from '#compose.ts';
+import { type RunningInstance, startInstance } from '#compose/instance.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';

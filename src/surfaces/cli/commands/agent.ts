@@ -5,7 +5,7 @@ import { messageOf, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { type RunningInstance, startInstance } from '#compose.ts';
+import { type RunningInstance, startInstance } from '#compose/instance.ts';
 import { engineIn } from '#consensus/etcd/engine.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';

@@ -58,7 +58,7 @@ async function demo({ keep = false }: { readonly keep?: boolean }): Promise<void
   try {
     const result = await runDemo(sample, {
       identity: { name: OPERATOR, version: packageVersion() },
-      removeLog: async (roster) => (await import('#compose.ts')).removeLog(roster),
+      removeLog: async (roster) => (await import('#compose/log.ts')).removeLog(roster),
       haltSignal: interrupts.signal,
       onEvent,
     });

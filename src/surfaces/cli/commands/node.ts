@@ -4,7 +4,7 @@ import { hasCode, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { sendToParent } from '#base/shell/parent-channel.ts';
 import { reportSessions } from '#base/shell/processes.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { startInstance } from '#compose.ts';
+import { startInstance } from '#compose/instance.ts';
 import { findSwarm } from '#swarm/data-dir/discovery.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { loadAssignment } from '#swarm/hosting/assignment.ts';

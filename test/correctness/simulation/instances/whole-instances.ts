@@ -86,7 +86,7 @@ interface Place {
   wallShiftMs: Millis;
 }
 
-/** Starts whole instances on simulated machines, with the parts that `compose.ts` connects, and links clients to them. */
+/** Starts whole instances on simulated machines, with the parts that `compose/instance.ts` connects, and links clients to them. */
 export class WholeInstances {
   readonly #options: WholeInstancesOptions;
   readonly #network: ClientNetwork;

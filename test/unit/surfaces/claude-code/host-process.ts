@@ -1,5 +1,5 @@
 // A session's process as a process of its own, so that a test can kill it.
-import { startInstance } from '#compose.ts';
+import { startInstance } from '#compose/instance.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { SubagentHost } from '#swarm/hosting/subagent-host.ts';
 

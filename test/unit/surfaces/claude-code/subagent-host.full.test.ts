@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { startInstance } from '#compose.ts';
+import { startInstance } from '#compose/instance.ts';
 import { listSubagents, sessionFolder } from '#swarm/data-dir/claude-session.ts';
 import { SubagentHost } from '#swarm/hosting/subagent-host.ts';
 import {

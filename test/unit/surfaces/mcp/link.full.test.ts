@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { swarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { startInstance } from '#compose.ts';
+import { startInstance } from '#compose/instance.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { eventually, openPlayground, type Playground, startSwarm } from '../../../support/claude-code/playground.ts';
 import { connectClient, type Taken } from '../../../support/mcp/client.ts';

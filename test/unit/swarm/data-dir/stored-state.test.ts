@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { MAX_APPLIED_AT_ONCE } from '#base/limits/log.ts';
 import { configuration, type SnapshotMeta } from '#base/protocol/state.ts';
 import { type ClusterId, logIndex, type NodeId, term } from '#base/values/ids.ts';
-import { startInstance } from '#compose.ts';
+import { startInstance } from '#compose/instance.ts';
 import { openWal } from '#consensus/storage/wal.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { weightWrite } from '#siblings/quorum-manager/policy.ts';

@@ -6,7 +6,7 @@ import { isVoter } from '#base/protocol/state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { retry } from '#base/time/request-retry.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { type RunningInstance, startInstance } from '#compose.ts';
+import { type RunningInstance, startInstance } from '#compose/instance.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';

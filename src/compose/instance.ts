@@ -1,55 +1,26 @@
-import { randomInt, randomUUID } from 'node:crypto';
-import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { randomUUID } from 'node:crypto';
+import { SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_VERIFY_MS } from '#base/limits/tasks.ts';
-import { mkdirSync, removeAbandonedFolders } from '#base/shell/files.ts';
-import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { stateAround } from '#base/state/user-folder.ts';
-import { systemClock } from '#base/time/clock.ts';
 import type { ClusterId, NodeId } from '#base/values/ids.ts';
-import { accessTo } from '#consensus/etcd/engine.ts';
-import type { EtcdNode } from '#consensus/etcd/node.ts';
-import { createNode } from '#consensus/node/node.ts';
-import type { NodeListener, NodeStatus } from '#consensus/node/port.ts';
-import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
-import { raftConfig } from '#consensus/raft/config.ts';
-import { lockFolder } from '#consensus/storage/folder-lock.ts';
-import type { SnapshotStore } from '#consensus/storage/port.ts';
-import { searchSnapshots } from '#consensus/storage/snapshot-folder.ts';
-import { SnapshotFiles } from '#consensus/storage/snapshot-store.ts';
-import { openWal, type WalOptions } from '#consensus/storage/wal.ts';
-import { withoutRemedy } from '#consensus/storage/wal-damage.ts';
+import type { NodeStatus } from '#consensus/node/port.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import { type ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
-import type { Transport } from '#consensus/transport/port.ts';
 import { openTransportServer } from '#consensus/transport/server.ts';
-import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { SharedRunCleaner } from '#runs/machines/cleaner.ts';
 import { createCrdtSynchronizer } from '#siblings/crdt-synchronizer/plugin.ts';
 import { createPerformanceBenchmarker } from '#siblings/performance-benchmarker/plugin.ts';
 import { createQuorumManager, refuseQuorumRequests } from '#siblings/quorum-manager/plugin.ts';
-import { openInstanceSecurity } from '#siblings/security-manager/instance-security.ts';
 import { monitorPeers } from '#siblings/security-manager/peer-monitor.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
 import { AttemptHistory } from '#swarm/data-dir/attempt-history.ts';
 import { BlobStore } from '#swarm/data-dir/blob-store.ts';
-import { AddressBook, registryIn } from '#swarm/data-dir/endpoints.ts';
-import { loadRetention } from '#swarm/data-dir/etcd-retention.ts';
-import { readIfThere, writeWhole } from '#swarm/data-dir/files.ts';
-import { checkNoQuarantine, confirmIdentity, noteQuarantine, quarantined } from '#swarm/data-dir/identity.ts';
-import { loadNodeAgents, type NodeAgents } from '#swarm/data-dir/node-agents.ts';
-import {
-  bootstrapConfiguration,
-  executorOf,
-  foundingLevel,
-  loadRoster,
-  type Roster,
-  type RosterNode,
-} from '#swarm/data-dir/roster.ts';
-import { loadState } from '#swarm/data-dir/stored-state.ts';
+import { registryIn } from '#swarm/data-dir/endpoints.ts';
+import { noteQuarantine, quarantined } from '#swarm/data-dir/identity.ts';
+import { foundingLevel, type Roster, type RosterNode } from '#swarm/data-dir/roster.ts';
 import { TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
-import { type Assignment, applyAssignment } from '#swarm/hosting/assignment.ts';
-import { askMembers, enterSwarm, resolveIdentity } from '#swarm/members/membership.ts';
+import { enterSwarm } from '#swarm/members/membership.ts';
 import { Callers, isNeeded } from '#swarm/server/demand.ts';
 import { Instance } from '#swarm/server/instance.ts';
 import type { PluginFactory, PluginHost } from '#swarm/server/instance-plugin.ts';
@@ -62,31 +33,15 @@ import { mergeSettingsOf, resultPlaceOf } from '#work/attempt/worker/queue-works
 import { SpareSupply } from '#work/attempt/worker/spare-supply.ts';
 import { Worker, type WorkerOptions } from '#work/attempt/worker/worker.ts';
 import { createAttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
-import type { Executor } from '#work/executors/port.ts';
-import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
 import { QueueKeeper } from '#work/merge-queue/keeper.ts';
 import { ResultFollower } from '#work/merge-queue/result-follower.ts';
+import { openState, type StateOptions } from './state.ts';
 
-export interface ComposeOptions {
-  readonly folder: SwarmFolder;
-  /** Name of the instance in the roster of `folder`. */
-  readonly id: NodeId;
-  /** Version of this package. */
-  readonly version: string;
+export interface ComposeOptions extends StateOptions {
   /** Tasks that may be assigned to it at the same time. Default 1; 0: none, it claims tasks by itself. */
   readonly capacity?: number;
   /** It takes the tasks of the run with this key. Default: the tasks without a run. */
   readonly runKey?: string;
-  /** Replaces what the roster says about its worker. */
-  readonly assignment?: Assignment;
-  /** The user named its agent file, so tasks in worktrees use that one too. Default: as in the roster. */
-  readonly isAgentChosen?: boolean;
-  /** Replaces the executor that the roster names. */
-  readonly executor?: Executor;
-  /** Called for errors that the instance recovers from. */
-  onTrouble(error: unknown): void;
-  /** Called for problems that the user should see, such as lost traces. Default: `onTrouble`. */
-  readonly onWarning?: ((text: string) => void) | undefined;
   onRoleChanged(status: NodeStatus): void;
   /** The disk is nearly full and commands are refused (`DISK_FULL`); undefined: there is space again. */
   onRoomChanged?(shortage: SwarmError | undefined): void;
@@ -273,142 +228,6 @@ function demandOn(parts: { readonly callers: Callers; readonly instance: Instanc
   return { isCalled: callers.look(), peers: instance.status().peers, hasWork, reservations: reservations.size };
 }
 
-/** Reads the roster of the instance and opens its log. `onRevoked` is called when its certificate was revoked. */
-async function openState(options: ComposeOptions, onRevoked: (error: SwarmError) => void) {
-  const { folder, id: name, version, onTrouble } = options;
-
-  // What to run, according to the roster.
-  const { assignment } = options;
-  const stored = loadRoster(folder);
-  const { roster, worker } = assignment ? applyAssignment(stored, assignment, name) : { roster: stored, worker: {} };
-  const member = memberOf(roster, options);
-  checkNoQuarantine(folder, name);
-  const agents = await loadAgents(roster, member, options);
-  const executor = await openExecutor(executorOf(roster, member), options.executor);
-
-  // Its member id. An instance that is new or has lost its data gets one from the swarm, and must be admitted.
-  const self = { folder, name, version };
-  const [isFounder, hasOwnLog] = [roster.seeds === undefined, roster.engine === undefined];
-  const { memberId, admission } = await resolveIdentity(self, { isFounder, hasOwnLog });
-  const clusterId = roster.clusterId as ClusterId;
-
-  // The log, and the state that it leads to.
-  const machine = new TaskMachine();
-  const former = admission?.former;
-  const runKey = stored.seeds === undefined ? undefined : assignment?.runKey;
-  const security = await openInstanceSecurity({ ...self, memberId, former, machine, onRevoked, runKey });
-  const place = { ...self, clusterId, machine, member, memberId, onTrouble, roster };
-  const log = hasOwnLog ? await openOwnLog(place) : await openLogInEtcd(place);
-  removeAbandonedFolders().catch(onTrouble);
-
-  // The URLs of the other members are in the log, which a new instance does not have yet.
-  const addresses = new AddressBook({ folder, name, machine });
-  if (admission !== undefined) addresses.learn(await askMembers(self));
-  return { addresses, admission, agents, executor, log, machine, member, memberId, roster, security, worker };
-}
-
-interface LogPlace extends Pick<ComposeOptions, 'folder' | 'onTrouble'> {
-  readonly name: NodeId;
-  readonly clusterId: ClusterId;
-  readonly machine: TaskMachine;
-  readonly member: RosterNode;
-  readonly memberId: NodeId;
-  readonly roster: Roster;
-}
-
-/** What the log needs of the other parts. */
-interface LogParts {
-  readonly transport: Transport;
-  readonly listener: NodeListener<ApplyResult>;
-  readonly life: string;
-}
-
-interface OpenLog {
-  readonly snapshots: SnapshotStore;
-  start(parts: LogParts): ReplicatedLog<ApplyResult>;
-  /** The command level that a member understands, where the log says so. */
-  levelOf?(member: NodeId): number | undefined;
-}
-
-/** The log on this disk, replicated by the members. */
-async function openOwnLog(place: LogPlace): Promise<OpenLog> {
-  const { clusterId, folder, machine, member, memberId, name, onTrouble, roster } = place;
-  const storage = await openWal({
-    folder: folder.wal(name),
-    clusterId,
-    nodeId: memberId,
-    hasPeers: hasPeers(roster),
-    ...repairReports(name, onTrouble),
-  });
-  confirmIdentity(folder, name, memberId);
-  await loadState(storage, machine, onTrouble);
-  const settings = { ...raftSettings(roster, member), id: memberId, clusterId, storage, machine };
-  return {
-    snapshots: storage.snapshots,
-    start: ({ listener, transport }) => createNode({ ...settings, listener, transport }),
-  };
-}
-
-/** The log in the etcd that the roster names. On this disk are the lock of the instance, and copies for backups. */
-async function openLogInEtcd({
-  clusterId,
-  folder,
-  machine,
-  member,
-  memberId,
-  name,
-  roster,
-}: LogPlace): Promise<OpenLog> {
-  // Most swarms keep their log themselves, and start sooner without this.
-  const { openEtcdLog, readCopy } = await import('#consensus/etcd/open.ts');
-  const { EtcdNode: OpenedNode } = await import('#consensus/etcd/node.ts');
-  const retentionMs = loadRetention(folder, roster);
-  const place = folder.wal(name);
-  mkdirSync(place, { recursive: true, mode: 0o700 });
-  const unlock = lockFolder(place);
-  try {
-    const copies = new SnapshotFiles(
-      { folder: place, clusterId },
-      (await searchSnapshots({ folder: place, clusterId })).whole,
-    );
-    const opened = await openEtcdLog({
-      access: accessTo(roster.engine ?? '', process.env),
-      bootstrap: bootstrapConfiguration(roster),
-      clusterId,
-      machine,
-      origin: readIfThere(folder.origin(name))?.trim(),
-      isFounder: roster.seeds === undefined,
-      initialState: () => readCopy(copies),
-    });
-    writeWhole(folder.origin(name), `${opened.origin}\n`, 0o600);
-    const { rank, standing } = member;
-    const settings = { ...opened, id: memberId, clusterId, machine, rank, standing, copies, level: LATEST_LEVEL };
-    const close = async (): Promise<void> => {
-      await copies.close();
-      unlock();
-    };
-    let node: EtcdNode<ApplyResult> | undefined;
-    return {
-      snapshots: copies,
-      levelOf: (id) => node?.levelOf(id),
-      start({ life, listener }) {
-        node = new OpenedNode<ApplyResult>({ ...settings, life, listener, retentionMs, close });
-        return node;
-      },
-    };
-  } catch (error) {
-    unlock();
-    throw error;
-  }
-}
-
-/** Deletes what a swarm that is over has left outside its folder. */
-export async function removeLog({ clusterId, engine }: Pick<Roster, 'clusterId' | 'engine'>): Promise<void> {
-  if (engine === undefined) return;
-  const { removeEtcdLog } = await import('#consensus/etcd/open.ts');
-  await removeEtcdLog(accessTo(engine, process.env), clusterId);
-}
-
 function siblingPlugins({ engine }: Roster): readonly PluginFactory[] {
   const quorumManager = engine === undefined ? createQuorumManager : refuseQuorumRequests;
   return [quorumManager, monitorPeers, createCrdtSynchronizer, createPerformanceBenchmarker];
@@ -426,59 +245,6 @@ function stopWith(
   stop: RunningInstance['stop'],
 ): void {
   stop('at-once').then(() => onStopped(error), onStopped);
-}
-
-/** @throws SwarmError UNKNOWN_NODE */
-function memberOf(roster: Roster, { folder, id }: Pick<ComposeOptions, 'folder' | 'id'>): RosterNode {
-  const member = roster.nodes.find((entry) => entry.id === id);
-  if (member !== undefined) return member;
-  const names = roster.nodes.map((node) => node.id).join(', ');
-  throw new SwarmError('UNKNOWN_NODE', `${id} is not listed in ${folder.roster}; expected one of ${names}`);
-}
-
-/** @throws SwarmError NO_AGENT_FILE, with which the other instances can still start. */
-async function loadAgents(roster: Roster, member: RosterNode, options: ComposeOptions): Promise<NodeAgents> {
-  const { folder, id, isAgentChosen, onTrouble, onWarning = onTrouble } = options;
-  try {
-    const agents = await loadNodeAgents(roster, isAgentChosen ? { ...member, isAgentChosen } : member);
-    for (const notice of agents.notices) onWarning(notice);
-    return agents;
-  } catch (error) {
-    if (!hasCode(error, 'BAD_INPUT')) throw error;
-    const remedy = `Fix the file, or change "agentFile" of ${id} in ${folder.roster}`;
-    throw new SwarmError('NO_AGENT_FILE', `${error.message}. ${remedy}`, error.details);
-  }
-}
-
-/** @throws SwarmError BAD_INPUT when the executor cannot work on this machine. */
-async function openExecutor(name: ExecutorName, given: Executor | undefined): Promise<Executor> {
-  const executor = given ?? (await createExecutor(name));
-  await checkExecutor(executor, process.env);
-  return executor;
-}
-
-/** A single voter has no other member that could send it a damaged part of the log again. */
-function hasPeers({ nodes, seeds }: Roster): boolean {
-  return seeds !== undefined || nodes.filter(({ voter }) => voter).length > 1;
-}
-
-function repairReports(name: NodeId, report: (error: unknown) => void): Pick<WalOptions, 'onSalvaged' | 'onRepaired'> {
-  return {
-    onSalvaged: ({ damage, floor, kept }) => {
-      const message = `${withoutRemedy(damage)}. ${name} will not vote until it has received the log up to entry ${floor.index} from its peers; the corrupt files are preserved next to ${kept[0]}`;
-      report(new SwarmError('DATA_DAMAGED', message));
-    },
-    onRepaired: () => report(new Error(`${name} has recovered its log and is voting again`)),
-  };
-}
-
-function raftSettings(roster: Roster, { rank, standing }: RosterNode) {
-  return {
-    bootstrap: bootstrapConfiguration(roster),
-    config: raftConfig({ rank, standing }),
-    seed: randomInt(2 ** 32),
-    clock: systemClock,
-  };
 }
 
 function instanceSettings(roster: Roster) {
