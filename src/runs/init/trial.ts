@@ -7,7 +7,7 @@ import { lackingVariable } from '#definitions/hooks/environment.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
-import { firstLine, verifyHeading } from '#work/merge-queue/output.ts';
+import { firstLine } from '#work/merge-queue/output.ts';
 import { checkRepository } from '#work/worktree/open/check.ts';
 import { withDisposablePlace } from '#work/worktree/open/planning-checkout.ts';
 import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
@@ -57,12 +57,9 @@ export function trySetup(
   options: TrialOptions,
   context: RunContext,
 ): Promise<TrialFailure | undefined> {
-  const { testReport: _ofVerify, ...others } = keys;
-  const onPhase = (line: string): void => (line === verifyHeading(NO_CHECK).trim() ? undefined : options.onPhase(line));
-  return tryCommands({ keys: { ...others, verify: NO_CHECK } }, { ...options, onPhase }, context);
+  const { testReport: _ofVerify, verify: _verify, ...others } = keys;
+  return tryCommands({ keys: others }, options, context);
 }
-
-const NO_CHECK = 'true';
 
 type Commands = Pick<ProjectFile, 'keys'> & Partial<Pick<ProjectFile, 'path'>>;
 
@@ -88,19 +85,24 @@ async function findFailure(
   { onPhase, setupOutput, signal, worktrees }: TrialOptions & { readonly setupOutput: OutputTail },
   { cwd, environment, project, warn }: RunContext,
 ): Promise<TrialFailure | undefined> {
-  const headings = [`setup: ${firstLine(keys.setup ?? '')}\n`, verifyHeading(keys.verify ?? '')];
+  const commands = { setup: keys.setup && firstLine(keys.setup), verify: keys.verify?.trimEnd() };
   const lacking = lackingVariable(environment, keys.envFrom ?? []);
   if (lacking !== undefined) return { reason: lacking };
   const { base, notes, repository, root } = await checkRepository(cwd, { taskFile: path, worktrees });
   for (const note of notes) warn(note);
   return withDisposablePlace({ commit: base, repository, root, signal, warn }, async (place) => {
-    const [task] = inWorktrees(trialTaskFile(keys), { run: place.run, base }).tasks;
+    // Without a `verify`, a check would not run `setup` either.
+    const [task] = inWorktrees(trialTaskFile({ ...keys, verify: keys.verify ?? 'true' }), {
+      run: place.run,
+      base,
+    }).tasks;
     invariant(task !== undefined, 'the trial has a task');
     const check = { place, task, environment, stateDir: project.state, verifyJobs: undefined, signal };
     const outcome = await verifyOnce(base, {
       ...check,
       isFresh: true,
-      onOutput: (text) => headings.includes(text) && onPhase(text.trim()),
+      onOutput: () => undefined,
+      onPhase: (phase) => commands[phase] && onPhase(`${phase}: ${commands[phase]}`),
       onSetupOutput: (text) => setupOutput.add(text),
       onWait: (reason) => reason !== undefined && onPhase(reason),
     });

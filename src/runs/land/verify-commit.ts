@@ -6,7 +6,7 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import type { RunPlace } from '#work/git/place.ts';
 import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
-import type { CheckOutcome, WaitListener } from '#work/merge-queue/port.ts';
+import type { CheckOutcome, CheckPhase, WaitListener } from '#work/merge-queue/port.ts';
 
 /** `flaky`: how the first of two runs failed. */
 export type Verdict =
@@ -25,6 +25,7 @@ interface Check {
   readonly signal: AbortSignal;
   onOutput(text: string): void;
   onSetupOutput?(text: string): void;
+  onPhase?(phase: CheckPhase): void;
   readonly onWait?: WaitListener;
 }
 
@@ -45,21 +46,21 @@ export async function verifyCommit(commit: string, check: Check): Promise<Verdic
 
 /** @throws the reason of `signal`; a transient SwarmError for an outage; the errors of git. */
 export async function verifyOnce(parent: string, check: Check): Promise<CheckOutcome> {
-  const { environment, isFresh = false, onOutput, onSetupOutput, onWait, place, signal, stateDir, verifyJobs } = check;
+  const { environment, isFresh = false, onOutput, onPhase, onSetupOutput, onWait, place, signal } = check;
   const { env, envFrom, id: taskId, worktree } = check.task;
   invariant(worktree !== undefined, 'a merged task has a worktree');
   const variables = () => ({ AGENT_ID: 'landing', RAFT_MANAGER_RUN: place.run });
   const workspace = new GitWorkspace({
     place: async () => place,
     environment,
-    swarmRoot: stateDir,
+    swarmRoot: check.stateDir,
     variables,
-    verifyJobs,
+    verifyJobs: check.verifyJobs,
   });
   const task = { taskId, attempts: 1, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(check.task) };
   const candidate = await workspace.stack({ parent, batch: { task, requests: [], isFresh }, signal });
   try {
-    return await candidate.verify({ onOutput, onWait, signal, ...present({ onSetupOutput }) });
+    return await candidate.verify({ onOutput, onWait, signal, ...present({ onPhase, onSetupOutput }) });
   } finally {
     candidate.release();
   }

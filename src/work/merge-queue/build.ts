@@ -3,7 +3,7 @@ import { hasCode, hasKind, SwarmError } from '#base/errors/errors.ts';
 import type { Batch } from '#consensus/tasks/queue/merge-policy.ts';
 import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
 import { lineOf } from './output.ts';
-import type { Candidate, CheckOutcome, MergeWorkspace, WaitListener } from './port.ts';
+import type { Candidate, CheckOutcome, CheckPhase, MergeWorkspace, WaitListener } from './port.ts';
 import { type ComparedOutcome, TestCheck } from './test-check.ts';
 
 /** `error`: no work is to blame. `empty`: nothing could be stacked. */
@@ -15,6 +15,11 @@ interface BuildOrder {
   readonly batch: Batch;
   readonly signal: AbortSignal;
   readonly onWait?: WaitListener;
+}
+
+interface BuildListener {
+  onOutput(text: string): void;
+  onPhase(phase: CheckPhase): void;
 }
 
 export class Build {
@@ -74,10 +79,10 @@ export class Build {
   }
 
   /** Starts the verification, unless the build has already ended. `ahead`: the builds that it is stacked on. */
-  verify(onOutput: (text: string) => void, ahead: readonly Build[]): void {
+  verify({ onOutput, onPhase }: BuildListener, ahead: readonly Build[]): void {
     if (this.#candidate === undefined || this.#end !== undefined) return;
     this.#done = this.#candidate
-      .verify({ signal: this.#signal, onOutput, onWait: this.#onWait })
+      .verify({ signal: this.#signal, onOutput, onPhase, onWait: this.#onWait })
       .then((outcome) => this.#compare(outcome, { ahead, onOutput }))
       .then(
         (outcome) => this.#finish(outcome),

@@ -9,8 +9,8 @@ import { hasDirectory } from '../worktree/open/directory.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
 import { requireSpace } from '../worktree/steps/outages.ts';
 import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktree/steps/step.ts';
-import { firstLine, MAX_FEEDBACK_CHARS, outputTail, verifyHeading } from './output.ts';
-import type { CheckOutcome, WaitListener } from './port.ts';
+import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from './output.ts';
+import type { CheckOutcome, CheckPhase, WaitListener } from './port.ts';
 
 export interface CheckOptions extends Pick<Step, 'confinement' | 'inputs' | 'isFresh' | 'timeline'> {
   /** Relative to the top of the worktree. Default: the top. */
@@ -23,6 +23,8 @@ export interface CheckOptions extends Pick<Step, 'confinement' | 'inputs' | 'isF
   /** Receives what `setup` prints. `onOutput` gets only a line that names the command. */
   onSetupOutput?(text: string): void;
   onSetupReused?(): void;
+  /** Called when a command starts. */
+  onPhase?(phase: CheckPhase): void;
 }
 
 export interface CleanCheck extends CheckOptions {
@@ -44,7 +46,10 @@ export async function checkSetup(
   const missing = missingDirectory(worktree, { ...options, code: 'SETUP_FAILED', command });
   if (missing !== undefined) return missing;
   const onOutput = (text: string): void => options.onSetupOutput?.(text);
-  const onStart = (): void => options.onOutput(`setup: ${firstLine(command)}\n`);
+  const onStart = (): void => {
+    options.onOutput(`setup: ${firstLine(command)}\n`);
+    options.onPhase?.('setup');
+  };
   const onNotReusable = (reason: string): void => options.onOutput(`setup cannot be reused: ${firstLine(reason)}\n`);
   const result = await guardSharedState(worktree, 'command', () =>
     runSetup(worktree, { ...options, command, onNotReusable, onOutput, timeoutMs: STEP_TIMEOUT_MS }, onStart),
@@ -63,7 +68,8 @@ export async function checkVerify(
   command: string,
   { jobs, ...options }: CheckOptions & { readonly jobs: number | undefined },
 ): Promise<CheckOutcome> {
-  options.onOutput(verifyHeading(command));
+  options.onOutput(`verify: ${command}\n`);
+  options.onPhase?.('verify');
   const missing = missingDirectory(worktree, { ...options, code: 'VERIFY_FAILED', command });
   if (missing !== undefined) return { kind: 'failed', failure: missing };
   const result = await guardSharedState(worktree, 'command', () =>

@@ -26,8 +26,8 @@ import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { failsAlike } from '../checks/failure-signature.ts';
 import { Build } from './build.ts';
 import type { QueueHold } from './hold.ts';
-import { lineOf, verifyHeading } from './output.ts';
-import type { MergeWorkspace, QueueReading } from './port.ts';
+import { lineOf } from './output.ts';
+import type { CheckPhase, MergeWorkspace, QueueReading } from './port.ts';
 
 type Passed = Extract<Build['end'], { readonly kind: 'passed' }>;
 
@@ -163,13 +163,16 @@ class Driver {
     if (build.end !== undefined) return;
     const verifying = this.#builds.flatMap(({ stacked }) => stacked.map(({ taskId }) => taskId));
     await this.#hold.report({ verifying, ...(!isOutageReason(view.waitsFor) && { waitsFor: '' }) });
-    build.verify((text) => {
+    const show = (text: string): void => {
       if (batch.requests.length > 0) write(text);
       onOutput?.(text);
-      if (text !== verifyHeading(batch.task.worktree.verify ?? '')) return;
+    };
+    const onPhase = (phase: CheckPhase): void => {
+      if (phase !== 'verify') return;
       this.#pastSetup.add(build);
       if (this.#endsWithSetup) void this.#outage.end();
-    }, ahead);
+    };
+    build.verify({ onOutput: show, onPhase }, ahead);
   }
 
   /** Sends pending output, and the duration of a pass for this holder and later ones. */

@@ -12,11 +12,6 @@ export function outputTail(text: string): string {
   return text.trim().slice(-MAX_FEEDBACK_CHARS);
 }
 
-/** The output that separates that of a successful `setup` from that of `verify`. */
-export function verifyHeading(command: string): string {
-  return `verify: ${command}\n`;
-}
-
 /** The message of an error as one printable line. */
 export function lineOf(error: unknown): string {
   return clip(oneLine(plainLines(messageOf(error)).join(' ')), MAX_LINE_CHARS);

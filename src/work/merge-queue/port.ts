@@ -47,6 +47,9 @@ export type CheckOutcome = { readonly tests?: TestResults; readonly isSetupReuse
 /** Receives why a check waits for a port, and undefined when it continues. Without one, the reason is output. */
 export type WaitListener = (reason: string | undefined) => unknown;
 
+/** The command that a check is running. */
+export type CheckPhase = 'setup' | 'verify';
+
 /** One run of `verify` on a commit that is, or may become, the parent of a batch. */
 export interface VerifyRun {
   readonly hasPassed: boolean;
@@ -98,6 +101,8 @@ export interface Candidate {
     readonly signal: AbortSignal;
     onOutput(text: string): void;
     onSetupOutput?(text: string): void;
+    /** Called when a command starts. A `setup` whose output is reused does not start. */
+    onPhase?(phase: CheckPhase): void;
     readonly onWait?: WaitListener | undefined;
     /** The value of `TASK_IDS`. Default: the stacked tasks. */
     readonly taskIds?: readonly string[];

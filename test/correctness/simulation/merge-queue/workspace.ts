@@ -4,7 +4,6 @@ import { isTransient, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { type Batch, hasAddedTests, UNCHECKED } from '#consensus/tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
-import { verifyHeading } from '#work/merge-queue/output.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from '#work/merge-queue/port.ts';
 import type { Waiter } from '../outages.ts';
 import type { Applied } from './repository.ts';
@@ -98,7 +97,7 @@ export class ModelWorkspace implements MergeWorkspace {
   async #verify(
     commit: string,
     task: CheckedTask,
-    { onOutput, signal }: Parameters<Candidate['verify']>[0],
+    { onOutput, onPhase, signal }: Parameters<Candidate['verify']>[0],
   ): Promise<CheckOutcome> {
     const { chance, note, outages, plan, repository } = this.#world;
     const { verify } = task.worktree;
@@ -107,7 +106,8 @@ export class ModelWorkspace implements MergeWorkspace {
     if (plan.outages.length > 0) await this.#host.step(MAX_SETUP_MS, signal);
     if (signal.aborted) throw new SwarmError('STOPPED', 'setup was interrupted');
     outages.tryStep('setup', this.#waiter);
-    onOutput(verifyHeading(verify));
+    onOutput(`verify: ${verify}\n`);
+    onPhase?.('verify');
     await this.#host.step(MAX_VERIFY_MS, signal);
     if (signal.aborted) throw new SwarmError('STOPPED', 'verify was interrupted');
     outages.tryStep('verify', this.#waiter);
