@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { messageOf } from '#base/errors/errors.ts';
 import { MAX_ENDED_RUNS } from '#base/limits/tasks.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
+import { present } from '#base/values/present.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
@@ -18,22 +19,29 @@ import {
   saveArchive,
 } from '#swarm/data-dir/run-folder.ts';
 import type { RunContext } from '../context.ts';
+import { liveLog, type RunLog } from '../read/run-log.ts';
+
+type ArchiveSource = Pick<RunLog, 'queue' | 'spec' | 'task' | 'tasks'>;
 
 /** Copies a run from its private log, if it has one, so that it can still be read without that log. */
 export async function archiveRun(client: TaskClient, folder: SwarmFolder, run: RunJson): Promise<void> {
-  if (!hasUnfinishedSwarm(folder)) return;
+  if (hasUnfinishedSwarm(folder)) await writeArchive(folder, run, liveLog(client));
+}
+
+/** Saves a run with its tasks and its merge queue. `log` may answer with bare or with full task ids. */
+export async function writeArchive(folder: SwarmFolder, run: RunJson, log: ArchiveSource): Promise<void> {
   const inRun = <T extends { readonly id: string; readonly dependsOn: readonly string[] }>(task: T): T => ({
     ...task,
     id: qualifiedId(run.id, task.id),
     dependsOn: task.dependsOn.map((id) => qualifiedId(run.id, id)),
   });
   const tasks: RunArchive['tasks'][number][] = [];
-  for (const { id } of await client.query({ kind: 'tasks' })) {
-    const [detail, spec] = await Promise.all([client.query({ kind: 'task', id }), client.query({ kind: 'spec', id })]);
+  for (const { id } of await log.tasks(run.id)) {
+    const [detail, spec] = await Promise.all([log.task(id), log.spec(id)]);
     if (detail !== null && spec !== null) tasks.push({ detail: inRun(detail), spec: inRun(spec) });
   }
-  const queue = run.queue == null ? null : await client.query({ kind: 'queue', name: run.id });
-  saveArchive(folder, { run, tasks, ...(queue !== null && { queue }) });
+  const queue = run.queue == null ? undefined : await log.queue(run.id);
+  saveArchive(folder, { run, tasks, ...present({ queue }) });
 }
 
 /** Removes what a run that has ended no longer needs, including a private log. `keep` keeps its directory. */

@@ -7,7 +7,7 @@ import type { NodeId } from '#base/values/ids.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { loadRoster, newClusterId } from '#swarm/data-dir/roster.ts';
-import { runFolderOf, saveArchive } from '#swarm/data-dir/run-folder.ts';
+import { runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import {
   bootstrapFrom,
@@ -16,7 +16,8 @@ import {
   type SurvivingData,
   withCommand,
 } from '#swarm/data-dir/surviving-data.ts';
-import { findDetail } from '#swarm/server/queries.ts';
+import { machineLog } from '../read/stopped-log.ts';
+import { writeArchive } from './clean-up.ts';
 
 /**
  * Copies each run from the log of the project's stopped swarm into its own directory: as an archive and, if it is
@@ -31,12 +32,8 @@ export async function moveRunsOut(project: ProjectFolder, except: readonly strin
   const { machine } = await initialStateFrom(data);
   for (const run of machine.describeRuns().filter(({ key }) => !except.includes(key))) {
     const folder = runFolderOf(project, run.key);
-    const tasks = machine.tasksOfRun(run.id).flatMap(({ id, spec }) => {
-      const detail = findDetail(machine, id);
-      return detail === null ? [] : [{ detail, spec }];
-    });
     mkdirSync(folder.root, { recursive: true, mode: 0o700 });
-    saveArchive(folder, { run, tasks });
+    await writeArchive(folder, run, machineLog(machine));
     if (!hasEnded(run.state) && !existsSync(folder.roster)) await createPrivateCopy(folder, run, data);
   }
 }

@@ -8,7 +8,7 @@ import { readStoppedSwarm } from '#swarm/data-dir/surviving-data.ts';
 import { findDetail, findTask } from '#swarm/server/queries.ts';
 import { archiveLog } from './archive-log.ts';
 import { adoptInMemory, adoptionOf } from './released-run.ts';
-import type { LogReader } from './run-log.ts';
+import type { LogReader, RunLog } from './run-log.ts';
 
 /** @throws SwarmError NOT_RUNNING if the log is in etcd, and has no archive; ALREADY_RUNNING. */
 export async function readStoppedLog(project: ProjectFolder, folder: SwarmFolder): Promise<LogReader> {
@@ -25,12 +25,13 @@ export async function readStoppedLog(project: ProjectFolder, folder: SwarmFolder
   return machineLog(machine);
 }
 
-function machineLog(machine: TaskMachine): LogReader {
+export function machineLog(machine: TaskMachine): LogReader & Pick<RunLog, 'queue'> {
   return {
     runs: async (runId) => machine.describeRuns(runId).toReversed(),
     tasks: async (runId) => (runId === undefined ? [...machine.tasks.values()] : machine.tasksOfRun(runId)).map(toJson),
     task: async (name) => findDetail(machine, name),
     spec: async (id) => findTask(machine, id)?.spec ?? null,
+    queue: async (runId) => machine.viewOfQueue(runId),
     defaultRunUsage: async () => machine.defaultRunUsage,
   };
 }
