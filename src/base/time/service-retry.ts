@@ -139,9 +139,10 @@ export function requestFailureOf(error: unknown): string {
   return error.cause === undefined ? error.message.trim() : requestFailureOf(error.cause);
 }
 
-export function whenAborted(signal: AbortSignal): Promise<void> {
+/** Once `until` is aborted, this stops listening and never resolves. */
+export function whenAborted(signal: AbortSignal, until?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
+    else signal.addEventListener('abort', () => resolve(), { once: true, ...(until && { signal: until }) });
   });
 }

@@ -19,7 +19,7 @@ import { planResume } from '../host/resume.ts';
 import { settingsOf } from '../host/settings.ts';
 import { type LandOptions, landEndedRun } from '../land/land-ended.ts';
 import { type LandedCommit, readLandedCommit } from '../land/landed-commit.ts';
-import type { Landing } from '../land/landing.ts';
+import type { Landing } from '../land/landing-outcome.ts';
 import { continuedRuns } from '../land/result-work.ts';
 import { Project } from '../project.ts';
 import { attachToTasks, readAttachments } from '../submit/attachments.ts';

@@ -69,6 +69,7 @@ export async function runDemo(sample: Sample, host: DemoHost): Promise<DemoResul
     context,
   );
   const tests = await runTests(sample, haltSignal);
+  if (haltSignal.aborted) onEvent({ type: 'halted' });
   const { stdout } = await runGit(['log', '--oneline', 'main'], { cwd });
   const hasLanded = hasSucceeded(report) && report.landing?.into === 'main';
   return { report, tests, log: stdout.trim().split('\n'), hasSucceeded: hasLanded && tests.hasPassed };

@@ -10,9 +10,10 @@ import { isAncestor, type RunPlace } from '#work/git/place.ts';
 import { cancelRun } from '../act/cancel.ts';
 import { UNATTENDED } from '../host/detach.ts';
 import type { RunEvent } from '../host/events.ts';
-import { executeRun, type RunHost } from '../host/lifecycle.ts';
+import { executeRun } from '../host/lifecycle.ts';
 import type { PlannedRun } from '../host/plan.ts';
 import { planResume } from '../host/resume.ts';
+import type { RunHost } from '../host/run-options.ts';
 import { landEndedRun } from '../land/land-ended.ts';
 import { Project } from '../project.ts';
 import { readTranscript } from '../read/transcript.ts';
@@ -74,15 +75,7 @@ export class Rounds {
       if (event.type === 'started') recording.push(this.#recordId(event.runId).catch(ifSwarmError));
       host.onEvent(event);
     };
-    // A host listens to its halt signal for good, so the follower's own would collect the hosts of all rounds.
-    const halt = new AbortController();
-    const onHalt = (): void => halt.abort();
-    if (host.haltSignal.aborted) onHalt();
-    host.haltSignal.addEventListener('abort', onHalt);
-    await executeRun(planned, options, { ...host, haltSignal: halt.signal, onEvent }, run.context).finally(() => {
-      host.haltSignal.removeEventListener('abort', onHalt);
-      return Promise.all(recording);
-    });
+    await executeRun(planned, options, { ...host, onEvent }, run.context).finally(() => Promise.all(recording));
     this.#tried.hosting.add(planned.key);
   }
 

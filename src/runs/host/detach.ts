@@ -16,9 +16,10 @@ import { withoutSession } from '#work/executors/variables.ts';
 import type { RunContext } from '../context.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { RunEvent } from './events.ts';
-import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
+import { executeRun } from './lifecycle.ts';
 import type { PlannedRun } from './plan.ts';
 import type { RunReport } from './report.ts';
+import type { RunHost, RunOptions } from './run-options.ts';
 
 /** What the caller sends to the detached process. `dir` is the state directory. */
 export type HostRequest<Job = object> = { readonly dir: string; readonly cwd: string } & Job;

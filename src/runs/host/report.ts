@@ -8,13 +8,14 @@ import { isActive } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '#consensus/tasks/task/task.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import type { RunEnd } from '#integrations/notifications/message.ts';
 import { writeWhole } from '#swarm/data-dir/files.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { costUsdOf } from '#views/cost-rows.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { stateAndPhase } from '#views/queue-text.ts';
 import { isWorkDone } from '#views/run-result.ts';
-import type { Landing } from '../land/landing.ts';
+import type { Landing } from '../land/landing-outcome.ts';
 
 /** A run that has stopped, whether or not its tasks are completed. */
 export interface RunReport {
@@ -83,6 +84,18 @@ export function outcomeOf(report: RunReport): string {
   return [goalHeadline(report.run.goal) ?? [], summaryOf(report)].flat().join('; ');
 }
 
+/** What the notification at the end of a run says. */
+export function endOf(report: RunReport): RunEnd {
+  const { landing, run } = report;
+  const missedTarget = run.into !== null && landing?.into === null && landing.pullRequest === undefined;
+  const suffix = missedTarget || landing?.record?.error !== undefined ? ', not landed' : '';
+  const stop = run.reason === undefined ? '' : `; resume with "raft-manager runs resume ${run.id}"; ${run.reason}`;
+  // A command may contain a secret, which must not reach a webhook.
+  const setup =
+    landing?.setup === undefined ? '' : `; your checkout needs setup, see "raft-manager runs show ${run.id}"`;
+  return { state: run.state, summary: `${outcomeOf(report)}${suffix}${setup}${stop}` };
+}
+
 /** The object that `run --json` prints. */
 export function reportJson(report: RunReport): unknown {
   const {
@@ -98,7 +111,7 @@ export function reportJson(report: RunReport): unknown {
   const { completed, failed, cancelled, blocked, parked } = countStates(tasks);
   const summary = { completed, failed, cancelled, blocked, parked };
   const priced = tasks.map((task) => ({ ...task, costUsd: task.usage === null ? null : costUsdOf(task.usage) }));
-  const { lines: _lines, record, ...result } = landing ?? { lines: [], record: undefined };
+  const { lines: _lines, noticeCount: _notices, record, ...result }: Partial<Landing> = landing ?? {};
   return {
     run: run.id,
     state: run.state,

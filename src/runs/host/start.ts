@@ -1,6 +1,6 @@
 /** Records a run and its tasks in the log. */
 
-import { hasCode, ifCode, SwarmError } from '#base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
@@ -195,17 +195,5 @@ async function retryFailed(client: TaskClient, { runId, warn }: QueueOptions): P
         `${task.id} continues without an answer to its question; send one with "raft-manager task tell ${runId}/${task.id} TEXT"`,
       );
     }
-  }
-}
-
-/** Returns whether the run is landing. Tasks may have finished during the grace period of an interrupt. */
-export async function closeOrStop(client: ClusterClient, held: RunFence): Promise<boolean> {
-  try {
-    return (await client.execute({ kind: 'close-run', ...held }, PATIENT)).phase === 'landing';
-  } catch (error) {
-    // A stale fence: the run has already stopped, or was cancelled.
-    if (!hasCode(error, 'WRONG_STATE', 'STALE_FENCE')) throw error;
-    await client.execute({ kind: 'stop-run', ...held }, PATIENT).catch(ifCode('STALE_FENCE'));
-    return false;
   }
 }

@@ -23,7 +23,8 @@ import { findPullRequestTarget } from '../host/worktree-plan.ts';
 import type { NamedRun } from '../run.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
 import { withStore } from './ended-store.ts';
-import { Lander, type Landing, withOutcomeFirst } from './landing.ts';
+import { Lander } from './landing.ts';
+import { type Landing, withOutcomeFirst } from './landing-outcome.ts';
 import { hostLandingRun, planLandingRun } from './landing-run.ts';
 import { lastMerged, type RunStore } from './run-store.ts';
 import { checkTargetCurrent, fetchRunResult } from './shared-result.ts';
@@ -130,7 +131,7 @@ async function landOnce(context: RunContext, store: RunStore, options: LandOptio
   const merged = await lastMerged(store);
   await checkStrict(merged === undefined ? [] : [merged], { ...context, repository: stored.repository });
   const lander = new Lander({ context, hasEnded: true, onEvent, run, signal, store, worktrees });
-  const landing = await lander.cleanUp(await lander.land('all'), 'all');
+  const landing = await lander.cleanUp(await lander.land('complete'), 'complete');
   const { mismatch } = lander;
   if (mismatch !== undefined) return { landing, agent: await planLandingRun(mismatch, { context, run, store }) };
   return { landing };

@@ -1,9 +1,12 @@
 /** Tells the user, before tasks start, that an executor cannot enforce the budget of their run. */
 
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { isPrompt } from '#consensus/tasks/task/task.ts';
+import { type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
+import { executorOf } from '#swarm/data-dir/roster.ts';
 import type { Executor } from '#work/executors/port.ts';
 import { createExecutor } from '#work/executors/registry.ts';
+import type { PlannedRun } from '../host/plan.ts';
 
 /** One warning for each executor that does not report the usage that the budget limits. */
 export async function budgetWarnings(
@@ -24,6 +27,20 @@ export async function budgetWarnings(
       reports === 'tokens' ? 'a token budget (--budget-tokens)' : 'a task `timeout` or the claude-code executor';
     return `executor "${name}" cannot enforce the ${kind} budget, so its tasks will be parked; remove the budget with "raft-manager swarm budget --none --run ${id}", and use ${instead} instead`;
   });
+}
+
+/** `budgetWarnings` for all agents of a run. Its budget is read from the log, because a resumed run keeps its limits. */
+export async function runBudgetWarnings(
+  { goal, settings, tasks }: PlannedRun,
+  log: { run(): Promise<RunJson> },
+): Promise<readonly string[]> {
+  const { isEmbedded, roster } = settings;
+  if (isEmbedded || !(tasks.some(isPrompt) || goal?.tester)) return [];
+  const run = await log.run();
+  const workers = roster.nodes.map((node) => executorOf(roster, node));
+  const roles = [goal?.tester, goal?.planner].flatMap((role) => role?.executor ?? []);
+  const reviewers = run.budget.hard ? tasks.flatMap(({ worktree }) => worktree?.review?.executor ?? []) : [];
+  return budgetWarnings(run, [...workers, ...[...reviewers, ...roles].filter(isExecutorName)]);
 }
 
 function hardBudgetWarnings(

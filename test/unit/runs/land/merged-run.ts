@@ -7,16 +7,18 @@ import { present } from '#base/values/present.ts';
 import type { RunFence, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { isFinal } from '#consensus/tasks/run/completion.ts';
 import { toJson } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
 import type { RunContext } from '#runs/context.ts';
+import { writeArchive } from '#runs/host/clean-up.ts';
+import { closeOrStop, endingOf, landAndEnd } from '#runs/host/conclusion.ts';
 import type { RunEvent } from '#runs/host/events.ts';
 import { encodeSettings, type RunSettings, worktreesOf } from '#runs/host/settings.ts';
 import { type LandOptions, landEndedRun } from '#runs/land/land-ended.ts';
-import { type Delivery, Lander, type Landing } from '#runs/land/landing.ts';
+import { Lander } from '#runs/land/landing.ts';
+import type { Landing } from '#runs/land/landing-outcome.ts';
 import { logStore, type RunStore } from '#runs/land/run-store.ts';
 import { SwarmLog } from '#runs/read/log-reader.ts';
 import { liveLog } from '#runs/read/run-log.ts';
@@ -24,7 +26,7 @@ import { Run } from '#runs/run.ts';
 import { type Hosting, openHosting } from '#surfaces/api/run-hosting.ts';
 import type { Work } from '#surfaces/api/work.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import { type RunArchive, runFolderOf, saveArchive } from '#swarm/data-dir/run-folder.ts';
+import { runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { openProject, prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
 import { answerOf } from '#swarm/server/queries.ts';
@@ -182,19 +184,18 @@ export class MergedRun {
     return new Lander({ context, hasEnded: false, onEvent: this.onEvent, run, signal, store, worktrees });
   }
 
-  /** Calls the lander in the order of a host whose tasks have settled. */
+  /** Does what a host does once its tasks have settled. */
   async host(options: HostOptions = {}): Promise<Landing> {
     const { agent, signal = new AbortController().signal } = options;
-    const { log } = this.swarm;
     const lander = await this.lander(options);
     for (let task = await lander.prepare(signal); task !== undefined; task = await lander.prepare(signal)) {
       if (agent === undefined) throw new Error(`unexpected task: ${task.title}`);
       await this.work(task, agent);
     }
-    const delivery: Delivery = isFinal(await this.store.tasks()) ? 'all' : 'pull-request';
-    log.ok({ kind: 'close-run', ...this.#held });
-    const landing = await lander.cleanUp(await lander.land(delivery), delivery);
-    if (delivery === 'all') log.ok({ kind: lander.isInterrupted ? 'stop-run' : 'finish-run', ...this.#held });
+    const [client, held] = [this.#connect(), this.#held];
+    const ending = endingOf(await closeOrStop(client, held), { isHalted: false });
+    const { landing } = await landAndEnd(client, { ending, held, lander, stopped: [] });
+    if (landing === undefined) throw new Error('the run has no worktrees');
     return landing;
   }
 
@@ -215,16 +216,10 @@ export class MergedRun {
 
   /** Stores the run as the host of a private swarm does, so that a `Project` finds it. */
   async archive(): Promise<void> {
-    const log = liveLog(this.#connect());
-    const tasks = (await log.tasks('r1')).map(async ({ id }) => ({
-      detail: await log.task(id),
-      spec: await log.spec(id),
-    }));
-    const archive = { run: await this.store.run(), tasks: await Promise.all(tasks), queue: await this.store.queue() };
     const folder = runFolderOf(this.context.project, 'r1');
     prepareStateFolder(this.context.project.state);
     mkdirSync(folder.root, { recursive: true });
-    saveArchive(folder, archive as RunArchive);
+    await writeArchive(folder, await this.store.run(), liveLog(this.#connect()));
   }
 
   /** Archives the run, and hosts further runs in this process, with `agent` as their executor. */

@@ -1,0 +1,29 @@
+/** What a caller passes to the host of a run. */
+
+import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { RunListener } from './events.ts';
+import type { Review } from './start.ts';
+
+export interface RunOptions {
+  /** Limits for all tasks together; an absent limit keeps its stored value. */
+  readonly budget: UsageLimits;
+  /** Keep the directory of the run after its last task. Also applies when the run is resumed. */
+  readonly keep: boolean;
+  /** Include the diff of each merged task in the report. */
+  readonly withPatches: boolean;
+  /** Whether a user can log in to an agent's account while the run waits. */
+  readonly isAttended: boolean;
+  /** Where to send notifications: `desktop` or a URL. Default: where they were sent before the run was resumed, or that of the file. */
+  readonly notify?: string;
+  /** For a resumed run: apply these decisions instead of retrying all failed and parked tasks. */
+  readonly review?: Review;
+}
+
+/** The program that hosts a run. */
+export interface RunHost {
+  /** Interrupts the run: running tasks get a grace period, and the run can be resumed. */
+  readonly signal: AbortSignal;
+  /** Kills the workers without a grace period. The run can still be resumed. */
+  readonly haltSignal: AbortSignal;
+  readonly onEvent: RunListener;
+}

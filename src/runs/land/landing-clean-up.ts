@@ -1,0 +1,78 @@
+/** Removes what a run no longer needs after its landing. */
+
+import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { archiveText } from '#views/archived-files.ts';
+import { taskBranch } from '#work/git/place.ts';
+import { listArchives } from '#work/worktree/cleanup/archive.ts';
+import { type Cleaned, cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
+import { reportSharedState } from '#work/worktree/shared-state/guard.ts';
+import { remainsLines } from '../act/remains.ts';
+import { settingsOf } from '../host/settings.ts';
+import type { Ending, Landing } from './landing-outcome.ts';
+import { withNotices } from './landing-outcome.ts';
+import type { LanderOptions } from './landing-steps.ts';
+import type { RunStore } from './run-store.ts';
+
+/** Removes merged worktrees, and the branches unless they are still needed. Adds what remains, and how to remove it. */
+export async function cleanUpAfter(options: LanderOptions, landing: Landing, ending: Ending): Promise<Landing> {
+  const { store, worktrees } = options;
+  const { repository, run } = worktrees;
+  const tasks = await store.tasks();
+  // The branches stay until the result is delivered, even if another branch already has it.
+  const isNeeded = landing.into === null && (ending !== 'complete' || tasks.some(({ merged }) => merged));
+  const open = ending === 'complete' ? [] : tasks.filter(({ state }) => state !== 'completed' && state !== 'cancelled');
+  const resumable = new Set(open.map(({ id }) => taskBranch(run, id)));
+  // The worktrees of unfinished tasks are expected to stay.
+  const completed = new Set(tasks.filter(({ state }) => state === 'completed').map(({ id }) => id));
+  const keptLines = ({ kept }: Cleaned): string[] =>
+    kept
+      .filter(({ path, task, usedBy }) => path !== null && usedBy === null && task !== null && completed.has(task))
+      .map(({ path, reason }) => plain(`kept ${path}: ${reason}`));
+  const unfinished = new Set(isNeeded ? [run] : []);
+  const remote = settingsOf(options.context.project, options.run).worktrees?.remote;
+  const superseded = supersededBranches(remote === undefined ? [] : tasks);
+  const remains: string[] = [];
+  const lines = await cleanWorktrees(repository, { run, resumable, superseded, unfinished })
+    .then(async (cleaned) => {
+      remains.push(
+        ...(isNeeded ? await pullRequestRemains(store, landing, ending) : await remainsLines(repository, run, cleaned)),
+      );
+      return keptLines(cleaned);
+    })
+    .catch(cleanUpWarning);
+  const head = remote === undefined || landing.into === null ? undefined : (await store.queue())?.head;
+  if (remote !== undefined && head !== undefined) {
+    lines.push(...(await removeRemoteBranches(worktrees, { head, remote }).then(() => [], cleanUpWarning)));
+  }
+  // The log has the archives of other machines. It lacks one whose worker stopped before it could report.
+  const logged = tasks.flatMap((task) => (task.archived === undefined ? [] : [{ task: task.id, ...task.archived }]));
+  const all = [...logged, ...(await listArchives(repository, run))];
+  const archived = [...new Map(all.map((archive) => [archive.location, archive])).values()];
+  lines.push(...archived.map((archive) => `${plain(archive.task)}: archived ${archiveText(archive)}`));
+  const sharedGitState = await reportSharedState(worktrees);
+  const warnings = sharedGitState.map((text) => `warning: ${plain(text)}`);
+  return {
+    ...withNotices(landing, [...warnings, ...lines, ...remains]),
+    ...(warnings.length > 0 && { sharedGitState }),
+    ...(archived.length > 0 && { archived }),
+  };
+}
+
+/** The follower of a pull request removes its branches, so only a pull request without one needs this advice. */
+async function pullRequestRemains(
+  store: RunStore,
+  { pullRequest }: Landing,
+  ending: Ending,
+): Promise<readonly string[]> {
+  const { follow } = await store.run();
+  if (pullRequest === undefined || ending !== 'complete' || follow !== undefined) return [];
+  return ['to remove the branches once the pull request is merged: git fetch --all && raft-manager worktrees clean'];
+}
+
+/** A failed clean-up must not hide that the result has landed. Throws `error` unless it is operational. */
+function cleanUpWarning(error: unknown): string[] {
+  ifSwarmError(error);
+  return [plain(`warning: cannot clean up: ${messageOf(error)}; run "raft-manager worktrees clean"`)];
+}

@@ -1,0 +1,137 @@
+/** What all ways of landing share: work on the held result, and the explanation of a failure. */
+
+import { hasCode, isTransient, messageOf } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { mergeCommand } from '#work/git/branches.ts';
+import { resultBranch } from '#work/git/place.ts';
+import { divideResult } from '#work/worktree/result/base-commits.ts';
+import type { LogEntry } from '#work/worktree/task-start.ts';
+import type { RunContext } from '../context.ts';
+import type { RunListener } from '../host/events.ts';
+import { settingsOf } from '../host/settings.ts';
+import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
+import { landCommand, type NamedCommit } from './landing-base.ts';
+import { type Blocker, isMismatch, mismatchText } from './landing-blocker.ts';
+import { readResultWork } from './result-work.ts';
+import type { RunStore } from './run-store.ts';
+
+export interface LanderOptions {
+  readonly context: RunContext;
+  readonly run: RunJson;
+  /** With the target of this landing. */
+  readonly worktrees: RunWorktrees;
+  readonly store: RunStore;
+  /** The run had ended before this landing. */
+  readonly hasEnded: boolean;
+  /** Aborts `verify` and waiting, and prevents a pull request. */
+  readonly signal: AbortSignal;
+  readonly onEvent: RunListener;
+}
+
+/** Why a step of a landing has failed. */
+export type Failure = Blocker | { readonly kind: 'interrupted' };
+
+interface Explanation {
+  readonly reason: string;
+  readonly advice: readonly string[];
+  readonly verified?: false;
+}
+
+/** The steps of one `Lander`, and what they have found out. */
+export class LandingSteps {
+  readonly options: LanderOptions;
+  /** For the user, in addition to the outcome. */
+  readonly notices = new Set<string>();
+  /** Why the delivery has failed. Undefined if it has succeeded, or was not attempted. */
+  failure: Failure | undefined;
+  /** Why no task was added to fix a mismatch with the target. */
+  whyNoAgent: string | undefined;
+  readonly #checkedCommits = new Set<string>();
+
+  constructor(options: LanderOptions) {
+    this.options = options;
+  }
+
+  /** Calls `use` while holding the result. An error of git is returned as a failure; an error of the log is thrown. */
+  async attempt(
+    signal: AbortSignal,
+    use: (result: HeldResult) => Promise<Blocker | undefined>,
+  ): Promise<Failure | undefined> {
+    try {
+      return await withResult(this.#resultOptions(signal), use);
+    } catch (error) {
+      if (signal.aborted && hasCode(error, 'STOPPED')) return { kind: 'interrupted' };
+      if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE') && !isTransient(error)) throw error;
+      const advice = `to try again: ${this.retryCommand}`;
+      return { kind: 'obstacle', reason: messageOf(error), advice };
+    }
+  }
+
+  #resultOptions(signal: AbortSignal): ResultOptions {
+    const { context, hasEnded, onEvent, run, store, worktrees } = this.options;
+    const settings = settingsOf(context.project, run);
+    return {
+      place: { repository: worktrees.repository, root: worktrees.root, run: run.id },
+      base: run.base ?? 'HEAD',
+      retryCommand: this.retryCommand,
+      checkedCommits: this.#checkedCommits,
+      readWork: () => readResultWork(context, store),
+      remote: settings.worktrees?.remote,
+      environment: context.environment,
+      stateDir: context.project.state,
+      verifyJobs: settings.roster.verifyJobs,
+      onNotice: (notice) => this.notices.add(notice),
+      ...{ hasEnded, onEvent, signal, store, worktrees },
+    };
+  }
+
+  /** Lets the branches follow the log, without waiting for a lock or a remote. Returns notices for the user. */
+  async follow(): Promise<readonly string[]> {
+    const { run, store } = this.options;
+    if ((await store.queue()) === undefined) return [];
+    await withResult(this.#resultOptions(AbortSignal.abort()), async () => undefined).catch((error: unknown) => {
+      if (!hasCode(error, 'STOPPED', 'BAD_INPUT')) throw error;
+      const reason = messageOf(error);
+      this.notices.add(`${resultBranch(run.id)} may lack merged work until the run is resumed or landed: ${reason}`);
+    });
+    return [...this.notices];
+  }
+
+  async explain(failure: Failure): Promise<Explanation> {
+    const { hasEnded, run, worktrees } = this.options;
+    const land = this.retryCommand;
+    if (failure.kind === 'interrupted') {
+      return {
+        reason: 'interrupted',
+        advice: [`to continue: ${hasEnded ? land : `raft-manager runs resume ${run.id}`}`],
+      };
+    }
+    const verified = failure.kind === 'failing' || failure.kind === 'incompatible' ? (false as const) : undefined;
+    if (!isMismatch(failure))
+      return { reason: failure.reason, advice: failure.advice.split('\n'), ...present({ verified }) };
+    const reason = mismatchText(failure);
+    const agent =
+      this.whyNoAgent === undefined ? `to let an agent fix this: ${land}` : `no agent can fix this: ${this.whyNoAgent}`;
+    const merge = `to merge the result: ${await mergeCommand(worktrees, failure.into, resultBranch(run.id))}`;
+    return { reason, advice: hasEnded ? [merge] : [agent, merge], ...present({ verified }) };
+  }
+
+  /** The commits that the head builds on and `branch` lacks. */
+  async baseLackedBy(branch: NamedCommit | undefined): Promise<readonly LogEntry[]> {
+    const { context, store, worktrees } = this.options;
+    const head = (await store.queue())?.head;
+    if (branch === undefined || head === undefined) return [];
+    return (await divideResult(worktrees, { head, target: branch.commit }, await readResultWork(context, store))).base;
+  }
+
+  /** With the options that the run does not store. */
+  get retryCommand(): string {
+    const { run, worktrees } = this.options;
+    const { into = null, pullRequest, withBase } = worktrees;
+    const isStoredTarget = pullRequest === undefined && into === run.into;
+    const command = isStoredTarget ? `raft-manager land ${run.id}` : landCommand(worktrees);
+    return typeof withBase === 'boolean' ? `${command} --${withBase ? '' : 'no-'}with-base` : command;
+  }
+}

@@ -1,0 +1,102 @@
+/** Delivers the result of a run as a new pull request, or as further commits of an open one. */
+
+import { SwarmError } from '#base/errors/errors.ts';
+import { waitOutOutage } from '#base/time/outage-wait.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Addition, PullRequest, PullRequestPlan } from '#integrations/github/pull-request.ts';
+import { type Tool, toolNamed } from '#integrations/import/tool.ts';
+import { lackedText } from '#work/worktree/result/base-commits.ts';
+import type { LogEntry } from '#work/worktree/task-start.ts';
+import { hostWaitOptions } from '../host/host-wait.ts';
+import { fetchBase } from './landing-base.ts';
+import type { Ending, Landing } from './landing-outcome.ts';
+import type { Failure, LandingSteps } from './landing-steps.ts';
+import { catchUpWithPullBranch, prepareProposal, withoutAgent } from './result-update.ts';
+
+type Proposal = Omit<Landing, 'into' | 'result'>;
+
+/** Undefined if there is no pull request to open or add to. */
+export async function propose(
+  steps: LandingSteps,
+  tasks: readonly TaskJson[],
+  ending: Ending,
+): Promise<Proposal | undefined> {
+  const { run, signal, store, worktrees } = steps.options;
+  const { pullRequest } = worktrees;
+  if (pullRequest === undefined || ending === 'halted' || (ending !== 'complete' && signal.aborted)) return undefined;
+  if (pullRequest.branch === undefined) {
+    return tasks.some(({ merged }) => merged) ? open(steps, pullRequest, tasks, ending) : undefined;
+  }
+  // A task without changes may have merged the base.
+  return ((await store.queue())?.head ?? run.base) === run.base ? undefined : add(steps);
+}
+
+async function open(
+  steps: LandingSteps,
+  plan: PullRequestPlan,
+  tasks: readonly TaskJson[],
+  ending: Ending,
+): Promise<Proposal> {
+  const { signal, store, worktrees } = steps.options;
+  let baseCommits: readonly LogEntry[] = [];
+  const failure = await steps.attempt(signal, async (held) => {
+    const base = await fetchBase(worktrees, plan, signal);
+    const blocker = await prepareProposal(held, { base, isFinal: ending === 'complete' });
+    baseCommits = await steps.baseLackedBy(base);
+    return blocker;
+  });
+  const refused = await refusal(steps, 'open a pull request', failure);
+  if (refused !== undefined) return refused;
+  const specs = await Promise.all(tasks.filter(({ merged }) => merged).map(({ id }) => store.spec(id)));
+  const verify = [...new Set(specs.flatMap((spec) => spec?.worktree?.verify ?? []))];
+  const { prePush, repository, root, run } = worktrees;
+  const place = { repository, root, run, head: (await store.queue())?.head };
+  if (baseCommits.length > 0) steps.notices.add(`the result includes ${lackedText(baseCommits, plan.base)}`);
+  const { follow, goal } = await store.run();
+  const work = { baseCommits, goal, isFollowed: follow !== undefined, place, plan, prePush, signal, tasks, verify };
+  const { openPullRequest } = await import('#integrations/github/pull-request.ts');
+  return publish(steps, (gh) => openPullRequest(gh, work));
+}
+
+async function add(steps: LandingSteps): Promise<Proposal> {
+  const { run, signal, worktrees } = steps.options;
+  let addition: Addition | undefined;
+  const failure = await steps.attempt(signal, async (result) => {
+    const update = await catchUpWithPullBranch(result, { signal, start: run.base });
+    if (update.kind !== 'current') return withoutAgent(update, result);
+    addition = { ...update, place: result.place, prePush: worktrees.prePush, signal };
+    return undefined;
+  });
+  const refused = await refusal(steps, 'update the pull request', failure);
+  const { addToPullRequest } = await import('#integrations/github/pull-request.ts');
+  return refused ?? publish(steps, (gh) => addToPullRequest(gh, addition as Addition));
+}
+
+/** Undefined if the result can be pushed. */
+async function refusal(
+  steps: LandingSteps,
+  action: string,
+  failure: Failure | undefined,
+): Promise<Proposal | undefined> {
+  steps.failure = failure ?? (steps.options.signal.aborted ? { kind: 'interrupted' } : undefined);
+  if (steps.failure === undefined) return undefined;
+  const { advice, reason, ...rest } = await steps.explain(steps.failure);
+  const error = `failed to ${action}: ${reason}`;
+  return { lines: [error, ...advice], record: { error }, ...rest };
+}
+
+async function publish(steps: LandingSteps, push: (gh: Tool) => Promise<PullRequest>): Promise<Proposal> {
+  const { onEvent, signal, worktrees } = steps.options;
+  const gh = toolNamed('gh', worktrees.repository, { onRetry: (text) => onEvent({ type: 'warning', text }), signal });
+  try {
+    const { change, url } = await waitOutOutage(() => push(gh), hostWaitOptions(steps.options));
+    return { pullRequest: url, lines: [`${change} pull request ${url}`], record: { pullRequest: url } };
+  } catch (error) {
+    if (!(error instanceof SwarmError)) throw error;
+    if (steps.options.signal.aborted) steps.failure = { kind: 'interrupted' };
+    const { advice } = steps.failure
+      ? await steps.explain(steps.failure)
+      : { advice: [`to try again: ${steps.retryCommand}`] };
+    return { lines: [error.message, ...advice], record: { error: error.message } };
+  }
+}
