@@ -58,7 +58,7 @@ test('a cancel leaves the target alone, and the user can land the merged work', 
   const lander = await run.lander();
   signal.addEventListener('abort', () => run.swarm.log.ok({ kind: 'cancel-run', runId: 'r1' }));
   await lander.prepare(signal);
-  const { lines } = await lander.cleanUp(await lander.land('none'), 'none');
+  const { lines } = await lander.cleanUp(await lander.land('halted'), 'none');
   expect([run.history(), lines.at(-1)]).toEqual([['user'], 'to land the merged work: raft-manager land r1']);
   run.setFlag('go', 'on');
   await run.land();
@@ -79,14 +79,14 @@ test('a git that is killed during the clean-up does not hide that the result has
   const run = await mergedRun();
   const { folder, top } = run.repository;
   const lander = await run.lander();
-  const landing = await lander.land('all');
+  const landing = await lander.land('complete');
   const { PATH } = process.env;
   const git = `#!/bin/sh\ncase "$*" in *'refs/heads/raft refs/raft-manager') kill -KILL $$ ;; esac\nPATH='${PATH}' exec git "$@"`;
   write(folder, { 'bin/git': git });
   chmodSync(join(folder, 'bin/git'), 0o755);
   vi.stubEnv('PATH', `${folder}/bin:${PATH}`);
   const warning = expect.stringMatching(/warning: cannot clean up: git for-each-ref .* was killed by SIGKILL/);
-  expect(await lander.cleanUp(landing, 'all')).toMatchObject({ into: 'main', lines: [warning, ...landing.lines] });
+  expect(await lander.cleanUp(landing, 'complete')).toMatchObject({ into: 'main', lines: [warning, ...landing.lines] });
 
   vi.stubEnv('PATH', PATH);
   await cleanWorktrees(top);
