@@ -58,7 +58,7 @@ test('a cancel leaves the target alone, and the user can land the merged work', 
   const lander = await run.lander();
   signal.addEventListener('abort', () => run.swarm.log.ok({ kind: 'cancel-run', runId: 'r1' }));
   await lander.prepare(signal);
-  const { lines } = await lander.cleanUp(await lander.land('halted'), 'none');
+  const { lines } = await lander.cleanUp(await lander.land('halted'), 'halted');
   expect([run.history(), lines.at(-1)]).toEqual([['user'], 'to land the merged work: raft-manager land r1']);
   run.setFlag('go', 'on');
   await run.land();
