@@ -3,11 +3,13 @@
 import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { networkErrorIn } from '#base/shell/network-errors.ts';
 import { OutputTail } from '#base/shell/output.ts';
+import { present } from '#base/values/present.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { firstLine } from '#work/merge-queue/output.ts';
+import type { CheckPhase } from '#work/merge-queue/port.ts';
 import { checkRepository } from '#work/worktree/open/check.ts';
 import { withDisposablePlace } from '#work/worktree/open/planning-checkout.ts';
 import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
@@ -46,46 +48,52 @@ export async function tryAndAllow(file: ProjectFile, options: TrialOptions, cont
     return { kind: 'failed', reason: 'there is no `verify` command to test the work of agents' };
   }
   const failure = await tryCommands(file, options, context);
-  if (failure !== undefined) return { kind: 'failed', ...failure };
+  if (failure !== undefined) return { kind: 'failed', reason: failure.reason, ...present({ output: failure.output }) };
   await allowProjectFile(file, context.environment);
   return { kind: 'passed' };
 }
 
-/** Runs only the `setup` of `keys`, in a clean checkout of `HEAD`. Undefined if it passes. @throws the reason of `signal` */
-export function trySetup(
-  keys: ProjectKeys,
-  options: TrialOptions,
-  context: RunContext,
-): Promise<TrialFailure | undefined> {
-  const { testReport: _ofVerify, verify: _verify, ...others } = keys;
-  return tryCommands({ keys: others }, options, context);
-}
-
 type Commands = Pick<ProjectFile, 'keys'> & Partial<Pick<ProjectFile, 'path'>>;
 
-async function tryCommands(
+/**
+ * Runs the `setup` and `verify` of `file`, which the user must have allowed, in a clean checkout of `HEAD`. Undefined if they
+ * pass.
+ *
+ * @throws the reason of `signal`
+ */
+export async function tryCommands(
   file: Commands,
   options: TrialOptions,
   context: RunContext,
-): Promise<TrialFailure | undefined> {
+): Promise<(TrialFailure & { readonly phase: CheckPhase }) | undefined> {
   // An outage is thrown without the output.
   const setupOutput = new OutputTail();
-  const failure = await findFailure(file, { ...options, setupOutput }, context).catch((error: unknown) => {
+  let phase: CheckPhase = file.keys.setup === undefined ? 'verify' : 'setup';
+  const onCommand = (next: CheckPhase): void => {
+    phase = next;
+    const command = file.keys[next];
+    if (command !== undefined) options.onPhase(`${next}: ${next === 'setup' ? firstLine(command) : command.trimEnd()}`);
+  };
+  const failure = await findFailure(file, { ...options, onCommand, setupOutput }, context).catch((error: unknown) => {
     if (!(error instanceof SwarmError)) throw error;
     const advice =
       networkErrorIn(setupOutput.text) === undefined ? '' : '; check the network, and your proxy and registry settings';
     return { reason: `${error.message}${advice}`, output: setupOutput.text };
   });
   options.signal.throwIfAborted();
-  return failure;
+  return failure && { ...failure, phase };
+}
+
+interface TrialListener {
+  readonly setupOutput: OutputTail;
+  onCommand(phase: CheckPhase): void;
 }
 
 async function findFailure(
   { keys, path }: Commands,
-  { onPhase, setupOutput, signal, worktrees }: TrialOptions & { readonly setupOutput: OutputTail },
+  { onCommand, onPhase, setupOutput, signal, worktrees }: TrialOptions & TrialListener,
   { cwd, environment, project, warn }: RunContext,
 ): Promise<TrialFailure | undefined> {
-  const commands = { setup: keys.setup && firstLine(keys.setup), verify: keys.verify?.trimEnd() };
   const lacking = lackingVariable(environment, keys.envFrom ?? []);
   if (lacking !== undefined) return { reason: lacking };
   const { base, notes, repository, root } = await checkRepository(cwd, { taskFile: path, worktrees });
@@ -102,7 +110,7 @@ async function findFailure(
       ...check,
       isFresh: true,
       onOutput: () => undefined,
-      onPhase: (phase) => commands[phase] && onPhase(`${phase}: ${commands[phase]}`),
+      onPhase: onCommand,
       onSetupOutput: (text) => setupOutput.add(text),
       onWait: (reason) => reason !== undefined && onPhase(reason),
     });

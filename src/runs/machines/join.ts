@@ -26,8 +26,8 @@ import { TRUST_NOTICE } from '#views/machines.ts';
 import { checkRepository } from '#work/worktree/open/check.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../context.ts';
-import { trySetup } from '../init/trial.ts';
 import { type AddressOptions, chooseAddress, withAddress } from './address.ts';
+import { checkCommands } from './commands.ts';
 import { checkSameRemote, hasFileAt } from './repository.ts';
 import { startSwarm, stopIdleSwarm } from './start.ts';
 import { spreadVoters, type Tolerance } from './voters.ts';
@@ -40,9 +40,9 @@ export interface JoinOptions extends AddressOptions, WorkerOptions {
   readonly remote: string;
   readonly commit?: string;
   readonly engine?: string;
-  /** The command to try; false tries none. Default: that of the project file. */
+  /** The command to try; false tries neither it nor `verify`. Default: that of the project file. */
   readonly setup?: string | false;
-  /** Aborts `setup`. */
+  /** Aborts `setup` and `verify`. */
   readonly signal: AbortSignal;
 }
 
@@ -139,7 +139,7 @@ async function enrol(options: JoinOptions, keys: ProjectKeys, context: RunContex
   );
   checkReplaceable(context);
   const address = await chooseAddress(options, { count: planned.nodes.length, peer: peerOf(options) });
-  await checkSetup(options, keys, context);
+  await checkCommands(options, keys, context);
   const stem = idStem(machineName().split('.')[0] ?? '').slice(0, MAX_STEM_CHARS);
   const nodes = planned.nodes.map((node, at) => ({ ...node, id: `${stem}-${at + 1}`, voter: false }));
   const first = await prepareToJoin({
@@ -181,20 +181,6 @@ function checkReplaceable({ project }: RunContext): void {
   if (run === undefined || isJoined(outlineOf(folder))) return;
   const message = `this clone has an unfinished run of its own; resume it, or run "raft-manager runs cancel ${keyOfRun(run)}"`;
   throw new SwarmError('WRONG_STATE', message);
-}
-
-async function checkSetup({ setup, signal }: JoinOptions, keys: ProjectKeys, context: RunContext): Promise<void> {
-  const { warn, inform = warn } = context;
-  const command = setup ?? keys.setup;
-  if (command === undefined) return inform('no `setup` was tried, because no project file has one; --setup names one');
-  if (!command) return;
-  const failure = await trySetup({ ...keys, setup: command }, { onPhase: inform, signal }, context);
-  if (failure === undefined) return;
-  const output = failure.output?.trim() ? `\n${failure.output.trimEnd()}\n` : '; ';
-  throw new SwarmError(
-    'BAD_INPUT',
-    `${failure.reason}${output}this machine has not joined, and the token is still valid`,
-  );
 }
 
 async function untilRegistered(client: ClusterClient, { project }: RunContext): Promise<readonly string[]> {

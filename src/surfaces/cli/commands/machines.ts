@@ -72,12 +72,13 @@ export function defineJoin(command: Command): void {
       '--setup <command>',
       'command to try in a clean checkout before joining (default: that of the project file)',
     )
-    .option('--no-setup', 'try no setup command')
+    .option('--no-setup', 'try neither setup nor verify')
     .addHelpText(
       'after',
       `
 "raft-manager invite" prints this command. The token is spent only when all checks
-have passed. The agents run in the background: "raft-manager down" stops them,
+have passed, except that a failing verify is only a warning.
+The agents run in the background: "raft-manager down" stops them,
 and "raft-manager up" starts them again, also after a reboot.`,
     );
   withPlace(command, 'raft-manager join wss://192.0.2.1:7101 TOKEN --agents 4').action(executeJoin);
