@@ -2,7 +2,7 @@ import { readdir, readFile, readlink } from 'node:fs/promises';
 import { ifCode } from '../errors/errors.ts';
 import type { Millis } from '../values/ids.ts';
 import { isWithin } from './files.ts';
-import { ifUnreadable } from './processes.ts';
+import { ifUnreadable, listPids } from './processes.ts';
 import { absolutePath, runProgram } from './program.ts';
 
 interface Listener {
@@ -40,7 +40,7 @@ export async function listListeners(directories: readonly string[]): Promise<rea
     const directory = containing(await readlink(`/proc/${pid}/cwd`).catch(ifUnreadable));
     if (directory !== undefined) for (const file of await openFiles(pid)) directoryByFile.set(file, directory);
   };
-  await Promise.all((await listPids()).map(inspect));
+  await Promise.all(listPids().map(inspect));
   return sockets.map(({ file, port }) => ({ port, directory: directoryByFile.get(file) }));
 }
 
@@ -57,12 +57,8 @@ export async function isDirectoryInUse(directory: string): Promise<boolean> {
     await readFile(`/proc/${pid}/mountinfo`, 'utf8').catch(ifCode('EINVAL')).catch(ifUnreadable),
     ...(await openFiles(pid)),
   ];
-  const paths = process.platform === 'linux' ? await Promise.all((await listPids()).map(pathsOf)) : await runLsof([]);
+  const paths = process.platform === 'linux' ? await Promise.all(listPids().map(pathsOf)) : await runLsof([]);
   return paths.length === 0 || paths.flat().some((path) => path?.includes(ending));
-}
-
-async function listPids(): Promise<readonly number[]> {
-  return ((await readdir('/proc').catch(ifUnreadable)) ?? []).map(Number).filter(Number.isInteger);
 }
 
 /** `file`: as `openFiles` names the socket. */

@@ -1,8 +1,9 @@
 /** A sandbox mounts over the paths that it protects. For one that does not exist, it leaves an empty, read-only file. */
-import { lstatSync, readdirSync, readFileSync } from 'node:fs';
+import { lstatSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ifCode, orElse } from '../errors/errors.ts';
 import { rmSync } from './files.ts';
+import { listPids } from './processes.ts';
 
 const ifUnreadable = ifCode('ENOENT', 'ENOTDIR', 'ESRCH', 'EINVAL', 'EACCES', 'EPERM');
 
@@ -19,8 +20,7 @@ export function isPlaceholder(path: string): boolean {
 export function isMountPoint(path: string): boolean {
   // See proc_pid_mountinfo(5).
   const field = ` ${path.replace(/[ \t\n\\]/g, (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`)} `;
-  const pids = (orElse(() => readdirSync('/proc'), ifUnreadable) ?? []).filter((name) => /^\d+$/.test(name));
-  return pids.some((pid) =>
+  return listPids().some((pid) =>
     orElse(() => readFileSync(`/proc/${pid}/mountinfo`, 'utf8'), ifUnreadable)?.includes(field),
   );
 }

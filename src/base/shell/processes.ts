@@ -1,10 +1,9 @@
 import { readdirSync, readFile, readFileSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { ifCode, ifMissing, invariant, isCode, orElse } from '../errors/errors.ts';
+import { ifCode, invariant, isCode, orElse } from '../errors/errors.ts';
 import type { Millis } from '../values/ids.ts';
 import { spawnSync } from './spawn.ts';
 
@@ -42,10 +41,13 @@ interface GroupMember {
   readonly hasEnded: boolean;
 }
 
-/** Empty without /proc. */
+/** The ids of all visible processes. Empty without /proc. */
+export function listPids(): readonly number[] {
+  return (orElse(() => readdirSync('/proc'), ifUnreadable) ?? []).filter((name) => /^\d+$/.test(name)).map(Number);
+}
+
 function listMembers(): readonly GroupMember[] {
-  const pids = (orElse(() => readdirSync('/proc'), ifMissing) ?? []).filter((name) => /^\d+$/.test(name));
-  return pids.flatMap((pid) => {
+  return listPids().flatMap((pid) => {
     const stat = readIfThere(`/proc/${pid}/stat`);
     if (stat === undefined) return [];
     const [state, , group, session] = fieldsOf(stat);
@@ -161,7 +163,7 @@ export async function findMarked(mark: Partial<Mark>, spared?: RegExp): Promise<
   return [...(await readEnvironments())]
     .filter(([, environment]) => words.every((word) => `\0${environment}`.includes(word)))
     .filter(([pid]) => !spared?.test(readIfThere(`/proc/${pid}/cmdline`) ?? ''))
-    .map(([pid]) => Number(pid));
+    .map(([pid]) => pid);
 }
 
 /** Limits the search on a machine where short processes start all the time. A daemon forks twice, and its wrappers once each. */
@@ -171,12 +173,10 @@ const MAX_LISTINGS = 10;
  * The environments of all other processes, by pid. A process that has ended before it was read may have left a child that
  * the listing lacks, as a daemon does when it starts, so the processes are then listed again.
  */
-async function readEnvironments(): Promise<ReadonlyMap<string, string>> {
-  const environments = new Map<string, string>();
+async function readEnvironments(): Promise<ReadonlyMap<number, string>> {
+  const environments = new Map<number, string>();
   for (let listing = 0; listing < MAX_LISTINGS; listing += 1) {
-    const pids = ((await readdir('/proc').catch(ifMissing)) ?? []).filter(
-      (name) => /^\d+$/.test(name) && Number(name) !== process.pid && !environments.has(name),
-    );
+    const pids = listPids().filter((pid) => pid !== process.pid && !environments.has(pid));
     await Promise.all(pids.map(async (pid) => environments.set(pid, await readEnvironment(pid))));
     if (pids.every((pid) => environments.get(pid) !== '')) break;
   }
@@ -203,7 +203,7 @@ export function variablesFromPs(pid: number): Readonly<Record<string, string>> {
 
 /** The variables that a process was started with. Empty if it has ended or belongs to another user, and without /proc. */
 export async function variablesOf(pid: number): Promise<Readonly<Record<string, string>>> {
-  const entries = Buffer.from(await readEnvironment(String(pid)), 'latin1')
+  const entries = Buffer.from(await readEnvironment(pid), 'latin1')
     .toString()
     .split('\0');
   return Object.fromEntries(entries.map((entry) => entry.split(/=(.*)/s, 2)));
@@ -216,7 +216,7 @@ const readSmallFile = promisify(readFile);
 const MAX_READS = 200;
 
 /** Empty for a process that has ended, or belongs to another user. Waits for one that is replacing its program. */
-async function readEnvironment(pid: string): Promise<string> {
+async function readEnvironment(pid: number): Promise<string> {
   for (let reads = 1; ; reads += 1) {
     const environment = await readSmallFile(`/proc/${pid}/environ`, 'latin1').catch(ifUnreadable);
     if (environment !== '' || reads === MAX_READS || !wasInExec(pid)) return environment ?? '';
@@ -228,7 +228,7 @@ async function readEnvironment(pid: string): Promise<string> {
  * Whether execve(2) explains why the environment of a process was just read as empty. The kernel sets the environment of
  * the new program late, and the end of its code after that (`load_elf_binary`). Kernel threads and zombies have no memory.
  */
-function wasInExec(pid: string): boolean {
+function wasInExec(pid: number): boolean {
   const fields = fieldsOf(readIfThere(`/proc/${pid}/stat`) ?? '');
   const [state, memory, codeEnd, environmentStart, environmentEnd] = [0, 20, 24, 47, 48].map((at) => fields[at]);
   const isLoading = (state === 'R' || state === 'D') && memory !== '0' && codeEnd === '0';
