@@ -1,18 +1,17 @@
 import type { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
-import { SwarmError } from '../errors/errors.ts';
+import { invariant, SwarmError } from '../errors/errors.ts';
 import { exitReason } from '../errors/reasons.ts';
 import type { Millis } from '../values/ids.ts';
 import { afterAwake } from './awake-timer.ts';
-import { startDirectly } from './direct-start.ts';
 import { OutputTail } from './output.ts';
 import { hideEnvironment } from './own-environment.ts';
 import { findParentShell, startUnderShell } from './parent-shell.ts';
 import { killAfter, reportSession, signalGroup } from './processes.ts';
 import { Redactor, redactionsFor } from './redaction.ts';
 import { startInReusedShell } from './reused-shell.ts';
-import { loadSpawn } from './spawn.ts';
-import type { Exit, NotStarted, Start, Started } from './started.ts';
+import { loadSpawn, type Spawn } from './spawn.ts';
+import { couldNotStart, type Exit, type NotStarted, type Start, type Started } from './started.ts';
 
 export interface ProgramRun extends Start {
   /** Excludes time during which the machine is suspended. */
@@ -257,4 +256,23 @@ export function failureOf(end: ProgramEnd, timeoutMs: Millis): Failure | undefin
     case 'could-not-start':
       return { outcome: 'failed', exitCode: undefined, reason: end.reason };
   }
+}
+
+/** Starts a program as a child of this process. On Linux a real-time signal then looks like exit code 0. */
+async function startDirectly(start: Start, spawn: Spawn): Promise<Started | NotStarted> {
+  const { args, cwd, environment, input, program } = start;
+  const stdio = [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'] as const;
+  const spawned = spawn([program, ...args], { cwd, environment, stdio });
+  if (spawned.kind === 'failed') return couldNotStart(start, await spawned.error);
+  const { child, closed, pid } = spawned;
+  const { stdin, stdout, stderr } = child;
+  invariant(stdout !== null && stderr !== null, 'the program must have stdout and stderr pipes');
+  reportSession(pid, 'begun', start.graceMs);
+  const exited = new Promise<Exit>((done) => {
+    child.once('exit', (code, signal) => {
+      if (code !== null) done({ kind: 'exited', exitCode: code });
+      else done({ kind: 'signalled', signal: signal ?? 'unknown' });
+    });
+  });
+  return { kind: 'started', pid, reported: [pid], stdin: stdin ?? undefined, stdout, stderr, exited, closed };
 }

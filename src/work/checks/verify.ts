@@ -1,14 +1,14 @@
 /** Runs `verify`, and reads the results of its tests. */
 
 import { timed } from '#base/state/timeline.ts';
-import type { Worktree } from '../git/place.ts';
+import { lockOneOf, machineFolder } from '../git/locks.ts';
+import type { AbortOptions, Worktree } from '../git/place.ts';
 import { endDaemons } from '../worktree/steps/daemons.ts';
 import { runStep, type Step, type StepResult } from '../worktree/steps/step.ts';
 import { Checkout } from './test-results/checkout.ts';
 import { TestOutputReader } from './test-results/output.ts';
 import { watchReports } from './test-results/reports.ts';
 import { type TestResults, totalOf } from './test-results/results.ts';
-import { takeVerifySeat } from './verify-seats.ts';
 
 /** With exit code 0 the kind is `passed` even if no test passed: see `tests`. */
 export interface VerifyResult extends StepResult {
@@ -65,4 +65,16 @@ function withTests(result: StepResult, tests: TestResults | undefined): VerifyRe
   if (result.kind !== 'failed' || tests.isPartial || totalOf(tests.counts) > 0) return { ...result, tests };
   const reason = `no tests ran (${result.reason}), so nothing was verified`;
   return { ...result, tests, kind: 'could-not-start', reason };
+}
+
+/**
+ * Waits for one of `jobs` seats, which limit the concurrent verify commands of this user on this machine. The seat of a
+ * paused process becomes free after `HEARTBEAT_TTL_MS`.
+ *
+ * @returns a function that releases the seat.
+ * @throws SwarmError STOPPED after `signal`.
+ */
+export function takeVerifySeat(jobs: number, options: AbortOptions & { onWait(): void }): Promise<() => void> {
+  const seats = Array.from({ length: jobs }, (_, at) => machineFolder(`verify-${at + 1}`));
+  return lockOneOf(seats, { ...options, hasHeartbeat: true });
 }

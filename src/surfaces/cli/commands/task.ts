@@ -16,11 +16,10 @@ import { printJson, printLine } from '../reach.ts';
 import { submitContext, textOf } from '../task-requests.ts';
 import { withSteps } from '../worktree-options.ts';
 import { decisionCommands } from './review.ts';
-import { controlCommands } from './task-change.ts';
+import { controlCommands, tellCommand } from './task-change.ts';
 import { historyCommands } from './task-history.ts';
 import { importCommand } from './task-import.ts';
 import { inspectCommands } from './task-inspect.ts';
-import { tellCommand } from './task-tell.ts';
 import { workCommands } from './task-work.ts';
 
 /** Submits, imports, shows, works on, cancels and retries tasks. */

@@ -7,13 +7,14 @@ import { OutputTail } from '#base/shell/output.ts';
 import { endMarked } from '#base/shell/processes.ts';
 import { type ProgramResult, runProgram } from '#base/shell/program.ts';
 import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '#consensus/tasks/task/usage.ts';
 import { unclosedStop } from '#definitions/agents/final-message.ts';
 import { type Ending, endingOf, keptAnswer, mayContinue } from '../agent-result.ts';
 import { withRelativeCalls } from '../call-line.ts';
+import { MAX_REASON_CHARS } from '../failures.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
 import { type Activity, type ExecutionResult, SUSPENDED, WORK_VARIABLE } from '../port.ts';
-import { activityOf, retryIn } from './activity.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -21,6 +22,7 @@ import {
   type ClientFailure,
   modelOf,
   type OpenInput,
+  type ParsedLine,
   type Transcript,
 } from './client.ts';
 import { Lines } from './lines.ts';
@@ -308,4 +310,23 @@ function markOf({ execution }: ClientCall): Readonly<Record<string, string>> {
   const { cwd, environment, taskId } = execution;
   const work = JSON.stringify([environment.RAFT_MANAGER_DIR, taskId, cwd]);
   return { [WORK_VARIABLE]: sha256Of(work) };
+}
+
+/** Undefined for a line that shows neither progress nor a retry, such as a warning or an unknown event. */
+function activityOf(line: ParsedLine, { end, isBusy }: Pick<Transcript, 'end' | 'isBusy'>): Activity | undefined {
+  const { entries = [], isProgress, isTurn, text } = line;
+  // A client that does not exit after its result has its own limit, which keeps the result.
+  if (isBusy === true || end !== undefined) return { type: 'busy' };
+  if (entries[0]?.type === 'notice') return retryIn(text);
+  return isProgress === true || isTurn || text !== '' || entries.length > 0 ? { type: 'progress' } : undefined;
+}
+
+/** `text` must be the client's own, and not that of its model or tools. */
+function retryIn(text: string, noticeIn = lineWithRetry): Activity | undefined {
+  const notice = noticeIn(text);
+  return notice === undefined ? undefined : { type: 'retry', notice: clip(notice, MAX_REASON_CHARS) };
+}
+
+function lineWithRetry(text: string): string | undefined {
+  return text.split('\n').find((line) => /\b(retrying|reconnecting)\b/i.test(line));
 }

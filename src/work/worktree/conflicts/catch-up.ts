@@ -1,10 +1,12 @@
 /** Brings the worktree of a task up to date with the head of the result. */
 
+import { join } from 'node:path';
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { rm } from '#base/shell/files.ts';
 import { gitError } from '#base/shell/git-errors.ts';
-import { type AbortOptions, gitIn, isMergedInto, resultBranch } from '../../git/place.ts';
+import { type AbortOptions, gitIn, isMergedInto, resultBranch, type Worktree } from '../../git/place.ts';
 import { commitSettings, signingOption } from '../../git/signing.ts';
-import { unmergedPaths } from '../../git/versions.ts';
+import { statIn, unmergedPaths } from '../../git/versions.ts';
 import { archiveOverwritten } from '../cleanup/archive.ts';
 import { forkOf } from '../commit/lineage.ts';
 import { settleSubmodules } from '../commit/nested-repositories.ts';
@@ -17,7 +19,6 @@ import type { TaskWorktree } from '../worktree.ts';
 import { type ConflictRecord, readConflicts, recordMerge, recordUnmerged, writeConflicts } from './conflict-record.ts';
 import { mergeEncryptedFiles } from './filtered-conflicts.ts';
 import { deferLockConflicts } from './lock-files.ts';
-import { removeReplacedFiles } from './replaced-files.ts';
 import { describeOpen, unresolved } from './resolution.ts';
 
 export interface CatchUpOptions extends AbortOptions {
@@ -266,4 +267,19 @@ export async function beginAgain(worktree: TaskWorktree, options: CatchUpOptions
 
 async function output(worktree: TaskWorktree, args: readonly string[], signal?: AbortSignal): Promise<string> {
   return (await gitIn(worktree, args, { signal })).stdout.trim();
+}
+
+/**
+ * Removes the ignored files, including those of `setup`, at the paths that `commit` adds. Archive the agent's first.
+ * A merge overwrites such files in current releases of git, but fails in older ones.
+ */
+async function removeReplacedFiles(worktree: Worktree, commit: string): Promise<void> {
+  const diff = ['diff-tree', '-r', '-z', '--name-only', '--no-renames', '--diff-filter=A', 'HEAD', commit];
+  const added = (await gitIn(worktree, diff)).stdout.split('\0').slice(0, -1);
+  const present = added.filter((path) => statIn(worktree, path)?.isFile());
+  if (present.length === 0) return;
+  // Exit code 128: a path leads through a symbolic link.
+  const asked = { input: present.map((path) => `./${path}`).join('\0'), exitCodes: [1, 128] };
+  const ignored = (await gitIn(worktree, ['check-ignore', '-z', '--stdin'], asked)).stdout.split('\0').slice(0, -1);
+  for (const path of ignored) await rm(join(worktree.path, path));
 }

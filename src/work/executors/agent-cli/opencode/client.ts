@@ -21,8 +21,13 @@ import { commandIn, whyNotInOpenCode } from '../exact-command.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { clientFailure } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
-import { failedRequestIn, LOG_FLAGS } from './log.ts';
 import { openCodePermissions } from './permissions.ts';
+
+/**
+ * OpenCode retries a failed request silently, for as long as `Retry-After` says, and only its log has the error. These flags
+ * print the errors of the log to standard error.
+ */
+const LOG_FLAGS = ['--print-logs', '--log-level=ERROR'];
 
 /**
  * OpenCode, with `opencode run`. It automatically rejects calls that would need approval.
@@ -216,4 +221,15 @@ function failureOf(error: OpenCodeEvent['error']): ClientFailure & { readonly re
   // The client hides the cause of some errors, such as an unknown model.
   const more = error?.name === 'UnknownError' ? '; run "opencode run --print-logs" for details' : '';
   return { ...failure, ...resetsAt, reason: `${message || error?.name || 'unknown error'}${more}` };
+}
+
+/** A `small` request is for the title of the session. A value is in JSON's quotes unless it is one word. */
+const FAILED_REQUEST = / message="stream error" .*? small=false .*? error[\w.]*=("(?:[^"\\]|\\.)*"|\S+)/;
+
+/** The error of a failed request to the model in these lines of the log; undefined if there is none. */
+export function failedRequestIn(log: string): string | undefined {
+  const value = FAILED_REQUEST.exec(log)?.[1];
+  if (value === undefined) return undefined;
+  const quoted = parseJson(value);
+  return (typeof quoted === 'string' ? quoted : value).replace(/^AI_\w+: /, '');
 }

@@ -4,8 +4,7 @@ import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import type { AgentClient, Transcript } from '#work/executors/agent-cli/client.ts';
 import { codex } from '#work/executors/agent-cli/codex/client.ts';
 import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
-import { openCode } from '#work/executors/agent-cli/opencode/client.ts';
-import { failedRequestIn } from '#work/executors/agent-cli/opencode/log.ts';
+import { failedRequestIn, openCode } from '#work/executors/agent-cli/opencode/client.ts';
 import { endingOf } from '#work/executors/agent-result.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
 

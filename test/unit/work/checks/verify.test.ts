@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
-import { takeVerifySeat } from '#work/checks/verify-seats.ts';
+import { takeVerifySeat } from '#work/checks/verify.ts';
 import { lockOneOf, machineFolder } from '#work/git/locks.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 
