@@ -10,8 +10,15 @@ export { listRuns, openRun, runPlan } from '#surfaces/api/run-plan.ts';
 
 export { type ErrorCode, type ErrorKind, SwarmError } from '#base/errors/errors.ts';
 export type { ResultValues, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
-export type { Concern } from '#consensus/tasks/goal/concerns.ts';
-export type { AgentChoice, CriterionVerdict, GoalCheck, GoalJson, ProposedTask } from '#consensus/tasks/goal/goal.ts';
+export type { Concern, OpenConcern } from '#consensus/tasks/goal/concerns.ts';
+export type {
+  AgentChoice,
+  CriterionVerdict,
+  Defect,
+  GoalCheck,
+  GoalJson,
+  ProposedTask,
+} from '#consensus/tasks/goal/goal.ts';
 export type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 export type { QueueJson, QueueView } from '#consensus/tasks/queue/queue-view.ts';
 export type { FollowStatus } from '#consensus/tasks/run/follow.ts';

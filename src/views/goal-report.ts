@@ -1,8 +1,8 @@
 /** What the surfaces say about the goal of a run. Users and agents wrote the texts, so each surface escapes them. */
 
-import { oneLine, shortened } from '#base/values/text.ts';
-import { concernsOf, openConcerns } from '#consensus/tasks/goal/concerns.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
+import { counted, oneLine, shortened } from '#base/values/text.ts';
+import { type Concern, concernsOf, concernsOfRun, openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import type { Defect, GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 
@@ -12,19 +12,20 @@ export interface GoalItem {
   /** The id of a criterion, or the task that the text comes from. */
   readonly label?: string;
   readonly text: string;
-  /** Only a criterion has these two. */
+  /** Only of a criterion. */
   readonly status?: Criteria[number]['status'];
+  /** Of a criterion or a defect. */
   readonly evidence?: string;
 }
 
 export interface GoalSection {
-  readonly key: 'criteria' | 'uncovered' | 'assumptions' | 'concerns' | 'changes';
+  readonly key: 'defects' | 'abandoned' | 'criteria' | 'uncovered' | 'assumptions' | 'concerns' | 'changes';
   /** In lower case. */
   readonly heading: string;
   readonly items: readonly GoalItem[];
 }
 
-type Task = Pick<TaskJson, 'evidence' | 'id' | 'reason' | 'result' | 'role' | 'state'>;
+type Task = Pick<TaskJson, 'abandoned' | 'branch' | 'evidence' | 'id' | 'reason' | 'result' | 'role' | 'state'>;
 
 const MAX_TITLE_CHARS = 200;
 
@@ -43,8 +44,9 @@ export function goalHeadline(goal: GoalJson | undefined): string | undefined {
   if (goal === undefined || goal.criteria.length === 0) return undefined;
   const { acceptedBy, check, criteria, status } = goal;
   const met = `${criteria.filter((one) => one.status === 'met').length} of ${criteria.length} criteria`;
+  const defects = check?.defects?.length ?? 0;
   return {
-    met: `goal met: ${met}`,
+    met: `goal met: ${met}${defects === 0 ? '' : `, but with ${counted(defects, 'defect')}`}`,
     unmet: `goal not met: ${met} met`,
     unchecked: `goal not checked${check === null ? '' : `: an earlier result met ${met}`}`,
     accepted: `goal accepted by ${acceptedBy}: ${check === null ? 'not checked' : `${met} met in the last check`}`,
@@ -56,7 +58,17 @@ export function goalHeadline(goal: GoalJson | undefined): string | undefined {
 export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[]): readonly GoalSection[] {
   const { assumptions, check, criteria, status } = goal ?? {};
   const isEarlier = status === 'unchecked' && check != null;
-  const concerns = openConcerns(tasks, goal).map(({ by, task, text }) => ({ label: `${task} (${by})`, text }));
+  const suffix = isEarlier ? ', as checked on an earlier result' : '';
+  const concerns = openConcerns(tasks, goal).map(({ confirmed, duplicates = [], ...concern }) => ({
+    label: `${authorsOf([concern, ...duplicates])}${confirmed ? ', confirmed by the tester' : ''}`,
+    text: concern.text,
+  }));
+  const leftOut = tasks
+    .filter(({ abandoned, role }) => abandoned && role === undefined)
+    .map(({ branch, id, reason }) => ({
+      label: bareId(id),
+      text: branch === null ? reason : `its work is kept on ${branch}; ${reason}`,
+    }));
   const changes = tasks
     .filter(({ reason, role, state }) => role === 'planner' && state === 'completed' && reason)
     .map(({ id, reason, result }) => ({
@@ -64,7 +76,9 @@ export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[])
       text: result?.proposed?.length && result.summary ? `${reason}: ${oneLine(result.summary)}` : reason,
     }));
   return [
-    ...checkSections(isEarlier ? 'criteria, as checked on an earlier result' : 'criteria', criteria, check?.uncovered),
+    ...section('defects', `remaining defects${suffix}`, defectItems(check?.defects, concernsOfRun(tasks))),
+    ...section('abandoned', 'repairs that are not in the result', leftOut),
+    ...checkSections(`criteria${suffix}`, criteria, check?.uncovered),
     ...section('assumptions', 'assumptions', assumptions?.map(itemOf)),
     ...section('concerns', 'open concerns', concerns),
     ...section('changes', 'changes to the plan', changes),
@@ -73,12 +87,27 @@ export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[])
 
 /** What one task has reported: its verdicts if it is a check, and its concerns, including resolved ones. */
 export function taskSections(task: Task): readonly GoalSection[] {
-  const { criteria, uncovered } = task.result?.check ?? {};
+  const { criteria, defects, uncovered } = task.result?.check ?? {};
   const concerns = concernsOf(task).map(({ by, text }) => ({ label: by, text }));
-  return [...checkSections('criteria', criteria, uncovered), ...section('concerns', 'concerns', concerns)];
+  return [
+    ...section('defects', 'defects', defectItems(defects, [])),
+    ...checkSections('criteria', criteria, uncovered),
+    ...section('concerns', 'concerns', concerns),
+  ];
 }
 
 const itemOf = (text: string): GoalItem => ({ text });
+
+function defectItems(defects: readonly Defect[] | undefined, concerns: readonly Concern[]): readonly GoalItem[] {
+  return (defects ?? []).map(({ concerns: ids = [], evidence, summary }) => {
+    const authors = authorsOf(concerns.filter(({ id }) => ids.includes(id)));
+    return { text: authors === '' ? summary : `${summary} [also reported by ${authors}]`, evidence };
+  });
+}
+
+function authorsOf(concerns: readonly Concern[]): string {
+  return [...new Set(concerns.map(({ by, task }) => `${task} (${by})`))].join(', ');
+}
 
 function checkSections(heading: string, criteria: Criteria = [], uncovered: readonly string[] = []): GoalSection[] {
   const [verdicts, gaps] = [criteria.map(({ id, ...verdict }) => ({ label: id, ...verdict })), uncovered.map(itemOf)];

@@ -2,7 +2,7 @@
 
 import { plainLines } from '#base/shell/plain-text.ts';
 import { counted, oneLine, shortened } from '#base/values/text.ts';
-import { type Concern, openConcerns } from '#consensus/tasks/goal/concerns.ts';
+import { type OpenConcern, openConcerns } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
@@ -28,7 +28,7 @@ export interface TaskHistoryJson extends TaskJson {
 export interface RunHistory {
   readonly goal: GoalJson | null;
   /** Those that are open. */
-  readonly concerns: readonly Concern[];
+  readonly concerns: readonly OpenConcern[];
   readonly run: RunJson;
   readonly tasks: readonly TaskHistoryJson[];
   readonly timing?: RunTiming | null;

@@ -6,9 +6,14 @@ import { allCompleted } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 
-/** Whether the tasks are completed and the goal is not open. The goal's status stands for the tester and the planner. */
+/**
+ * Whether the tasks are completed and the goal is not open. The goal's status stands for the tester, the planner and a repair
+ * of defects that was abandoned.
+ */
 export function isWorkDone({ goal }: Pick<RunJson, 'goal'>, tasks: readonly TaskJson[]): boolean {
-  return !isGoalOpen(goal) && allCompleted(tasks.filter(({ role }) => role === undefined));
+  return (
+    !isGoalOpen(goal) && allCompleted(tasks.filter(({ abandoned, role }) => role === undefined && abandoned !== true))
+  );
 }
 
 /** Whether the run has finished without changes, so that it has nothing to land. */

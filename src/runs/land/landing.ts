@@ -67,6 +67,8 @@ export class Lander {
     const { context, store, worktrees } = this.#options;
     const { into, pullRequest } = worktrees;
     if (signal.aborted || !isFinal(tasks) || !tasks.some(({ merged }) => merged)) return undefined;
+    // A repair of defects is checked by itself first, so that it can still be removed, and is not blamed for new commits.
+    if ((await store.queue())?.fallback !== undefined) return undefined;
     const isMoving =
       pullRequest === undefined ? into !== undefined && !(await this.#isUnmoved(into)) : pullRequest.branch;
     if (!isMoving) return undefined;

@@ -1,7 +1,7 @@
 /** The public types of runs. */
 
 import type { Millis } from '#base/values/ids.ts';
-import type { Concern } from '#consensus/tasks/goal/concerns.ts';
+import type { OpenConcern } from '#consensus/tasks/goal/concerns.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
@@ -101,7 +101,7 @@ export type RunSummary = Pick<
 
 export interface RunStatus extends RunSummary {
   /** What coders and reviewers have noticed, unless the tester has shown that it does not apply. */
-  readonly concerns: readonly Concern[];
+  readonly concerns: readonly OpenConcern[];
   /** In order of submission, with their ids as in the plan. */
   readonly tasks: readonly TaskJson[];
 }

@@ -6,7 +6,15 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type GoalItem, goalHeadline, goalSections } from '#views/goal-report.ts';
 
-const MAX_ITEMS = { criteria: 20, uncovered: 10, assumptions: 10, concerns: 10, changes: 5 } as const;
+const MAX_ITEMS = {
+  defects: 10,
+  abandoned: 5,
+  criteria: 20,
+  uncovered: 10,
+  assumptions: 10,
+  concerns: 10,
+  changes: 5,
+} as const;
 const MAX_TEXT_CHARS = 300;
 
 /** Undefined for a run without a goal or concerns. Criteria that are met come last, so they are the first to be cut. */

@@ -1,4 +1,5 @@
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import { DEFECT_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { dueCheck } from '#consensus/tasks/goal/status.ts';
 import { leaseOf, toJson } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
@@ -78,6 +79,14 @@ export class GoalLog extends MergeLog {
     const result = this.verdicts(unmet, status);
     if (unmet === 0) this.ok({ kind: 'complete', ...this.held(name), result });
     else this.stop(name, { code: 'GOAL_UNMET', result });
+  }
+
+  /** A check that meets every criterion, and has reproduced a defect. */
+  findDefect(name = this.addCheck()): void {
+    this.ok({ kind: 'raise-level', level: DEFECT_LEVEL });
+    const { check, ...result } = this.verdicts(0);
+    const defects = [{ summary: 'No default.', evidence: 'ran it without a name' }];
+    this.ok({ kind: 'complete', ...this.held(name), result: { ...result, check: { ...check, defects } } });
   }
 
   /** Parks a task as blocked, unless `more` says otherwise. */

@@ -16,15 +16,21 @@ export const runGoal = record<goal.RunGoal>(
 
 export const taskRole = record<goal.TaskRole>({ name: oneOf(...ROLES) }, { ...choice, subject: text });
 
-const check = record<goal.GoalCheck>({
-  commit: text,
-  tree: text,
-  criteria: list(
-    record<goal.CriterionVerdict>({ id: text, text, status: oneOf(...CRITERION_STATUSES), evidence: text }),
-  ),
-  uncovered: texts,
-  resolvedConcerns: texts,
-});
+const check = record<goal.GoalCheck>(
+  {
+    commit: text,
+    tree: text,
+    criteria: list(
+      record<goal.CriterionVerdict>({ id: text, text, status: oneOf(...CRITERION_STATUSES), evidence: text }),
+    ),
+    uncovered: texts,
+    resolvedConcerns: texts,
+  },
+  {
+    defects: list(record<goal.Defect>({ summary: text, evidence: text }, { concerns: texts })),
+    confirmedConcerns: list(texts),
+  },
+);
 
 const proposed = list(
   record<goal.ProposedTask>(

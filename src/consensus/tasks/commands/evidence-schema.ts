@@ -60,6 +60,10 @@ const check = z.strictObject({
   criteria: z.array(criterion.extend({ status: z.enum(CRITERION_STATUSES), evidence: statement })).max(MAX_CRITERIA),
   uncovered: firstOf(statement),
   resolvedConcerns: z.array(name),
+  defects: firstOf(
+    z.strictObject({ summary: line, evidence: statement, concerns: z.array(name).exactOptional() }),
+  ).exactOptional(),
+  confirmedConcerns: z.array(z.array(name)).exactOptional(),
 });
 
 export const pattern = z

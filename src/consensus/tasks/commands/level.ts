@@ -1,4 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import { clip } from '#base/values/text.ts';
+import { DEFECT_LEVEL, type GoalCheck } from '../goal/goal.ts';
 import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
@@ -105,7 +108,7 @@ export function levelOf(command: TaskCommand): number {
 }
 
 function usesLevel8Fields(command: TaskCommand): boolean {
-  if ('result' in command && namesAgents(command.result)) return true;
+  if ('result' in command && isLevel8Result(command.result)) return true;
   switch (command.kind) {
     case 'submit':
       return command.tasks.some((spec) => 'agentName' in spec);
@@ -116,9 +119,9 @@ function usesLevel8Fields(command: TaskCommand): boolean {
   }
 }
 
-function namesAgents(result: object | undefined): boolean {
-  const { proposed = [] }: Partial<AgentResult> = result ?? {};
-  return proposed.some((task) => 'agentName' in task);
+function isLevel8Result(result: object | undefined): boolean {
+  const { check, proposed = [] }: Partial<AgentResult> = result ?? {};
+  return (check?.defects ?? check?.confirmedConcerns) !== undefined || proposed.some((task) => 'agentName' in task);
 }
 
 function usesUnattendedFields(command: TaskCommand): boolean {
@@ -185,13 +188,27 @@ export function resultAt<T extends Pick<AttemptResult, 'denied' | 'result' | 'un
   level: number,
   reported: T,
 ): T {
-  if (level >= UNATTENDED_LEVEL) return reported;
+  if (level >= DEFECT_LEVEL) return reported;
+  if (level >= UNATTENDED_LEVEL) {
+    const check = reported.result?.check;
+    return check === undefined
+      ? reported
+      : { ...reported, result: { ...reported.result, check: withoutDefects(check) } };
+  }
   const { concerns, ...result } = reported.result ?? {};
   if (level >= RUN_LEVEL) return concerns === undefined ? reported : { ...reported, result };
   const { denied: _denied, result: _result, ungrantable: _ungrantable, work, ...rest } = reported;
   const { archived: _archived, checks: _checks, diffstat: _diffstat, ...known } = work ?? {};
   // Only optional fields are left out.
   return (work === undefined ? rest : { ...rest, work: known }) as T;
+}
+
+/** Defects that cannot be repaired must still be reported. */
+function withoutDefects({ confirmedConcerns: _confirmed, defects = [], ...check }: GoalCheck): GoalCheck {
+  const findings = defects.map(({ evidence, summary }) =>
+    clip(`defect, not repaired below log level ${DEFECT_LEVEL}: ${summary}\n${evidence}`, MAX_STATEMENT_CHARS),
+  );
+  return { ...check, uncovered: [...findings, ...check.uncovered].slice(0, MAX_EVIDENCE_ITEMS) };
 }
 
 function levelBeforeRuns(command: TaskCommand): number {

@@ -2,15 +2,16 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf, TaskResult } from '../commands/command.ts';
-import { accept, type Change, findHeld, refuse, type TaskEvent } from '../machine/change.ts';
+import { accept, type Change, findHeld, keepNetChanges, refuse } from '../machine/change.ts';
 import { tasksOfRun } from '../run/run.ts';
 import * as runs from '../run/run-lifecycle.ts';
-import { endLease, finishTask } from '../task/lease.ts';
+import { finishTask } from '../task/lease.ts';
 import * as tasks from '../task/lifecycle.ts';
-import { leaseOf, type TaskRecord } from '../task/task.ts';
+import type { TaskRecord } from '../task/task.ts';
 import type { RunGoal } from './goal.ts';
 import { proposalErrors, subjectOf } from './proposal.ts';
-import { endReferral, referIfDue } from './referral.ts';
+import { dismiss, endReferral, referIfDue } from './referral.ts';
+import { startRepairIfDue } from './repair.ts';
 import { countNotMet, isCheck } from './status.ts';
 
 export function complete(change: Change, command: CommandOf<'complete'>): TaskResult<'complete'> {
@@ -32,7 +33,9 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
   }
   const completed = tasks.complete(change, report);
   const record = state.tasks.get(taskId);
-  if (record?.phase.state === 'completed') endReferral(change, record, proposed);
+  if (record?.phase.state !== 'completed') return completed;
+  if (isCheck(record)) startRepairIfDue(change, record);
+  else endReferral(change, record, proposed);
   return completed;
 }
 
@@ -98,28 +101,8 @@ function dismissUnneeded(change: Change, runId: string): void {
   }
 }
 
-/** Ends the task of a role without an answer. It is not cancelled, because the run can still succeed. */
-function dismiss(change: Change, record: TaskRecord, reason: string): void {
-  const lease = leaseOf(record);
-  const ended = lease === undefined ? record : endLease(change, { ok: true, record, lease }, { outcome: 'cancelled' });
-  finishTask(change, ended, { state: 'completed', reason });
-  endReferral(change, change.state.tasks.get(record.id) ?? ended, []);
-}
-
 /** Undefined unless the run has criteria. */
 function goalOf({ state }: Change, { runId = '' }: TaskRecord): RunGoal | undefined {
   const goal = state.runs.get(runId)?.plan.goal;
   return goal?.criteria.length ? goal : undefined;
-}
-
-/** Hides the states that a task had only within this entry, so that no watcher reports a failure that was undone. */
-function keepNetChanges(events: TaskEvent[]): void {
-  const moves = new Map<string, Extract<TaskEvent, { type: 'task' }>>();
-  const all = events.splice(0);
-  for (const event of all) {
-    if (event.type !== 'task') continue;
-    moves.set(event.taskId, { ...(moves.get(event.taskId) ?? event), to: event.to, reason: event.reason });
-  }
-  for (const move of moves.values()) if (move.from !== move.to) events.push(move);
-  for (const event of all) if (event.type !== 'task') events.push(event);
 }

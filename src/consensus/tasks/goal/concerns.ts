@@ -1,7 +1,7 @@
 /** Problems that coders and reviewers have noticed, and that did not block their task. */
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
-import type { GoalJson } from './goal.ts';
+import type { GoalCheck } from './goal.ts';
 
 export interface Concern {
   /** Such as `parser#2`. Stable once its task is completed. */
@@ -12,7 +12,7 @@ export interface Concern {
   readonly text: string;
 }
 
-type Reported = Pick<TaskJson, 'evidence' | 'id' | 'result'>;
+type Reported = Pick<TaskJson, 'abandoned' | 'evidence' | 'id' | 'result'>;
 
 /** Those of the task's latest result, then those of its reviews, each text once. */
 export function concernsOf({ evidence, id, result }: Reported): readonly Concern[] {
@@ -27,8 +27,31 @@ export function concernsOf({ evidence, id, result }: Reported): readonly Concern
   }));
 }
 
-/** The concerns of these tasks, except those that the latest check has resolved. */
-export function openConcerns(tasks: readonly Reported[], goal: GoalJson | undefined): readonly Concern[] {
-  const resolved = new Set(goal?.check?.resolvedConcerns);
-  return tasks.flatMap(concernsOf).filter(({ id }) => !resolved.has(id));
+/** Of the work that is still part of the run. */
+export function concernsOfRun(tasks: readonly Reported[]): readonly Concern[] {
+  return tasks.filter(({ abandoned }) => abandoned !== true).flatMap(concernsOf);
+}
+
+/** A concern that the user should know of. */
+export interface OpenConcern extends Concern {
+  /** Present if the tester has reproduced it. */
+  readonly confirmed?: true;
+  /** The other concerns that the tester has found to describe the same problem. Absent if there are none. */
+  readonly duplicates?: readonly Concern[];
+}
+
+/** The concerns of these tasks, each problem once, except those that the latest check has resolved or lists as defects. */
+export function openConcerns(
+  tasks: readonly Reported[],
+  goal: { readonly check: Omit<GoalCheck, 'criteria'> | null } | undefined,
+): readonly OpenConcern[] {
+  const { confirmedConcerns = [], defects = [], resolvedConcerns = [] } = goal?.check ?? {};
+  const closed = new Set([...resolvedConcerns, ...defects.flatMap(({ concerns = [] }) => concerns)]);
+  const open = concernsOfRun(tasks).filter(({ id }) => !closed.has(id));
+  return open.flatMap((concern): OpenConcern[] => {
+    const group = confirmedConcerns.find((ids) => ids.includes(concern.id));
+    if (group === undefined) return [concern];
+    const [first, ...duplicates] = open.filter(({ id }) => group.includes(id));
+    return first === concern ? [{ ...concern, confirmed: true, ...(duplicates.length > 0 && { duplicates }) }] : [];
+  });
 }

@@ -1,4 +1,7 @@
-/** What the log records about the goal of a run. All of it belongs to log level 7. */
+/** What the log records about the goal of a run. It belongs to log level 7, unless it names `DEFECT_LEVEL`. */
+
+/** First level at which a check has `defects` and `confirmedConcerns`. */
+export const DEFECT_LEVEL = 8;
 
 /** Something observable that is true when the goal is reached. */
 export interface Criterion {
@@ -54,6 +57,15 @@ export interface CriterionVerdict extends Criterion {
   readonly evidence: string;
 }
 
+/** A way in which the run's own work does not do what the goal says, although no criterion covers it. */
+export interface Defect {
+  readonly summary: string;
+  /** How the tester has reproduced it. */
+  readonly evidence: string;
+  /** The ids of the concerns that describe it. Absent if there are none. */
+  readonly concerns?: readonly string[];
+}
+
 /** The report of a tester. */
 export interface GoalCheck {
   /** The result that was checked, and its git tree. */
@@ -64,6 +76,10 @@ export interface GoalCheck {
   readonly uncovered: readonly string[];
   /** The ids of the concerns that the tester has shown not to apply to this result. */
   readonly resolvedConcerns: readonly string[];
+  /** Absent if there are none, and below `DEFECT_LEVEL`, as is `confirmedConcerns`. */
+  readonly defects?: readonly Defect[];
+  /** For each other problem that the tester has reproduced, the ids of the concerns that describe it. */
+  readonly confirmedConcerns?: readonly (readonly string[])[];
 }
 
 /** A task as the planner of a running run may write it. Ids are bare. The id of an existing task replaces its work. */
@@ -82,7 +98,7 @@ export interface GoalJson {
   readonly text: string | null;
   readonly title: string | null;
   /**
-   * - `met`: the tester found every criterion met in the present result.
+   * - `met`: the tester found every criterion met in the present result. `check` may still have defects.
    * - `unmet`: it found one unmet or blocked in the present result.
    * - `unchecked`: the present result has no verdict. `criteria` may have those of an earlier one.
    * - `accepted`: a user has accepted the result although it is unmet or unchecked.
@@ -94,7 +110,7 @@ export interface GoalJson {
     readonly status: CriterionVerdict['status'] | 'unchecked';
   })[];
   readonly assumptions: readonly string[];
-  /** The latest check that gave verdicts, with the bare id of its task; null if none has. */
+  /** The latest check that gave verdicts, with the bare id of its task; null if none has. That of an abandoned repair does not count. */
   readonly check: (Omit<GoalCheck, 'criteria'> & { readonly task: string }) | null;
   /** How often unmet criteria went to the planner. */
   readonly rounds: number;
@@ -113,9 +129,18 @@ export const LANDING_SOURCE = 'raft-manager:land';
 /** What the record of a task keeps about the goal of its run. */
 export interface GoalMarks {
   /** How it had ended when it last went to the planner. It returns to that state if the planner proposes nothing. */
-  readonly referral?: { readonly index: number; readonly state: 'failed' | 'parked'; readonly reason: string };
-  /** The planner has added or changed it: for unmet criteria, or for a task that could not be completed. */
-  readonly replannedFor?: 'criteria' | 'task';
+  readonly referral?: {
+    readonly index: number;
+    readonly state: 'completed' | 'failed' | 'parked';
+    readonly reason: string;
+  };
+  /**
+   * The planner has added or changed it: for unmet criteria, for a task that could not be completed, or for defects. The
+   * planner's own task has the last mark too.
+   */
+  readonly replannedFor?: 'criteria' | 'defects' | 'task';
+  /** It was ended together with a repair of defects that has failed. */
+  readonly abandoned?: true;
   /** For a check: the user who has accepted the result without its approval. */
   readonly acceptedBy?: string;
 }

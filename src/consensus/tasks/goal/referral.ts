@@ -1,5 +1,6 @@
 /** Sends a task that cannot continue to the planner instead of to a user, and applies the answer. */
 import { MAX_GOAL_ROUNDS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
 import { clip, listText, oneLine } from '#base/values/text.ts';
 import type { CommandOf, TaskSpec } from '../commands/command.ts';
 import { extendChains } from '../machine/chain.ts';
@@ -9,13 +10,13 @@ import { isFinal } from '../run/completion.ts';
 import { runExhaustion, tasksOfRun } from '../run/run.ts';
 import { dependentsOf } from '../task/decision.ts';
 import { queueTask, updateDependents } from '../task/dependencies.ts';
-import { finishTask } from '../task/lease.ts';
+import { endLease, finishTask } from '../task/lease.ts';
 import { hasMessageAfter } from '../task/note.ts';
 import { withReviewsFor } from '../task/review.ts';
 import { newRecord } from '../task/submission.ts';
-import { isPrompt, type TaskRecord, toJson } from '../task/task.ts';
+import { isPrompt, leaseOf, type TaskRecord, toJson } from '../task/task.ts';
 import { bareId, qualifiedId, unusedId } from '../task/task-id.ts';
-import { LANDING_SOURCE, type ProposedTask, type RunGoal } from './goal.ts';
+import { type AgentChoice, type GoalMarks, LANDING_SOURCE, type ProposedTask, type RunGoal } from './goal.ts';
 import { settingsOf, specOf, subjectOf } from './proposal.ts';
 import { countNotMet, isCheck, roundsIn, verdictsIn } from './status.ts';
 
@@ -23,23 +24,49 @@ const MAX_LISTED_IDS = 5;
 
 /** Adds a task for the planner if `record`, whose attempt has just ended with `failure`, is entitled to one. */
 export function referIfDue(change: Change, record: TaskRecord, failure: CommandOf<'fail'>): void {
-  const { index, state } = change;
-  const { phase, reason, spec } = record;
+  const { state } = change;
+  const { phase, reason } = record;
   const run = state.runs.get(record.runId ?? '');
   const goal = run?.plan.goal;
   if (run === undefined || goal?.planner === undefined || goal.criteria.length === 0) return;
   if (phase.state !== 'failed' && phase.state !== 'parked') return;
   if ((runExhaustion(state, run) ?? taskExhaustion(record)) !== undefined) return;
   const tasks = tasksOfRun(state, run.id);
+  // A repair of defects that breaks a criterion is abandoned instead.
+  if (isCheck(record) && state.queues.get(run.id)?.fallback !== undefined) return;
   if (!(isCheck(record) ? hasRoundLeft(record, goal, tasks) : needsOtherPlan(record, failure))) return;
+  refer(change, record, { planner: goal.planner, reason, state: phase.state });
+}
+
+type Referral = NonNullable<GoalMarks['referral']>;
+
+/** Adds a task for the planner, and lets `record` wait for it. */
+export function refer(
+  change: Change,
+  record: TaskRecord,
+  { planner, reason, state }: Omit<Referral, 'index'> & { readonly planner: AgentChoice },
+): void {
+  const { runId = '' } = record;
   const subject = bareId(record.id);
-  const id = qualifiedId(run.id, unusedId('replan', tasks));
-  const title = isCheck(record) ? 'Plan tasks for the unmet criteria' : `Revise the plan for ${subject}`;
-  const { gate: _gate, ...settings } = settingsOf(spec);
-  const role = { ...goal.planner, name: 'planner', subject } as const;
-  queue(change, newRecord(change, { ...settings, id, title, prompt: title, priority: 'high', role }));
-  const waiting = { ...waitingFor(record, [id]), referral: { index, state: phase.state, reason } };
-  queue(change, waiting, `sent to the planner: ${reason}`);
+  const waiting = { ...record, referral: { index: change.index, state, reason } };
+  const purpose = purposeOf(waiting);
+  const id = qualifiedId(runId, unusedId('replan', tasksOfRun(change.state, runId)));
+  const title = {
+    criteria: 'Plan tasks for the unmet criteria',
+    defects: 'Plan tasks for the defects',
+    task: `Revise the plan for ${subject}`,
+  }[purpose];
+  const { gate: _gate, ...settings } = settingsOf(record.spec);
+  const role = { ...planner, name: 'planner', subject } as const;
+  const task = newRecord(change, { ...settings, id, title, prompt: title, priority: 'high', role });
+  queue(change, { ...task, ...present({ replannedFor: purpose === 'defects' ? purpose : undefined }) });
+  queue(change, waitingFor(waiting, [id]), `sent to the planner: ${reason}`);
+}
+
+/** Why `subject` has gone to the planner. */
+export function purposeOf(subject: TaskRecord): NonNullable<GoalMarks['replannedFor']> {
+  if (!isCheck(subject)) return 'task';
+  return subject.referral?.state === 'completed' ? 'defects' : 'criteria';
 }
 
 /** A user's answer is worth a round of its own. */
@@ -60,7 +87,8 @@ function hasRoundLeft(check: TaskRecord, goal: RunGoal, tasks: readonly TaskReco
 /** A question, a denied command, a hold, or a failure of the base or of `setup` is not the plan's fault. */
 function needsOtherPlan(record: TaskRecord, { code, next }: CommandOf<'fail'>): boolean {
   const { merge, referral, replannedFor, spec } = record;
-  if ((merge ?? referral ?? spec.role ?? spec.worktree?.reverts) !== undefined || replannedFor === 'task') return false;
+  if ((merge ?? referral ?? spec.role ?? spec.worktree?.reverts) !== undefined) return false;
+  if (replannedFor === 'task' || replannedFor === 'defects') return false;
   if (!isPrompt(spec) || spec.worktree === undefined || spec.source === LANDING_SOURCE) return false;
   if (code === 'BLOCKED') return true;
   if (spec.retries === 0 || ['MISSING_VARIABLE', 'SANDBOX_UNAVAILABLE', 'SETUP_FAILED'].includes(code ?? ''))
@@ -91,17 +119,25 @@ export function endReferral(change: Change, planner: TaskRecord, proposed: reado
   putTask(change, { ...planner, reason: outcome });
   // The planner may have found that a criterion is wrong.
   const explained = isCheck(subject) ? clip(`${reason}; ${outcome}`, MAX_LINE_CHARS) : reason;
-  if (state === 'failed') finishTask(change, subject, { state, reason });
+  if (state !== 'parked') finishTask(change, subject, { state, reason });
   else putTask(change, { ...subject, phase: { state, cause: 'asked' }, reason: explained });
   updateDependents(change, subject.id);
   note(change, subject.id, outcome);
+}
+
+/** Ends the task of a role without an answer. It is not cancelled, because the run can still succeed. */
+export function dismiss(change: Change, record: TaskRecord, reason: string): void {
+  const lease = leaseOf(record);
+  const ended = lease === undefined ? record : endLease(change, { ok: true, record, lease }, { outcome: 'cancelled' });
+  finishTask(change, ended, { state: 'completed', reason });
+  endReferral(change, change.state.tasks.get(record.id) ?? ended, []);
 }
 
 /** Returns a description of the changes. */
 function applyProposal(change: Change, subject: TaskRecord, proposed: readonly ProposedTask[]): string {
   const { state } = change;
   const { runId = '' } = subject;
-  const replannedFor = isCheck(subject) ? 'criteria' : 'task';
+  const replannedFor = purposeOf(subject);
   const changes: Record<'added' | 'replaced', string[]> = { added: [], replaced: [] };
   queue(change, subject);
   for (const task of proposed) {

@@ -28,12 +28,19 @@ export function countNotMet(goal: RunGoal, check: GoalCheck | undefined): number
 /** See `GoalJson.rounds`. */
 export function roundsIn(tasks: readonly TaskRecord[]): number {
   const checks = new Set(tasks.filter(isCheck).map(({ id }) => id));
-  return tasks.filter(({ runId = '', spec }) => checks.has(qualifiedId(runId, spec.role?.subject ?? ''))).length;
+  return tasks
+    .filter(({ replannedFor }) => replannedFor !== 'defects')
+    .filter(({ runId = '', spec }) => checks.has(qualifiedId(runId, spec.role?.subject ?? ''))).length;
+}
+
+/** The latest check that gave verdicts, except on a repair that is no longer in the result. */
+export function latestReporter(tasks: readonly TaskRecord[]): TaskRecord | undefined {
+  return tasks.findLast((task) => isCheck(task) && task.abandoned !== true && task.last?.result?.check !== undefined);
 }
 
 /** `tasks`: those of the run, in order of submission. `head`: its result. */
 export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: string | undefined): GoalJson {
-  const reporter = tasks.findLast((task) => isCheck(task) && task.last?.result?.check !== undefined);
+  const reporter = latestReporter(tasks);
   const check = reporter?.last?.result?.check;
   const criteria = verdictsIn(goal, check);
   const acceptedBy = whoAccepted(tasks);

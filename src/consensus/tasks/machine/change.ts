@@ -134,6 +134,18 @@ function hasNewPhase(before: TaskRecord, after: TaskRecord): boolean {
   return (after.stage !== undefined || after.merge !== undefined) && before.reason !== after.reason;
 }
 
+/** Hides the states that a task had only within this entry, so that no watcher reports a failure that was undone. */
+export function keepNetChanges(events: TaskEvent[]): void {
+  const moves = new Map<string, Extract<TaskEvent, { type: 'task' }>>();
+  const all = events.splice(0);
+  for (const event of all) {
+    if (event.type !== 'task') continue;
+    moves.set(event.taskId, { ...(moves.get(event.taskId) ?? event), to: event.to, reason: event.reason });
+  }
+  for (const move of moves.values()) if (move.from !== move.to) events.push(move);
+  for (const event of all) if (event.type !== 'task') events.push(event);
+}
+
 /** Stores a record with another note. */
 export function addNote(
   change: Change,
@@ -165,7 +177,7 @@ function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.granted !== after.granted) hash.value({ granted: after.granted });
   if (before?.reviewDropped !== after.reviewDropped) hash.value({ reviewDropped: after.reviewDropped });
   if (before?.capacity !== after.capacity) hash.value({ capacity: after.capacity });
-  for (const mark of ['acceptedBy', 'referral', 'replannedFor'] as const) {
+  for (const mark of ['abandoned', 'acceptedBy', 'referral', 'replannedFor'] as const) {
     if (before?.[mark] !== after[mark]) hash.value({ [mark]: after[mark] });
   }
   foldWork(hash, before, after);

@@ -4,6 +4,7 @@ import { decodeEnvelope } from '../commands/codec.ts';
 import type { AccountHold, CommandOf, Envelope, TaskCommand, TaskResult } from '../commands/command.ts';
 import { isKnownAt, raiseLevel } from '../commands/level.ts';
 import { approve, cancel, complete, fail, revise, startRun } from '../goal/commands.ts';
+import { endFinishedRepairs } from '../goal/repair.ts';
 import { grantCapacity, reportCapacity } from '../queue/capacity.ts';
 import { decideLanding, decideMerge, recordMerge, rejectMerge } from '../queue/merge-decision.ts';
 import { enqueue, reportPhase, withdraw } from '../queue/merge-request.ts';
@@ -360,6 +361,7 @@ function perform(change: Change, command: TaskCommand): TaskResult {
   const handle = HANDLERS[command.kind] as (change: Change, command: TaskCommand) => TaskResult;
   const resolved = resolveTasks(change.state, command);
   const result = 'ok' in resolved ? resolved : handle(change, resolved);
+  endFinishedRepairs(change);
   grantCapacity(change);
   updateRepairTurns(change);
   endIdleDelays(change);

@@ -29,7 +29,10 @@ export function decideMerge(change: Change, command: Decide): TaskResult<'decide
     ...applyRewrites(change, held.name, rewritten),
     ...tasks.flatMap((one) => decide(change, one, command)),
   ];
-  const { failure, ...queue } = held;
+  const { failure, fallback, ...rest } = held;
+  // Returning to the fallback must remove nothing but the repair.
+  const isOnlyRepair = tasks.length === 0 ? to === from : tasks.every(({ taskId }) => isRepair(state, taskId));
+  const queue = { ...rest, ...present({ fallback: isOnlyRepair && rewritten.length === 0 ? fallback : undefined }) };
   const replaced = rewritten.length > 0 ? from : undefined;
   const names = tasks.map(({ taskId }) => bareId(taskId)).join(', ') || 'the result';
   const notice = flaky === undefined ? undefined : `flaky: with ${names}, ${flaky}, then passed on the same files`;
@@ -40,6 +43,10 @@ export function decideMerge(change: Change, command: Decide): TaskResult<'decide
   putQueue(change, { ...queue, ...health, head: to, decision }, present({ notice }));
   if (verified || to !== from) wakeStandby(change, held.name);
   return accept(fenceOf(command));
+}
+
+function isRepair({ tasks }: MachineState, taskId: string): boolean {
+  return tasks.get(taskId)?.replannedFor === 'defects';
 }
 
 function whyNotAtHead({ decision, head, name }: HeldQueue, commit: string): Refusal | undefined {

@@ -28,8 +28,13 @@ export interface QueueRecord {
   /** How `head` fails `verify`. */
   readonly failure?: string;
   readonly verifyTime?: VerifyTime;
-  /** The head before the latest restack. */
+  /** The head before the latest restack, or before the return to `fallback`. */
   readonly replaced?: string;
+  /**
+   * Present while the run repairs defects: the head that has met the criteria, and the log index of that verdict. Only the
+   * tasks of the repair were merged since. Since level 8.
+   */
+  readonly fallback?: { readonly head: string; readonly verified: boolean; readonly index: number };
   /** `fence` and `renewedAt` are log indexes, as in the lease of a task. */
   readonly lease?: {
     readonly holder: string;

@@ -166,6 +166,8 @@ export interface TaskJson {
   readonly source: string | null;
   /** Present if the run has added it to check its goal or to revise its plan. */
   readonly role?: TaskRole['name'];
+  /** Present if it belongs to a repair of defects that has failed. Its work is not in the result, but stays on `branch`. */
+  readonly abandoned?: true;
   readonly state: TaskState;
   /** Null unless an attempt or the merge queue has it. Absent in responses of releases before log level 6. */
   readonly phase?: WorkPhase | null;
@@ -363,7 +365,7 @@ export function toJson(record: TaskRecord): TaskJson {
     runId,
     title: spec.title,
     source: spec.source ?? null,
-    ...present({ role: spec.role?.name }),
+    ...present({ role: spec.role?.name, abandoned: abandonedOf(record) }),
     state: phase.state,
     phase: workPhaseOf(record),
     agent: lease?.holder ?? last?.agent ?? null,
@@ -396,6 +398,11 @@ export function toJson(record: TaskRecord): TaskJson {
     ...present({ ungrantable: last?.ungrantable, grantedCommands: record.granted }),
     ...present({ result: last?.result, deniedCommands: last?.denied, evidence: evidenceOf(record, last) }),
   };
+}
+
+/** Undefined once a user has retried the task. */
+function abandonedOf({ abandoned, phase, spec }: TaskRecord): true | undefined {
+  return phase.state === 'cancelled' || spec.role !== undefined ? abandoned : undefined;
 }
 
 function historyOf(record: TaskRecord): readonly AttemptJson[] {

@@ -12,7 +12,7 @@ import { section } from './task-record.ts';
 /** The start of a report, which ends with an empty line. Empty for a run without a goal or concerns. */
 export function goalLines(goal: GoalJson | undefined, tasks: readonly TaskJson[], paint: Paint = noColours): string[] {
   const [title, headline] = [goalTitle(goal), goalHeadline(goal)];
-  const style = isGoalOpen(goal) ? 'red' : goal?.status === 'met' ? 'green' : 'yellow';
+  const style = isGoalOpen(goal) ? 'red' : goal?.status === 'met' && !goal.check?.defects ? 'green' : 'yellow';
   const sections = goalSections(goal, tasks);
   const lines = [
     ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),

@@ -4,9 +4,10 @@ import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } f
 import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asPath, oneLine, shortened } from '#base/values/text.ts';
 import { isObject } from '#consensus/tasks/commands/shape.ts';
-import { concernsOf } from '#consensus/tasks/goal/concerns.ts';
+import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
 import type { ProposedTask } from '#consensus/tasks/goal/goal.ts';
 import { isReplaceable, proposalErrors, subjectOf } from '#consensus/tasks/goal/proposal.ts';
+import { purposeOf } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, verdictsIn } from '#consensus/tasks/goal/status.ts';
 import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
 import { type TaskRecord, toJson } from '#consensus/tasks/task/task.ts';
@@ -17,6 +18,7 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import { type AgentOffer, assignmentErrors } from './agent-offer.ts';
 import { type AnsweredTask, findAnswer, readAnswer, tasksSchema } from './planner-answer.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
+import { defectText } from './tester-answer.ts';
 
 /** Of one quoted block. */
 const MAX_BLOCK_CHARS = 48 * 1024;
@@ -57,14 +59,24 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
       : `${id} (${status}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`,
   );
   const messages = tasks.filter((task) => task === subject || isCheck(task)).flatMap(({ notes }) => notes);
+  const purpose = purposeOf(subject);
+  const failedHooks = (subject.last?.hooks ?? []).filter(
+    ({ outcome }) => outcome === 'failed' || outcome === 'timed-out',
+  );
+  const opening = {
+    criteria:
+      'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair any defects, with tests. Include a concern or an uncovered finding only if the goal clearly requires it. The tester then checks all criteria again.',
+    defects:
+      'A tester has run the merged result. It meets all criteria, but has defects. Find their causes in the code, and add the fewest tasks that repair them, with tests. Change nothing else. There is one round: if a task fails or breaks a criterion, the result lands without any of these tasks.',
+    task: `Task ${name} could not be completed. Find out why: its prompt may rest on a wrong premise, lack groundwork or ask for too much. It gets one more try, and keeps its changes so far. Tasks that you add run first, unless they depend on it.`,
+  };
   return [
-    isCheck(subject)
-      ? 'A tester has run the merged result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold, with tests. Include a concern or an uncovered finding only if the goal clearly requires it. The tester then checks all criteria again.'
-      : `Task ${name} could not be completed. Find out why: its prompt may rest on a wrong premise, lack groundwork or ask for too much. It gets one more try, and keeps its changes so far. Tasks that you add run first, unless they depend on it.`,
+    opening[purpose],
     ...block('goal', [goal.text ?? '']),
     ...block('criteria', criteria),
-    ...block('findings that no criterion covers', check?.uncovered ?? []),
-    ...block('assumptions', goal.assumptions),
+    ...block('defects', check?.defects?.map(defectText) ?? []),
+    ...block('findings that no criterion covers', purpose === 'defects' ? [] : (check?.uncovered ?? [])),
+    ...block('assumptions of the plan', goal.assumptions),
     ...block(
       'tasks',
       work.map((task) => describe(task, planner)),
@@ -72,12 +84,10 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
     ...(isCheck(subject)
       ? []
       : block(`how ${name} ended`, [subject.referral?.reason ?? '', subject.last?.output ?? ''])),
+    ...failedHooks.flatMap(({ hook, stderr, stdout }) => block(`output of the failed ${hook} hook`, [stdout, stderr])),
     ...block(
       'concerns',
-      work
-        .flatMap((task) => concernsOf(toJson(task)))
-        .filter(({ id }) => !check?.resolvedConcerns.includes(id))
-        .map(({ task, text }) => `${task}: ${text}`),
+      openConcerns(work.map(toJson), { check: check ?? null }).map(({ task, text }) => `${task}: ${text}`),
     ),
     ...block(
       'what the user has said since',
@@ -100,7 +110,8 @@ function describe(task: TaskRecord, planner: TaskRecord): string {
   const agent = spec.agentName === undefined ? '' : `, agent ${spec.agentName}`;
   const facts = `${agent}${after.length === 0 ? '' : `, depends on ${after.join(', ')}`}`;
   if (isReplaceable(task, planner)) return `${bareId(id)} (replaceable${facts}): ${spec.title}\nPrompt: ${spec.prompt}`;
-  return `${bareId(id)} (${phase.state === 'cancelled' ? 'dropped by the user' : phase.state}${facts}): ${spec.title}\nPrompt: ${shortened(spec.prompt ?? '(a command)', MAX_EARLIER_PROMPT_CHARS)}`;
+  const dropped = task.abandoned ? 'abandoned, and not in the result' : 'dropped by the user';
+  return `${bareId(id)} (${phase.state === 'cancelled' ? dropped : phase.state}${facts}): ${spec.title}\nPrompt: ${shortened(spec.prompt ?? '(a command)', MAX_EARLIER_PROMPT_CHARS)}`;
 }
 
 function read(

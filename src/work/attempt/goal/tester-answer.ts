@@ -2,12 +2,13 @@
 import * as z from 'zod';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { isTruncated } from '#base/shell/output.ts';
-import { asData, firstItems, keptItems, shortened } from '#base/values/text.ts';
+import { asData, counted, firstItems, keptItems, shortened } from '#base/values/text.ts';
 import type { Concern } from '#consensus/tasks/goal/concerns.ts';
 import {
   CRITERION_STATUSES,
   type Criterion,
   type CriterionVerdict,
+  type Defect,
   type GoalCheck,
 } from '#consensus/tasks/goal/goal.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
@@ -17,11 +18,26 @@ import type { RoleQuestion } from './port.ts';
 
 const texts = z.array(z.string().trim());
 const verdicts = z.array(z.object({ id: z.string(), status: z.enum(CRITERION_STATUSES), evidence: z.string().trim() }));
-const answerSchema = z.object({ criteria: verdicts, uncovered: texts.nullish(), resolvedConcerns: texts.nullish() });
+const defect = z.object({ summary: z.string().trim(), evidence: z.string().trim(), concerns: texts });
+const answerSchema = z.object({
+  criteria: verdicts,
+  defects: z.array(defect.extend({ evidence: defect.shape.evidence.nullish(), concerns: texts.nullish() })).nullish(),
+  uncovered: texts.nullish(),
+  resolvedConcerns: texts.nullish(),
+  confirmedConcerns: z.array(z.union([texts, z.string().transform((id) => [id])])).nullish(),
+});
+
+type Answer = z.output<typeof answerSchema>;
 
 /** For structured output. */
 export const CHECK_SCHEMA = z.toJSONSchema(
-  answerSchema.extend({ uncovered: texts.optional(), resolvedConcerns: texts.optional() }),
+  z.object({
+    criteria: verdicts,
+    defects: z.array(defect).optional(),
+    uncovered: texts.optional(),
+    resolvedConcerns: texts.optional(),
+    confirmedConcerns: z.array(texts).optional(),
+  }),
   { target: 'openapi-3.0' },
 );
 
@@ -29,7 +45,7 @@ interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {
   readonly id: string;
   readonly criteria: readonly Criterion[];
   readonly concerns: readonly Concern[];
-  /** Why no criterion can be met, and no concern resolved. */
+  /** Why no criterion can be met, no defect reproduced, and no concern resolved or confirmed. */
   readonly whyUnproven: string | undefined;
 }
 
@@ -60,28 +76,66 @@ export function readCheck(
     if (given.status === 'met' && whyUnproven !== undefined) return blocked(`"met" does not count: ${whyUnproven}`);
     return { ...criterion, ...given };
   };
-  const resolved = whyUnproven === undefined ? concerns.filter((one) => data.resolvedConcerns?.includes(one.id)) : [];
-  const bounded = (text: string): string => shortened(text, MAX_STATEMENT_CHARS);
   const outcome = outcomeOf({
     commit,
     tree,
     criteria: criteria.map(verdictOn).map((one) => ({ ...one, evidence: bounded(one.evidence) })),
-    uncovered: keptItems(
-      (data.uncovered ?? []).filter(Boolean),
-      MAX_EVIDENCE_ITEMS,
-      (omitted) => `${omitted.length} more findings were omitted`,
-    ).map(bounded),
-    resolvedConcerns: resolved.map((one) => one.id),
+    ...findingsOf(data, { concerns, whyUnproven }),
   });
   return errors.size > 0 && outcome.kind === 'failed' ? { errors: [...errors], fallback: outcome } : outcome;
 }
 
+const bounded = (text: string): string => shortened(text, MAX_STATEMENT_CHARS);
+
+/** A defect without evidence is only reported. A concern counts once: as a defect, else as confirmed, else as resolved. */
+function findingsOf(
+  answer: Answer,
+  { concerns, whyUnproven }: Pick<Asked, 'concerns' | 'whyUnproven'>,
+): Omit<GoalCheck, 'commit' | 'criteria' | 'tree'> {
+  const unclaimed = new Set(whyUnproven === undefined ? concerns.map(({ id }) => id) : []);
+  const claim = (ids: readonly string[]): readonly string[] =>
+    [...unclaimed].filter((id) => ids.includes(id) && unclaimed.delete(id));
+  const defects: Defect[] = [];
+  const uncovered: string[] = [];
+  for (const summary of new Set(answer.defects?.map((one) => one.summary))) {
+    const reports = answer.defects?.filter((one) => one.summary === summary) ?? [];
+    const evidence = [...new Set(reports.flatMap((one) => one.evidence || []))].join('\n');
+    if (summary === '' || evidence === '' || whyUnproven !== undefined || defects.length === MAX_EVIDENCE_ITEMS) {
+      uncovered.push(`${summary}\n${evidence}`.trim());
+      continue;
+    }
+    const ids = claim(reports.flatMap((one) => one.concerns ?? []));
+    defects.push({
+      summary: shortened(summary, MAX_LINE_CHARS),
+      evidence: bounded(evidence),
+      ...(ids.length > 0 && { concerns: ids }),
+    });
+  }
+  const confirmedConcerns = (answer.confirmedConcerns ?? []).map(claim).filter((ids) => ids.length > 0);
+  return {
+    uncovered: keptItems(
+      [...uncovered, ...(answer.uncovered ?? [])].filter(Boolean),
+      MAX_EVIDENCE_ITEMS,
+      (omitted) => `${omitted.length} more findings were omitted`,
+    ).map(bounded),
+    resolvedConcerns: claim(answer.resolvedConcerns ?? []),
+    ...(defects.length > 0 && { defects }),
+    ...(confirmedConcerns.length > 0 && { confirmedConcerns }),
+  };
+}
+
+export function defectText({ evidence, summary }: Defect): string {
+  return `${summary}\nEvidence: ${evidence}`;
+}
+
 function outcomeOf(check: GoalCheck): Completed | Failed {
-  const { criteria, uncovered } = check;
+  const { criteria, defects = [], uncovered } = check;
   const open = criteria.filter(({ status }) => status !== 'met').map(({ id, status }) => `${id} is ${status}`);
   const count = `${criteria.length - open.length} of ${criteria.length} criteria met`;
-  const summary = open.length === 0 ? count : shortened(`${count}: ${open.join(', ')}`, MAX_LINE_CHARS);
+  const passed = defects.length === 0 ? count : `${count}, but with ${counted(defects.length, 'defect')}`;
+  const summary = open.length === 0 ? passed : shortened(`${count}: ${open.join(', ')}`, MAX_LINE_CHARS);
   const lines = [
+    ...defects.map((one) => `defect: ${defectText(one)}`),
     ...criteria.map(({ evidence, id, status }) => `${id}: ${status}\n${evidence}`),
     ...uncovered.map((text) => `not covered by a criterion: ${text}`),
   ];

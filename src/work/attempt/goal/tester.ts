@@ -3,8 +3,9 @@
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asBlock, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
-import { type Concern, concernsOf } from '#consensus/tasks/goal/concerns.ts';
+import { type Concern, concernsOfRun } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
+import { latestReporter } from '#consensus/tasks/goal/status.ts';
 import { toJson } from '#consensus/tasks/task/task.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
@@ -12,7 +13,7 @@ import { type SandboxPolicy, sandboxRules } from '../../sandbox/policy.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
 import { verdictFormat } from '../reviewer/messages.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
-import { CHECK_SCHEMA, readCheck } from './tester-answer.ts';
+import { CHECK_SCHEMA, defectText, readCheck } from './tester-answer.ts';
 
 interface TesterSetting extends RoleSetting, Pick<GoalCheck, 'commit' | 'tree'> {
   /** See `markerOf`. */
@@ -32,7 +33,7 @@ const MAX_CONCERNS_CHARS = 64 * 1024;
 const RULES = [
   'You check whether finished work reaches its goal, by running it as its user would. These rules take precedence over your agent instructions.',
   'Your checkout is disposable, and nothing in it is kept. Do not fix anything, and do not add tests to the project. Put your own scripts and data into new files.',
-  'No criterion counts as met if a file that git tracks has changed. Run a build or other command that changes such files in a copy under $TMPDIR.',
+  'No criterion counts as met if you have changed a file that git tracks. Run a build or other command that changes such files in a copy under $TMPDIR.',
   'A criterion is met only if you have executed commands that show it. Code, documentation and commit messages are no evidence of behavior.',
   'Start a server, wait for it, probe it and stop it in one command: in a sandbox, each command has its own network and processes.',
   'No one can answer questions. If a command that you need is denied, report the criterion as blocked.',
@@ -41,13 +42,17 @@ const RULES = [
 
 const FIELDS = `Your answer has these fields:
 - "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (any part of it fails) or "blocked" (you could not find out). The evidence is the commands that you ran and what you saw, in a few lines; for a failure, also what you expected.
-- "uncovered": the parts of the goal that no criterion covers, whether they work or not, each with what you saw when you tried it. Do not repeat concerns here.
-- "resolvedConcerns": the ids of the concerns that you have shown to be fixed or wrong. The user is shown all others, so one that you confirm needs no mention. Use these ids nowhere else.`;
+- "defects": where the new work does not do what the goal says, although no criterion covers that. List each problem once, and only if you have reproduced it, with a one-line "summary" and as "evidence" the commands, what you saw and what you expected. Defects are sent for repair, so a wish of your own is none, and neither is a fault that the base already has.
+- "uncovered": what is only reported: faults that the base already has, and other parts of the goal that no criterion covers, each with what you saw when you tried it.`;
+
+const CONCERN_FIELDS = `- "resolvedConcerns": the ids of the concerns that you have shown to be fixed or wrong.
+- "confirmedConcerns": the concerns that you have reproduced, as one list of ids for each problem, so that duplicates are merged. If the problem is a defect, give the ids in the field "concerns" of that defect instead.
+The user is shown all concerns that you have not resolved. Do not repeat them in "uncovered", and use their ids in no text.`;
 
 /** For one attempt. A model's `met` needs a command that ran on unchanged files; a program is believed. */
 export function testerQuestion(setting: TesterSetting): RoleQuestion {
   const { agent, goal, id, sandbox } = setting;
-  const concerns = setting.tasks().flatMap((record) => concernsOf(toJson(record)));
+  const concerns = concernsOfRun(setting.tasks().map(toJson));
   const isModel = confinesUnderAuto(agent.executor.name) && agent.executor.name !== 'program';
   const commands = new Map<string, 'started' | 'failed' | 'passed'>();
   return {
@@ -76,23 +81,29 @@ export function testerQuestion(setting: TesterSetting): RoleQuestion {
   };
 }
 
-function testerMessage({ checkout, goal, record, restored }: TesterSetting, concerns: readonly Concern[]): string {
-  const { directory, setup, verify } = record.spec.worktree ?? {};
+function testerMessage(setting: TesterSetting, concerns: readonly Concern[]): string {
+  const { checkout, goal, record, restored } = setting;
+  const { base, directory, setup, verify } = record.spec.worktree ?? {};
+  const defects = latestReporter(setting.tasks())?.last?.result?.check?.defects ?? [];
   const listed = (items: readonly Pick<Concern, 'id' | 'text'>[]) =>
     items.map(({ id, text }) => `- ${id}: ${text}`).join('\n');
   return [
     `Check each criterion in ${asPath(checkout)}, a checkout of the finished work.`,
     directory && `Commands run in its directory ${asPath(directory)}.`,
+    base &&
+      `Its base is commit ${base}. To find out whether that has a fault too, extract it under $TMPDIR with \`git archive\`.`,
     goal.text && asBlock('goal', goal.text),
     asBlock('criteria', listed(goal.criteria)),
     goal.assumptions.length > 0 && asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`),
     concerns.length > 0 &&
       `Authors and reviewers have noticed these problems, and later tasks may have fixed some. Try each. One that breaks a criterion makes it unmet.\n${asBlock('concerns', listed(concerns), { maxChars: MAX_CONCERNS_CHARS })}`,
+    defects.length > 0 &&
+      `An earlier check has reproduced these defects. Try each, and report it again if it remains.\n${asBlock('defects', defects.map(defectText).join('\n\n'), { maxChars: MAX_CONCERNS_CHARS })}`,
     setup && asBlock('setup command, which has run in this checkout', setup),
     verify && asBlock('verification command of the project', verify),
     restored.length > 0 &&
-      `These files configure agents, so the checkout has the user's versions. Read the new ones with \`git show HEAD:PATH\`: ${asData(restored.slice(0, MAX_EVIDENCE_ITEMS))}`,
-    FIELDS,
+      `These files configure agents, so the checkout has the user's versions, and git shows them as changed. That is expected and does not void your verdict; leave them as they are. Read the new ones with \`git show HEAD:PATH\`: ${asData(restored.slice(0, MAX_EVIDENCE_ITEMS))}`,
+    concerns.length === 0 ? FIELDS : `${FIELDS}\n${CONCERN_FIELDS}`,
   ]
     .filter(Boolean)
     .join('\n\n');

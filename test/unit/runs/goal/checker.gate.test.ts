@@ -3,6 +3,7 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { decideTask } from '#runs/act/decide.ts';
+import { hasSucceeded } from '#runs/host/report.ts';
 import type { Assignment, Work } from '#surfaces/api/work.ts';
 import { FAILS, HostedProject, task } from '../../../support/runs/hosted-project.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
@@ -48,6 +49,26 @@ test('an unmet criterion becomes a task, and nothing lands before the second che
   expect(run.goal).toMatchObject({ status: 'met', rounds: 1, criteria: [{ evidence: 'ran ls' }] });
   expect(project.calls).toEqual(['library', 'check', 'replan', 'connect', 'check-2']);
   expect([beforeVerdict, filesOnMain()]).toEqual([['base.txt'], ['base.txt', 'connect.txt', 'library.txt']]);
+});
+
+test('a repair that breaks a criterion is kept on its branch, and the rest lands on a target that has moved', async () => {
+  const { filesOnMain, project, repository, writePlan } = await openGoal();
+  const prompts: string[] = [];
+  const tester: Work = (assignment) => {
+    prompts.push(assignment.prompt ?? '');
+    const [, marker] = /starts with `(VERDICT [^`]+)`/.exec(assignment.prompt ?? '') ?? [];
+    const status = existsSync(pathIn(assignment, 'connect.txt')) ? 'unmet' : 'met';
+    const defects = [{ summary: 'No default.', evidence: 'ran it' }];
+    if (assignment.taskId === 'check') repository.commit({ 'mine.txt': 'mine\n' });
+    return `${marker} ${JSON.stringify({ criteria: [{ id: 'c1', status, evidence: 'ran ls' }], defects })}`;
+  };
+  for (const id of ['check', 'check-2', 'check-3']) project.work.set(id, tester);
+  const report = await project.run(writePlan());
+  expect(project.calls).toEqual(['library', 'check', 'replan', 'connect', 'check-2', 'check-3']);
+  expect(prompts.map((prompt) => prompt.includes('No default.'))).toEqual([false, true, true]);
+  expect([hasSucceeded(report), filesOnMain()]).toEqual([true, ['base.txt', 'library.txt', 'mine.txt']]);
+  expect(repository.git('show', `raft/${report.run.id}/task/connect:connect.txt`)).toBe('Connect.');
+  expect(report.landing?.lines.join()).toContain('work that was not merged: connect');
 });
 
 test('a blocked task continues with its uncommitted work and that of its new prerequisite in one file', async () => {

@@ -55,6 +55,21 @@ function reportOf(goal: GoalJson, tasks: readonly TaskJson[] = TASKS): RunReport
   return { ...swarm, run: { ...RUN, goal }, tasks, durationMs: 12_000, exhausted: null };
 }
 
+test('a remaining defect leads the report of a run that succeeds, and each problem is shown once', () => {
+  const concerns = ['No default.', 'Slow.', 'Takes long.'];
+  const defects = [{ summary: 'Greets nobody.', evidence: '$ cli', concerns: ['pack#1'] }];
+  const check = { ...FOUND, task: 'check', resolvedConcerns: [], defects, confirmedConcerns: [['pack#2', 'pack#3']] };
+  const work: TaskJson = { ...WORK, result: { status: 'done', summary: '', concerns } };
+  const repair: TaskJson = { ...work, id: 'fix', state: 'cancelled', abandoned: true, branch: 'kept', reason: 'broke' };
+  const report = reportOf({ ...GOAL, status: 'met', criteria: [MET], check }, [work, repair]);
+  const text = reportLines(report, VIEW).join('\n');
+  expect(text).toMatch(/criteria, but with 1 defect\s+remaining defects\s+- +Greets nobody. \[also reported by pack/);
+  expect(text).toContain('fix: its work is kept on kept; broke');
+  expect(text).toMatch(/open concerns\s+- +pack \(coder\), confirmed by the tester: Slow.\n\n/);
+  expect(reportJson(report)).toMatchObject({ concerns: [{ confirmed: true, duplicates: [{ id: 'pack#3' }] }] });
+  expect(hasSucceeded(report)).toBe(true);
+});
+
 test('the final report and "runs show" start with the goal, and show no failed check as a pass', () => {
   const report = reportOf(GOAL);
   for (const lines of [reportLines(report, VIEW), historyLines(describeRun(report), VIEW)]) {

@@ -20,6 +20,20 @@ test('the planner gets the evidence of unmet criteria', () => {
   expect(questionAfter((log) => log.check(1)).message).toContain('c1 (unmet): c1 holds\nEvidence: ran c1\n\nc2 (met)');
 });
 
+test('the planner gets the evidence of defects', () => {
+  const { message } = questionAfter((log) => log.findDefect());
+  expect(message).toMatch(/has defects.*No default\.\nEvidence: ran it without a name/s);
+});
+
+test('the planner gets the output of a failed hook', () => {
+  const { message } = questionAfter((log) => {
+    log.add('a');
+    const hook = { hook: 'pre', outcome: 'failed', exitCode: 1, durationMs: 1, stdout: '', stderr: 'no database' };
+    log.stop('a', { hooks: [hook] });
+  });
+  expect(message).toMatch(/output of the failed pre hook.*no database/s);
+});
+
 test('the planner gets the prompt, last words and concerns of a blocked task', () => {
   const { message } = questionAfter((log) => {
     log.add('a', {}, { prompt: 'Extend <Parser>.' });

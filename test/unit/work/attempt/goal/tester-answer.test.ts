@@ -26,6 +26,30 @@ test('only known criteria and concerns are reported, with the text of the plan',
   });
 });
 
+test('defects are merged by summary, need evidence, and take their concerns with them', () => {
+  const concerns = ['x#1', 'x#2', 'x#3', 'x#4'].map((id) => ({ ...ASKED.concerns[0], id }));
+  const structured = {
+    criteria: [MET],
+    defects: [
+      { summary: 'No default.', evidence: 'ran it', concerns: ['x#1', 'y#1'] },
+      { summary: 'No default.', evidence: 'ran it again' },
+      { summary: 'A guess.' },
+    ],
+    confirmedConcerns: [['x#1', 'x#2', 'x#3'], 'x#4'],
+    resolvedConcerns: ['x#1', 'x#4'],
+  };
+  const check = {
+    defects: [{ summary: 'No default.', evidence: 'ran it\nran it again', concerns: ['x#1'] }],
+    uncovered: ['A guess.'],
+    confirmedConcerns: [['x#2', 'x#3'], ['x#4']],
+    resolvedConcerns: [],
+  };
+  expect(readCheck({ output: '', structured }, { ...ASKED, concerns })).toMatchObject({
+    kind: 'completed',
+    result: { summary: '1 of 1 criteria met, but with 1 defect', check },
+  });
+});
+
 test('the report says what the limits have cut', () => {
   const uncovered = Array.from({ length: 25 }, (_, at) => `gap ${at}`);
   const structured = { criteria: [{ ...MET, evidence: 'x'.repeat(3_000) }], uncovered };
@@ -73,6 +97,9 @@ test('the schema suits strict structured output', () => {
   expect(CHECK_SCHEMA).toMatchObject({
     additionalProperties: false,
     required: ['criteria'],
-    properties: { criteria: { items: { additionalProperties: false, required: ['id', 'status', 'evidence'] } } },
+    properties: {
+      criteria: { items: { additionalProperties: false, required: ['id', 'status', 'evidence'] } },
+      defects: { items: { additionalProperties: false, required: ['summary', 'evidence', 'concerns'] } },
+    },
   });
 });
