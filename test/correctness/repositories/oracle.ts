@@ -10,13 +10,16 @@
  * 5. The user's checkouts, branches, configuration and hooks change only through the landing, and not during an operation.
  * 7. A landing adds no commit or change of the user to the target, except those that `--with-base` covers.
  */
+
+import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { failingPaths } from './checks.ts';
 import { CONTESTED } from './conflicts.ts';
 import { assign, differences, listFiles, readCommit, type Tree } from './files.ts';
 import type { TaskLedger } from './ledger.ts';
+import { SUBMODULE } from './repository.ts';
 import type { World } from './runner.ts';
 import { needsBase } from './scenario.ts';
 
@@ -239,13 +242,18 @@ export class Oracle {
     if (!commands[0]?.stderr.includes(subject)) yield `7: no warning names "${subject}", which main lacks`;
   }
 
-  /** Searches the objects that a ref reaches, the archive, and all files outside git directories. */
+  /** Searches the objects that a ref reaches, also in the submodules of tasks, the archive, and all files outside git directories. */
   *lostWork(): Iterable<string> {
     const { project, repository } = this.#world;
     const places = [project.folder, join(repository.gitDirectory, 'raft-manager/archive')].filter(existsSync);
     const files = places.flatMap((place) => listFiles(place).map((path) => join(place, path)));
+    const submodules = files
+      .filter((path) => path.endsWith(`/${SUBMODULE}/library.txt`) && path.includes('.worktrees/'))
+      .map((path) => dirname(path))
+      .filter((path) => spawnSync('git', ['--git-dir=.git', 'rev-parse', 'HEAD'], { cwd: path }).status === 0);
     const stores = [
       repository.objects(),
+      ...submodules.map((path) => repository.gitIn(path)('log', '--all', '--patch')),
       ...files.filter((path) => lstatSync(path).isFile()).map((path) => readFileSync(path)),
     ];
     for (const [{ ignored, script, unique }, { state }] of this.#tasks) {

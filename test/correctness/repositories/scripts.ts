@@ -5,9 +5,9 @@ import { installHook, perform } from './actions.ts';
 import { failingPaths, MARKS } from './checks.ts';
 import { CONTESTED, conflictProblem, takeSide } from './conflicts.ts';
 import { differences, entryOf, put, readCommit, readDirectory } from './files.ts';
-import { Editor, type Ledger, type TaskLedger } from './ledger.ts';
+import { Editor, type Ledger, type Problem, type TaskLedger } from './ledger.ts';
 import type { RemoteShell } from './remote-shell.ts';
-import { SECRET, SUBMODULE, type UserRepository } from './repository.ts';
+import { BRANCH_FILE, SECRET, SUBMODULE, type UserRepository } from './repository.ts';
 import type { Point, Scenario } from './scenario.ts';
 
 /** What `setup` and `verify` write with the shape `ROLE-writes-KIND`, relative to the directory of the run. */
@@ -41,6 +41,11 @@ export interface Stage {
 }
 
 const namesConflict = (followUp: string): boolean => followUp.includes(CONTESTED) && /conflict/i.test(followUp);
+
+const BASE_FILE_CONFLICT: Problem = {
+  name: BRANCH_FILE,
+  correct: (editor) => editor.write(BRANCH_FILE, `${editor.uniqueLine(BRANCH_FILE)}resolved\n`),
+};
 
 export class Scripts {
   readonly #stage: Stage;
@@ -143,6 +148,8 @@ export class Scripts {
       task.hasConflicted = true;
       for (const kind of scenario.conflicts) task.problems.add(conflictProblem(kind));
     }
+    // An agent that has left its start and written that file looks as if it had added the file again.
+    if (followUp.includes(`${BRANCH_FILE}: Both sides added`)) task.problems.add(BASE_FILE_CONFLICT);
     for (const problem of task.problems) {
       if (!followUp.includes(problem.name)) continue;
       task.reported.add(problem);
