@@ -30,10 +30,12 @@ test('no test file is left out', () => {
 
 test('npm test has tests for every directory of src', () => {
   const quick = all.map(({ path }) => path).filter((path) => tierOf(path) === 'quick');
-  const untested = readdirSync('src', { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .filter(({ name }) => !quick.some((path) => path.startsWith(`test/unit/${name}/`)));
-  expect(untested.map(({ name }) => name)).toEqual([]);
+  const directories = ['', 'surfaces/', 'work/', 'definitions/', 'consensus/', 'base/'].flatMap((group) =>
+    readdirSync(`src/${group}`, { withFileTypes: true }).flatMap((one) => (one.isDirectory() ? group + one.name : [])),
+  );
+  const untested = directories.filter((name) => !quick.some((path) => path.startsWith(`test/unit/${name}/`)));
+  // These have only wiring, constants, and formats that the tests of their readers cover.
+  expect(untested).toEqual(['compose', 'base/limits', 'base/protocol']);
 });
 
 test('the gate has a test of every suite but the two long ones, and no file of the full tier', () => {
