@@ -207,7 +207,8 @@ async function compareWithWorktrees(
     const worktree = await worktreeOf(clean.place, bareId(taskId));
     if (worktree === undefined) continue;
     if (outcome.kind === 'failed') {
-      const ignored = (await missingFrom(clean, worktree)).slice(0, MAX_IGNORED);
+      // The list is only a hint, so a worktree that cannot be read must not replace the verdict.
+      const ignored = ((await missingFrom(clean, worktree).catch(ifSwarmError)) ?? []).slice(0, MAX_IGNORED);
       return {
         ...outcome,
         failure: { ...outcome.failure, ignored: ignored.map((path) => clip(path, MAX_LINE_CHARS)) },

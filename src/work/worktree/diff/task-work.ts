@@ -88,7 +88,10 @@ async function startOf(place: RunPlace, { id, worktree }: LookedAtTask, commit: 
 export async function worktreeOf(place: RunPlace, id: string): Promise<Pick<Worktree, 'path' | 'record'> | undefined> {
   const record = recordFolder(place, refName(bareId(id)));
   const stored = await readCurrentRecord(place.repository, record);
-  return stored?.isOwn && existsSync(stored.path) ? { path: stored.path, record } : undefined;
+  if (stored?.isOwn !== true) return undefined;
+  // Git cannot read a worktree that it has pruned until an attempt opens it again.
+  const gitDir = gitFolderOf(stored.path);
+  return gitDir !== undefined && existsSync(gitDir) ? { path: stored.path, record } : undefined;
 }
 
 /** No program runs that the repository's own settings name. */

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { RunPlace } from '#work/git/place.ts';
 import { cleanWorktrees, listWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { worktreeOf } from '#work/worktree/diff/task-work.ts';
 import { openWorktree } from '#work/worktree/worktree.ts';
 import { committed, read, startedRun, write } from '../../../../support/worktree/repository.ts';
 
@@ -21,6 +22,7 @@ async function taskWithWork() {
   const placeAt = (top: string): RunPlace => ({ repository: at(top), root: at(`${top}.worktrees`), run: 'r1' });
   return {
     at,
+    placeAt,
     git: (directory: string, ...args: string[]) => repository.in(at(directory), ...args),
     move: (from: string, to = `new/${from}`) => renameSync(at(from), at(to)),
     copy: (from: string, to = `new/${from}`) => cpSync(at(from), at(to), { recursive: true }),
@@ -83,6 +85,15 @@ test.each([
   submodule('--quiet', 'update', '--init');
   expect(git(`${ROOT}/r1/t/lib`, 'rev-parse', '--show-toplevel')).toBe(at(`${ROOT}/r1/t/lib`));
   expect(read(at(kept), 'a.txt')).toBe('edited\n');
+});
+
+test('a worktree that git has pruned is not offered to readers until an attempt has opened it', async () => {
+  const user = await taskWithWork();
+  user.move(REPOSITORY, 'app');
+  rmSync(user.at('app/.git/worktrees'), { recursive: true });
+  expect(await worktreeOf(user.placeAt('app'), 't')).toBeUndefined();
+  const { path } = await user.open('app');
+  expect(await worktreeOf(user.placeAt('app'), 't')).toMatchObject({ path });
 });
 
 test('a worktree that has moved is listed with its work, and is not cleaned up', async () => {
