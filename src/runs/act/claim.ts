@@ -16,7 +16,7 @@ import { withMarkers } from '#work/attempt/claim/markers.ts';
 import { isHeld } from '#work/attempt/claim/remote-lease.ts';
 import { followUpOf } from '#work/attempt/comments.ts';
 import { joinedMessage } from '#work/attempt/delivery/worktree-feedback.ts';
-import { AttemptDriver } from '#work/attempt/driver.ts';
+import { driveAttempt } from '#work/attempt/driver.ts';
 import type { Attempt } from '#work/attempt/open-attempt.ts';
 import {
   type AttemptOutcome,
@@ -154,7 +154,7 @@ export function workOnClaim(
     };
     const last = { output: '', ...present({ result: task.result }) };
     // A function has no exit code.
-    const { exitCode: _exitCode, ...outcome } = await new AttemptDriver(attempt, { last, run }).run();
+    const { exitCode: _exitCode, ...outcome } = await driveAttempt(attempt, { last, run });
     if (outcome.kind === 'failed') return fail(context, claim, outcome);
     invariant(outcome.kind === 'completed', 'only a round with a hold hands its task back');
     await finish(context, attempt, outcome);

@@ -1,14 +1,16 @@
-/** What follows a round of work: the end of the attempt, or another round. No input or output. */
+/** The verdicts on a round of work, and how many revisions an attempt allows. */
 
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { failsAlike } from '../checks/failure-signature.ts';
 import { type CheckFailure, type Completed, type Failed, parked } from './outcome.ts';
 
+/** A verdict that ends the attempt. */
+export type Ending = Completed | (Failed & CheckFailure);
+
 /** The result of checking one round of work: the outcome of the attempt, or the reason for another round. */
 export type Verdict =
-  | Completed
-  | (Failed & CheckFailure)
+  | Ending
   /** A user commented before the work was merged. No `message`: the comments are from before this attempt. */
   | { readonly kind: 'commented'; readonly message: string | undefined }
   | Retry;
@@ -55,11 +57,6 @@ export function uncheckedVerdict(rejection: Rejection, work: WorktreeResult): Re
   };
 }
 
-/** True for the result of `uncheckedVerdict`. */
-export function isUnchecked(verdict: Verdict): boolean {
-  return verdict.kind === 'retry' && verdict.rejection?.isUnchecked === true;
-}
-
 /**
  * The verdict for a claimant that decides itself how often to revise. Completing the same commit again says that the
  * base's failure is not this task's to fix. `earlier`: the verdict on what it submitted before.
@@ -75,33 +72,32 @@ export function claimantVerdict(verdict: Verdict, earlier: Verdict | undefined):
 const MAX_CONFLICTS = 20;
 const MAX_FIXES = 3;
 
-/** Counts how often work is revised in one attempt before the task needs review. */
-export class Revisions {
-  readonly #worker: 'agent' | 'command';
-  #conflicts = 0;
-  #fixes = 0;
+/** How often the work was revised in one attempt. */
+export interface Revisions {
+  readonly conflicts: number;
+  readonly fixes: number;
   /** The latest failure that the base shares. */
-  #shared: Rejection | undefined;
+  readonly shared?: Rejection;
+}
 
-  constructor(worker: 'agent' | 'command') {
-    this.#worker = worker;
-  }
+export const NO_REVISIONS: Revisions = { conflicts: 0, fixes: 0 };
 
-  /** Counts the revision that a verdict asks for, and parks the task if none is left for this kind of failure. */
-  limit(verdict: Verdict): Verdict {
-    return verdict.kind === 'retry' && !this.#take(verdict) ? parked(verdict) : verdict;
-  }
-
-  #take({ about, rejection }: Retry): boolean {
-    // `holdBack` has its own limit, which spans attempts.
-    if (about === 'held') return true;
-    if (about === 'conflict') return ++this.#conflicts <= MAX_CONFLICTS;
-    // A command cannot react to a failure. It can only run again, on other files.
-    if (this.#worker === 'command') return about === 'combination' && ++this.#fixes === 1;
-    if (about !== 'base' || rejection === undefined) return ++this.#fixes <= MAX_FIXES;
-    const before = this.#shared;
-    this.#shared = rejection;
-    // An agent that has fixed some of the base's failures may fix the others.
-    return before === undefined || (!failsAlike(rejection, before) && ++this.#fixes < MAX_FIXES);
-  }
+/** Counts the revision that a verdict asks for. Undefined if none is left for this kind of failure. */
+export function countRevision(
+  before: Revisions,
+  { about, rejection }: Retry,
+  worker: 'agent' | 'command',
+): Revisions | undefined {
+  const { conflicts, fixes, shared } = before;
+  const fix = (limit: number) => (fixes < limit ? { ...before, fixes: fixes + 1 } : undefined);
+  // `holdBack` and the reviewer have their own limits, which span attempts.
+  if (about === 'held') return before;
+  if (about === 'conflict') return conflicts < MAX_CONFLICTS ? { ...before, conflicts: conflicts + 1 } : undefined;
+  // A command cannot react to a failure. It can only run again, on other files.
+  if (worker === 'command') return about === 'combination' ? fix(1) : undefined;
+  if (about !== 'base' || rejection === undefined) return fix(MAX_FIXES);
+  if (shared === undefined) return { ...before, shared: rejection };
+  // An agent that has fixed some of the base's failures may fix the others.
+  const after = failsAlike(rejection, shared) ? undefined : fix(MAX_FIXES - 1);
+  return after && { ...after, shared: rejection };
 }

@@ -1,5 +1,6 @@
-/** The steps of an attempt for a claimant that works between them. Each may run in a new process. */
+/** The two calls of a claimant, which works between them. Each may run in a new process. */
 
+import { invariant } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { withEscapes } from '#base/values/quote.ts';
@@ -8,12 +9,17 @@ import { commitOf } from '../../git/place.ts';
 import { changeRecord, readRecord } from '../../worktree/record.ts';
 import { watchClaim } from '../../worktree/shared-state/guard.ts';
 import { followUpOf } from '../comments.ts';
-import { Delivery } from '../delivery/delivery.ts';
+import { readFacts } from '../delivery/facts.ts';
 import { isUnfinished } from '../delivery/worktree-ending.ts';
 import { joinedMessage } from '../delivery/worktree-feedback.ts';
+import { setUpWorktree } from '../delivery/worktree-setup.ts';
+import { endSetupDaemons, WorktreeSteps } from '../delivery/worktree-steps.ts';
+import { advance } from '../loop.ts';
+import { resume } from '../machine/resume.ts';
+import type { AgentStep, Entry } from '../machine/state.ts';
 import type { Attempt } from '../open-attempt.ts';
 import type { CheckFailure, Completed, Failed } from '../outcome.ts';
-import { claimantVerdict, type Retry, type Verdict } from '../policy.ts';
+import type { Retry } from '../policy.ts';
 import { withMarkers } from './markers.ts';
 
 /** What a claimant reports at the end of its work. */
@@ -22,15 +28,21 @@ export type ClaimResult = Pick<AttemptResult, 'exitCode' | 'output' | 'usage'>;
 /** A claimant is told about reserved files immediately, and decides whether to wait. */
 const RESERVED_TIMEOUT_MS: Millis = 0;
 
-/** As `Delivery.start`. The message also has comments, and what became of the work of earlier attempts. */
-export async function startClaim(attempt: Attempt): ReturnType<Delivery['start']> {
-  const delivery = new Delivery(attempt, RESERVED_TIMEOUT_MS);
-  const start = await delivery.start();
-  if (start.kind === 'failed') return start;
-  const earlier = await delivery.earlierVerdict();
-  const feedback = earlier?.kind === 'retry' ? await delivery.feedback(earlier) : start.message;
+async function enter(attempt: Attempt, entry: Entry): ReturnType<typeof advance> {
+  return advance(new WorktreeSteps(attempt, RESERVED_TIMEOUT_MS), resume(await readFacts(attempt, entry)));
+}
+
+/** Gets the worktree ready. `message`: comments, what must be repaired, and what became of earlier work. */
+export async function startClaim(
+  attempt: Attempt,
+): Promise<(Failed & CheckFailure) | { readonly kind: 'ready'; readonly message?: string }> {
+  const { step } = await enter(attempt, { kind: 'open-claim' });
+  if (step.kind === 'end') {
+    invariant(step.outcome.kind === 'failed', 'a claim is not completed by opening it');
+    return step.outcome;
+  }
   await save(attempt);
-  return { kind: 'ready', ...present({ message: await firstFollowUp(attempt, feedback) }) };
+  return { kind: 'ready', ...present({ message: await firstFollowUp(attempt, step.message) }) };
 }
 
 async function firstFollowUp({ task, worktree }: Attempt, feedback: string | undefined): Promise<string | undefined> {
@@ -51,39 +63,28 @@ async function firstFollowUp({ task, worktree }: Attempt, feedback: string | und
 /** Delivers the work in the worktree. Returns the outcome of the attempt, or what the claimant must do first. */
 export async function submitClaim(
   attempt: Attempt,
-  result: ClaimResult,
+  report: ClaimResult,
 ): Promise<Completed | (Failed & CheckFailure) | Pick<Retry, 'code' | 'kind' | 'message'>> {
-  const delivery = new Delivery(attempt, RESERVED_TIMEOUT_MS);
-  const verdict = await deliver(attempt, delivery, result);
-  const report = { ...result, ...present({ result: delivery.result }) };
-  if (verdict.kind === 'completed') return { ...report, ...verdict };
-  if (verdict.kind === 'failed' && verdict.code !== 'RESERVED') {
-    await delivery.endDaemons();
-    return { ...report, ...verdict };
+  const { step } = await enter(attempt, { kind: 'complete-claim', report });
+  if (step.kind === 'end') {
+    if (step.outcome.kind === 'failed') await endSetupDaemons(attempt);
+    return step.outcome;
   }
-  const message = await feedbackOf(delivery, verdict);
-  await delivery.restoreDaemons();
+  // The commit has ended the daemons of `setup`, and the claimant may need them again.
+  const { needsDaemons, prepared } = (await readRecord(attempt.worktree.record)) ?? {};
+  if (needsDaemons && prepared !== undefined) await setUpWorktree(attempt, 'used');
   await save(attempt);
-  if (verdict.kind === 'retry') await verdict.onTold?.();
-  return { kind: 'retry', code: verdict.kind === 'commented' ? 'NEW_COMMENTS' : verdict.code, message };
+  if (step.cause?.kind === 'retry') await step.cause.onTold?.();
+  return { kind: 'retry', ...requestOf(step) };
 }
 
-async function deliver({ lease, report }: Attempt, delivery: Delivery, result: ClaimResult): Promise<Verdict> {
-  const earlier = await delivery.earlierVerdict();
-  if (earlier?.kind === 'completed') return earlier;
-  const message = await lease.takeComments();
-  if (message !== undefined) return { kind: 'commented', message };
-  const failure = await delivery.prepare();
-  // The clean checkout decides whether `setup` works: here it may fail on files that are about to be regenerated.
-  if (failure !== undefined) report(`${failure.reason}\n`);
-  return claimantVerdict(await delivery.deliver(result), earlier);
-}
-
-async function feedbackOf(delivery: Delivery, verdict: Exclude<Verdict, Completed>): Promise<string> {
-  if (verdict.kind === 'commented') return `Address these comments, then complete it again.\n${verdict.message ?? ''}`;
-  if (verdict.kind === 'failed') return `Complete it again later, because ${withEscapes(verdict.reason)}`;
-  const updated = verdict.code !== 'NO_CHANGES' && verdict.rejection && (await delivery.feedback(verdict));
-  return withMarkers(updated || verdict.message);
+function requestOf({ cause, message = '' }: AgentStep): Pick<Retry, 'code' | 'message'> {
+  invariant(cause !== undefined, 'a claimant revises its work only after a verdict');
+  if (cause.kind === 'retry') return { code: cause.code, message: withMarkers(message) };
+  if (cause.kind === 'failed') {
+    return { code: cause.code, message: `Complete it again later, because ${withEscapes(cause.reason)}` };
+  }
+  return { code: 'NEW_COMMENTS', message: `Address these comments, then complete it again.\n${message}` };
 }
 
 /** Stores what later processes of this claim need. */

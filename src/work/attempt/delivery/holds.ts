@@ -1,6 +1,6 @@
 /** What an approval accepts, and how holds are described to a user. */
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import { shortened } from '#base/values/text.ts';
+import { clip, shortened } from '#base/values/text.ts';
 import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import {
   type AgentResult,
@@ -9,6 +9,10 @@ import {
   HOLD_KINDS,
   type Hold,
 } from '#consensus/tasks/task/evidence.ts';
+
+export function holdOf(kind: Hold['kind'], text: string): Hold {
+  return { kind, text: clip(text, MAX_LINE_CHARS) };
+}
 
 /**
  * The kinds of holds that users have accepted for the commit `approved`: those that they were shown. An approval from

@@ -154,3 +154,9 @@ export function refusedCommit(refusal: {
   const message = `Your changes could not be committed:\n${withEscapes(outputTail(advice))}${quoted}`;
   return { kind: 'retry', about: 'check', code: 'COMMIT_REFUSED', reason: firstLine(reason), message };
 }
+
+/** For a user. `line`: the line of a git hook's output that names the program. */
+export function missingProgramReason(line: string, { setup }: { readonly setup?: string }): string {
+  const remedy = setup === undefined ? 'add a `setup` that installs it, such as "npm ci"' : 'install it in `setup`';
+  return `a git hook needs a program that the worktree lacks; ${remedy}: ${firstLine(line)}`;
+}

@@ -21,7 +21,7 @@ export { isLockFile };
 type ToolStep = Omit<Step, 'command'>;
 
 /** Written for the agent. `output`: that of the tool. */
-interface LockFailure {
+export interface LockFailure {
   readonly reason: string;
   readonly output: string;
 }

@@ -1,0 +1,40 @@
+/** Runs the checks whose findings the gate decides on. */
+
+import { present } from '#base/values/present.ts';
+import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
+import { findWeakenedChecks } from '../../checks/weakened/find.ts';
+import type { Attempt } from '../open-attempt.ts';
+import type { Effect, Findings } from '../steps.ts';
+import { checkEarlierTests } from './earlier-tests.ts';
+import { holdOf } from './holds.ts';
+import { lostTestsOf } from './lost-tests.ts';
+
+/** Kinds of holds with a single finding come first, so that truncating the list drops no kind. */
+export async function runChecks(attempt: Attempt, { change, mayDefer }: Effect<'inspect'>): Promise<Findings> {
+  const { spec, task, worktree } = attempt;
+  const { commit, start } = change;
+  if (await attempt.isRequested?.(commit)) return { holds: [], details: '', isRequested: true };
+  const lost = await lostTestsOf(worktree, commit);
+  const weakened = (await findWeakenedChecks(worktree, { commit, repairsCi: task.source === CI_SOURCE, spec })).filter(
+    ({ about }) => (about === 'tests' ? spec.testChanges : spec.checkChanges) !== 'allow',
+  );
+  const isClean = lost === undefined && weakened.length === 0;
+  const checked = await checkEarlierTests(attempt, { start, commit, mayDefer: mayDefer && isClean });
+  if (checked !== undefined && 'addedTests' in checked) {
+    return { ...checked, holds: [], details: '', checked: { earlierTests: 'deferred' } };
+  }
+  const earlier = checked !== undefined && 'evidence' in checked ? checked : undefined;
+  return {
+    checked: { earlierTests: earlier?.evidence.outcome },
+    holds: [
+      ...(lost === undefined ? [] : [holdOf('test-loss', lost.reason)]),
+      ...(earlier?.finding === undefined ? [] : [holdOf('earlier-tests', earlier.finding)]),
+      ...weakened.map(({ text }) => holdOf('weakened', text)),
+    ],
+    details: [lost?.output, earlier?.output].filter((text) => text !== undefined).join('\n\n'),
+    ...present({
+      earlierTests: earlier?.evidence,
+      failure: checked !== undefined && 'failure' in checked ? checked.failure : undefined,
+    }),
+  };
+}

@@ -1,0 +1,366 @@
+import { ifCode, invariant } from '#base/errors/errors.ts';
+import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { isGitRefusal } from '#base/shell/git-errors.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
+import { resultAt } from '#consensus/tasks/commands/level.ts';
+import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
+import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import { isMergedInto } from '../../git/place.ts';
+import type { MergeVerdict } from '../../merge-queue/merger.ts';
+import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
+import { changedPaths, commitTask } from '../../worktree/commit/commit.ts';
+import { uncommittedWork } from '../../worktree/commit/provenance.ts';
+import { setCheckpoint } from '../../worktree/commit/reflog.ts';
+import { beginAgain, type Conflict, catchUpWithHead, openConflicts } from '../../worktree/conflicts/catch-up.ts';
+import { type LockFailure, regenerateLockFiles } from '../../worktree/conflicts/lock-files.ts';
+import { applyDecisions } from '../../worktree/conflicts/resolution.ts';
+import { readDiffstat } from '../../worktree/diff/diffstat.ts';
+import { whyNoDirectory } from '../../worktree/open/directory.ts';
+import { readRecord } from '../../worktree/record.ts';
+import { pushTask } from '../../worktree/result/remote.ts';
+import { guardCommit, takeSharedStateNotes } from '../../worktree/shared-state/guard.ts';
+import { endDaemons, hasDaemons } from '../../worktree/steps/daemons.ts';
+import { requireSpace } from '../../worktree/steps/outages.ts';
+import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
+import { ownStart } from '../../worktree/task-start.ts';
+import { type TaskWorktree, undoMerge } from '../../worktree/worktree.ts';
+import { followUpOf } from '../comments.ts';
+import type { Attempt } from '../open-attempt.ts';
+import { reportOfRound } from '../outcome.ts';
+import type { Change, Effect, Round, Steps } from '../steps.ts';
+import { runChecks } from './findings.ts';
+import { holdBack, missingApproval } from './hold-back.ts';
+import { forgetLostTests, markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
+import { despiteOutages } from './outages.ts';
+import { headForRevision, requestedFiles } from './overlap.ts';
+import { noteStop } from './stops.ts';
+import { withArchive } from './worktree-archive.ts';
+import { emptyRequest, recordConcerns, recordResult, resultWith } from './worktree-ending.ts';
+import { conflictText, ignoredNote, joinedMessage, setupText } from './worktree-feedback.ts';
+import { setUpWorktree } from './worktree-setup.ts';
+
+/**
+ * How long checks keep the agent if a model may be needed next: for a refused commit, or for the review. A task that
+ * released its agent for a moment could wait for the whole round of another task.
+ */
+const KEEP_AGENT_MS = { forCommit: 2_000, forReview: 10_000 } as const;
+
+/** The steps of an attempt, on a real worktree. `Steps` documents them. */
+export class WorktreeSteps implements Steps {
+  readonly #attempt: Attempt;
+  readonly #reservedTimeoutMs: Millis;
+  /** What was corrected after the agent's git commands. The next feedback begins with it. */
+  #correction: string | undefined;
+  /** The latest note about ignored files, which is not repeated. */
+  #ignoredNote = '';
+
+  /** `reservedTimeoutMs`: how long to wait for files that another agent has reserved. */
+  constructor(attempt: Attempt, reservedTimeoutMs: Millis) {
+    this.#attempt = attempt;
+    this.#reservedTimeoutMs = reservedTimeoutMs;
+  }
+
+  locateApproval() {
+    return missingApproval(this.#attempt);
+  }
+
+  async open() {
+    const { spec, task, worktree } = this.#attempt;
+    await applyDecisions(worktree, followUpOf(task).followUp ?? '');
+    const { head } = worktree.place;
+    const conflicts = await (worktree.isNew && head !== undefined ? this.#openNew(head) : this.#reopen());
+    return { conflicts, missing: await whyNoDirectory(worktree, spec.directory) };
+  }
+
+  async #openNew(head: string): Promise<readonly Conflict[]> {
+    const { confinement, environment, lease, signal, spec, task, worktree } = this.#attempt;
+    const { conflicts } = await catchUpWithHead(worktree, { head, base: spec.base, confinement, environment, signal });
+    // Only an agent resolves conflicts. A revert is made by git, like the work of a command.
+    if (conflicts.length === 0 || (task.prompt !== undefined && spec.reverts === undefined)) return conflicts;
+    await lease.note(`${spec.base.slice(0, 12)} conflicts with the result, so the task starts without that commit.`);
+    await beginAgain(worktree, { head, base: spec.base, signal });
+    return [];
+  }
+
+  async #reopen(): Promise<readonly Conflict[]> {
+    const { signal, task, worktree } = this.#attempt;
+    // An earlier attempt may have stopped while its agent was resolving conflicts.
+    const unresolved = await openConflicts(worktree, { signal });
+    if (unresolved.length > 0 || task.replannedFor === undefined) return unresolved;
+    // The planner may have added tasks whose work this one needs.
+    const conflicts = await this.#mergeHead();
+    if (conflicts !== undefined) return conflicts;
+    // Uncommitted work is in the way of the merge. The commit of that work must not count as reported done.
+    await recordResult(worktree, { status: 'blocked', summary: '' });
+    await despiteOutages(this.#attempt, () => this.#commitFiles({ output: '' }));
+    return (await this.#mergeHead()) ?? [];
+  }
+
+  async prepare({ isFresh, showsFailure }: Effect<'prepare'>) {
+    const { environment, host, merger, report } = this.#attempt;
+    const failure = await setUpWorktree(this.#attempt, isFresh ? 'fresh' : 'used');
+    await merger.report('working');
+    if (failure === undefined) return undefined;
+    if (showsFailure) report(`${failure.reason}\n`);
+    return { ...failure, advice: withVariableAdvice(failure, { user: host.environment, check: environment }).reason };
+  }
+
+  async recordRound({ round }: Effect<'recordRound'>) {
+    const { lease, task, worktree } = this.#attempt;
+    const result = task.prompt === undefined ? undefined : await this.#resultOf(round);
+    const reported = { ...round, ...present({ result }) };
+    const isDeclared = await despiteOutages(this.#attempt, () => recordResult(worktree, reported.result));
+    await noteStop(reported, lease);
+    return { result, isDeclared };
+  }
+
+  /** The result has the concerns of all rounds if the log can take them, because the reviewer and the queue record it. */
+  async #resultOf(round: Round): Promise<AgentResult | undefined> {
+    const { lease, worktree } = this.#attempt;
+    const result = resultWith(round, await despiteOutages(this.#attempt, () => recordConcerns(worktree, round)));
+    if (result?.concerns === undefined) return result;
+    return resultAt(Math.max(RUN_LEVEL, await lease.level()), { result }).result;
+  }
+
+  async commit({ round }: Effect<'commit'>) {
+    await this.#beginChecks(round);
+    await this.#refresh();
+    const outcome = await despiteOutages(this.#attempt, () => this.#commitFiles(round));
+    await noteSharedState(this.#attempt);
+    // A server that `setup` left running would answer the tests of the clean checkout.
+    if ('commit' in outcome) await endSetupDaemons(this.#attempt);
+    return outcome;
+  }
+
+  async #beginChecks({ usage }: Round): Promise<void> {
+    const { capacity, reviewer, worktree } = this.#attempt;
+    await capacity.beginChecks(usage);
+    // Daemons may hold ports that the `setup` of the next task needs, so their task keeps its agent.
+    if ((await readRecord(worktree.record))?.needsDaemons && (await hasDaemons(worktree))) return;
+    capacity.releaseAfter(reviewer === undefined ? KEEP_AGENT_MS.forCommit : KEEP_AGENT_MS.forReview);
+  }
+
+  async #commitFiles({ commitMessage, output }: Round): ReturnType<Steps['commit']> {
+    const { confinement, environment, lease, report: onOutput, signal, task, worktree } = this.#attempt;
+    let lockFailure: LockFailure | undefined;
+    const beforeStaging = async (): Promise<string | undefined> => {
+      const step = { confinement, environment, onOutput, signal, timeoutMs: STEP_TIMEOUT_MS };
+      lockFailure = await regenerateLockFiles(worktree, step);
+      return lockFailure?.reason;
+    };
+    const onCorrected = (text: string): Promise<void> => {
+      this.#correction = text;
+      return lease.note(clip(text, MAX_NOTE_CHARS));
+    };
+    const subject = { ...task, id: bareId(task.id) };
+    const order = { task: subject, output, commitMessage, environment, signal, beforeStaging, onCorrected };
+    const outcome = await guardCommit(worktree, () => commitTask(worktree, { ...order, confinement }));
+    if (lockFailure !== undefined) return { lockFailure };
+    if (!('refused' in outcome)) return outcome;
+    requireSpace(worktree, outcome.refused);
+    // The feedback is sent only once, so the agent of a retry learns the cause from the note.
+    if (outcome.isFinal) await lease.note(clip(outcome.refused, MAX_NOTE_CHARS));
+    return outcome;
+  }
+
+  async listIgnored() {
+    const ignored = await uncommittedWork(this.#attempt.worktree);
+    await this.#noteIgnored(ignored);
+    return ignored;
+  }
+
+  async #noteIgnored(ignored: readonly string[]): Promise<void> {
+    const { lease, worktree } = this.#attempt;
+    const text = clip(ignoredNote(ignored, worktree.path), MAX_NOTE_CHARS);
+    if (ignored.length === 0 || text === this.#ignoredNote) return;
+    this.#ignoredNote = text;
+    await lease.note(text);
+  }
+
+  async emptyRequest() {
+    const { isRequested, spec, worktree } = this.#attempt;
+    return (await isRequested?.('HEAD')) ? undefined : emptyRequest(worktree, spec);
+  }
+
+  async screen({ round, tip }: Effect<'screen'>) {
+    const { worktree } = this.#attempt;
+    await this.#beginChecks(round);
+    const start = await ownStart(worktree, tip);
+    const screened = await despiteOutages(this.#attempt, () => holdBack(this.#attempt, { commit: tip, start }));
+    if (screened.commit !== tip) await setCheckpoint(worktree);
+    return { start, commit: screened.commit, held: screened.reason, ...present({ warning: screened.warning }) };
+  }
+
+  async publish({ commit, held, remote, start }: Effect<'publish'>) {
+    const { capacity, merger, reviewer, signal, worktree } = this.#attempt;
+    if (reviewer === undefined) await capacity.release();
+    const work = await describeWork(worktree, { start, commit });
+    if (remote !== undefined) await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
+    return { start, commit, held, work };
+  }
+
+  async inspect(order: Effect<'inspect'>) {
+    const { lease, spec } = this.#attempt;
+    const findings = await runChecks(this.#attempt, order);
+    return { ...findings, reviews: spec.review && (await lease.task()).evidence?.reviews };
+  }
+
+  review({ change: { commit, start }, findings: { checked, details, holds }, round }: Effect<'review'>) {
+    const { reviewer } = this.#attempt;
+    invariant(reviewer !== undefined, 'only a task with a reviewer is reviewed');
+    const { output, result, usage } = round;
+    return reviewer.review({ start, commit, checked, holds, details, output, result, usage });
+  }
+
+  forgetLoss() {
+    return forgetLostTests(this.#attempt.worktree);
+  }
+
+  async clear({ requested: { commit } }: Effect<'clear'>): ReturnType<Steps['clear']> {
+    const { capacity, lease, signal, spec, worktree } = this.#attempt;
+    await capacity.release();
+    const files = () => changedPaths(worktree, commit);
+    const reserved = await lease.mergeLock.waitForFiles(files, { signal, timeoutMs: this.#reservedTimeoutMs });
+    if (reserved !== undefined) return { reserved };
+    const comments = await lease.takeComments();
+    if (comments !== undefined) return { comments };
+    const [{ place }, { base }] = [worktree, spec];
+    const hasResultBase = await isMergedInto(place, base, place.head ?? base);
+    return !hasResultBase && (await isMergedInto(place, base, commit)) ? { onto: base } : {};
+  }
+
+  async enqueue({ requested, round, work }: Effect<'enqueue'>) {
+    const { capacity, host, lease, measure, merger, reviewer, spec, worktree } = this.#attempt;
+    const files = await requestedFiles(this.#attempt, requested);
+    const request = { ...requested, ...files, ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }) };
+    const submission = { ...reportOfRound(round), hooks: [...host.hooks], work, requested: request };
+    // Watchers should read the reviewer's verdict before the work is queued.
+    if (reviewer !== undefined) await lease.flushProgress();
+    await capacity.endChecks();
+    const merge = () => merger.merge(worktree.place, { ...submission, commentsUpTo: lease.commentsUpTo });
+    const errorOf = (verdict: MergeVerdict) => ({
+      error: verdict.kind === 'merged' ? undefined : verdict.rejection.reason,
+    });
+    return this.recall({ verdict: await measure('merge', merge, errorOf) });
+  }
+
+  async recall({ verdict }: { readonly verdict: MergeVerdict }) {
+    const { host, spec } = this.#attempt;
+    if (verdict.kind === 'rejected' && verdict.rejection.isUnchecked) return verdict;
+    const { code, output } = verdict.kind === 'merged' ? { ...verdict, code: undefined } : verdict.rejection;
+    const hasRun = code === undefined || code === 'VERIFY_FAILED' || code === 'BASE_FAILING';
+    // Only the transcript lacks this output: watchers have received it from the merge queue.
+    if (hasRun && spec.verify !== undefined) {
+      host.transcript?.record({ type: 'check', text: `verify: ${spec.verify}\n${output}` });
+    }
+    await noteSharedState(this.#attempt);
+    return verdict;
+  }
+
+  archive({ work }: Effect<'archive'>) {
+    return withArchive(work, this.#attempt);
+  }
+
+  async compare({ rejection: { code, head, ignored = [] }, work: { commit = head } }: Effect<'compare'>) {
+    await this.#refresh();
+    // Ignored files cannot be the cause if the base fails alike.
+    if (code !== 'BASE_FAILING') await this.#noteIgnored(ignored);
+    return !(await isMergedInto(this.#attempt.worktree.place, head, commit));
+  }
+
+  async recordLoss({ commit, rejection }: Effect<'recordLoss'>) {
+    const { worktree } = this.#attempt;
+    await recordLostTests(worktree, commit, rejection);
+    return { wasAsked: await wasAskedAboutLoss(worktree), onTold: () => markAskedAboutLoss(worktree) };
+  }
+
+  awaitTurn() {
+    return this.#attempt.merger.untilResumed(this.#attempt.worktree.place);
+  }
+
+  takeComments() {
+    return this.#attempt.lease.takeComments();
+  }
+
+  async catchUp() {
+    return (await this.#mergeHead())?.length === 0;
+  }
+
+  async feedback({ cause, notice }: Effect<'feedback'>) {
+    const { capacity, report } = this.#attempt;
+    const rejection = cause.kind === 'retry' ? cause.rejection : undefined;
+    if (notice !== undefined) report(notice);
+    if (rejection) await this.awaitTurn();
+    await capacity.acquire('round');
+    const conflicts = (rejection && (await this.#mergeHead(rejection))) || [];
+    const failure = await setUpWorktree(this.#attempt, 'used');
+    const texts = conflicts.length > 0 ? [conflictText(conflicts)] : [cause.message, failure && setupText(failure)];
+    const correction = this.#correction;
+    this.#correction = undefined;
+    return joinedMessage(correction, ...texts);
+  }
+
+  async beginAgain({ notice }: Effect<'beginAgain'>) {
+    const { capacity, report, signal, spec, worktree } = this.#attempt;
+    report(notice);
+    await this.awaitTurn();
+    await capacity.acquire('round');
+    const head = await this.#refresh();
+    await endSetupDaemons(this.#attempt);
+    await beginAgain(worktree, { head, base: spec.base, signal });
+    await setUpWorktree(this.#attempt, 'used');
+  }
+
+  /** Returns the conflicts; undefined if uncommitted changes of an interrupted round are in the way of the merge. */
+  async #mergeHead(rejection?: Rejection): Promise<readonly Conflict[] | undefined> {
+    const { confinement, environment, merger, report, signal, spec, worktree } = this.#attempt;
+    const latest = await this.#refresh();
+    const head = rejection === undefined ? latest : await headForRevision(this.#attempt, rejection, latest);
+    await endSetupDaemons(this.#attempt);
+    try {
+      const update = { head, base: spec.base, confinement, environment, signal };
+      let tries = 0;
+      return await merger.patiently(async () => {
+        requireSpace(worktree);
+        // A try that met a full disk has left truncated files.
+        if (tries++ > 0 && (await readRecord(worktree.record))?.isMerging)
+          await undoMerge(worktree, { ...worktree, signal });
+        return (await catchUpWithHead(worktree, update)).conflicts;
+      });
+    } catch (error) {
+      if (!isGitRefusal(error)) throw error;
+      report(`${error.message}\n`);
+      return undefined;
+    }
+  }
+
+  #refresh(): Promise<string> {
+    const { merger, worktree } = this.#attempt;
+    return merger.patiently(() => merger.refresh(worktree.place));
+  }
+}
+
+export async function describeWork(
+  { branch, place }: TaskWorktree,
+  change: Pick<Change, 'commit' | 'start'>,
+): Promise<WorktreeResult> {
+  const diffstat = await readDiffstat(place, change);
+  return { branch, commit: change.commit, merged: false, verified: false, ...present({ diffstat }) };
+}
+
+/** Ends the processes that `setup` has left running in the worktree. The next `setup` starts them again. */
+export async function endSetupDaemons({ spec, worktree }: Attempt): Promise<void> {
+  if (spec.setup !== undefined) await endDaemons(worktree);
+}
+
+/** Adds a note about changes to the git state that all worktrees share, unless another task of the run has one. */
+export async function noteSharedState({ lease, signal, worktree }: Attempt): Promise<void> {
+  const texts = signal.aborted ? [] : await takeSharedStateNotes(worktree.place);
+  // The run's report has these texts too, so a task whose lease has ended loses nothing.
+  if (texts.length > 0) await lease.note(clip(texts.join('\n'), MAX_NOTE_CHARS)).catch(ifCode('STALE_FENCE'));
+}

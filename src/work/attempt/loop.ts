@@ -1,0 +1,36 @@
+/** Executes the steps that the state machine of an attempt asks for. Workers, claimants and the simulator all use it. */
+
+import type { ExecutionResult } from '../executors/port.ts';
+import { next } from './machine/next.ts';
+import { resume } from './machine/resume.ts';
+import type { Facts, Step, Transition } from './machine/state.ts';
+import { type AttemptOutcome, outcomeOfRound } from './outcome.ts';
+import type { Done, Effect, Steps } from './steps.ts';
+
+/** Executes steps until it is the agent's turn, or the attempt has ended. */
+export async function advance(steps: Steps, from: Transition): Promise<Transition<Exclude<Step, Effect>>> {
+  let { state, step } = from;
+  while (step.kind !== 'runAgent' && step.kind !== 'end') ({ state, step } = next(state, await execute(steps, step)));
+  return { state, step };
+}
+
+/** Runs a whole attempt. `runAgent` gets the feedback on the work so far. */
+export async function runToEnd(
+  facts: Facts,
+  steps: Steps,
+  runAgent: (message: string | undefined) => Promise<ExecutionResult>,
+): Promise<AttemptOutcome> {
+  let { state, step } = await advance(steps, resume(facts));
+  while (step.kind === 'runAgent') {
+    const value = await runAgent(step.message);
+    if (value.outcome !== 'completed') return outcomeOfRound(value);
+    if (step.cause?.kind === 'retry') await step.cause.onTold?.();
+    ({ state, step } = await advance(steps, next(state, { ...step, value })));
+  }
+  return step.outcome;
+}
+
+async function execute(steps: Steps, effect: Effect): Promise<Done> {
+  // The compiler cannot see that the method and its argument belong to the same kind.
+  return { ...effect, value: await steps[effect.kind](effect as never) } as Done;
+}

@@ -1,0 +1,52 @@
+/** Decides what follows the verdict on a round: another round, or the end of the attempt. */
+
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import { shortened } from '#base/values/text.ts';
+import { parked, reportOfRound } from '../outcome.ts';
+import { claimantVerdict, countRevision, type Ending, type Verdict } from '../policy.ts';
+import type { Round } from '../steps.ts';
+import type { AttemptState, Step, Transition } from './state.ts';
+
+export function conclude(state: AttemptState, verdict: Verdict): Transition {
+  const working: AttemptState = { ...state, phase: { kind: 'working' } };
+  if (state.facts.entry.kind !== 'run') return { state: working, step: claimantStep(state, verdict) };
+  if (verdict.kind === 'commented') return { state: working, step: { kind: 'feedback', cause: verdict } };
+  if (verdict.kind !== 'retry') return end(state, outcomeOf(state, verdict));
+  const isCommand = state.facts.task.prompt === undefined;
+  const revisions = countRevision(state.revisions, verdict, isCommand ? 'command' : 'agent');
+  if (revisions === undefined) return end(state, outcomeOf(state, parked(verdict)));
+  const reason = shortened(verdict.reason.replace(/\.$/, ''), MAX_LINE_CHARS);
+  const step: Step = isCommand
+    ? { kind: 'beginAgain', notice: `${reason}; rerunning the command on the merged files\n` }
+    : { kind: 'feedback', cause: verdict, notice: `${reason}; sending feedback to the agent\n` };
+  return { state: { ...working, revisions }, step };
+}
+
+export function end(state: AttemptState, outcome: Ending): Transition {
+  return { state, step: { kind: 'end', outcome } };
+}
+
+/** The latest round, with the result that describes its work. */
+export function reported({ result, round }: AttemptState): Round {
+  return { ...round, ...present({ result }) };
+}
+
+function outcomeOf(state: AttemptState, verdict: Ending): Ending {
+  const report = reportOfRound(reported(state));
+  if (verdict.kind === 'completed') return { ...report, ...verdict };
+  const work = verdict.work ?? { branch: state.facts.branch, merged: false, verified: false };
+  return { ...report, ...verdict, work, reason: shortened(verdict.reason, MAX_LINE_CHARS) };
+}
+
+/** A claimant decides by itself how often to revise its work, and whether to wait for reserved files. */
+function claimantStep(state: AttemptState, given: Verdict): Step {
+  const { entry } = state.facts;
+  const verdict = claimantVerdict(given, state.earlier);
+  if (verdict.kind === 'completed' || (verdict.kind === 'failed' && verdict.code !== 'RESERVED')) {
+    const report = entry.kind === 'complete-claim' && entry.report;
+    return { kind: 'end', outcome: { ...report, ...present({ result: state.result }), ...verdict } };
+  }
+  if (verdict.kind === 'retry' && verdict.rejection !== undefined) return { kind: 'feedback', cause: verdict };
+  return { kind: 'runAgent', cause: verdict, message: verdict.kind === 'failed' ? undefined : verdict.message };
+}

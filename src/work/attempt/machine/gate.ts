@@ -1,0 +1,77 @@
+/** Decides whether a task's commit may enter the merge queue, or needs its agent, its reviewer or a user first. */
+
+import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
+import { present } from '#base/values/present.ts';
+import type { Checks, Hold } from '#consensus/tasks/task/evidence.ts';
+import { isReviewRequired } from '#consensus/tasks/task/review.ts';
+import { acceptedKinds, holdOf, holdReason, testsAllowance } from '../delivery/holds.ts';
+import { rejectionText } from '../delivery/worktree-feedback.ts';
+import { parked } from '../outcome.ts';
+import type { Verdict } from '../policy.ts';
+import type { ReviewOutcome } from '../reviewer/port.ts';
+import type { Change, Findings } from '../steps.ts';
+import type { AttemptState, Pass } from './state.ts';
+
+export interface Inspected {
+  readonly change: Change;
+  readonly findings: Findings;
+  /** Absent until the reviewer has been asked. */
+  readonly review?: ReviewOutcome | undefined;
+}
+
+/** The commit that a user has approved, if it is the one being submitted. Its squashed form counts as approved too. */
+export function approvalOf({ facts: { task }, phase }: AttemptState): string | undefined {
+  return phase.kind === 'submitting' && task.approvedCommit === phase.tip ? phase.tip : undefined;
+}
+
+/**
+ * One decision covers all findings. They go to the reviewer if the task has one, and otherwise to a user.
+ * `needs-review` and `needs-earlier-tests` name the evidence that is missing for a decision.
+ */
+export function decideGate(
+  state: AttemptState,
+  { change, findings, review }: Inspected,
+): Pass | Verdict | { readonly kind: 'needs-review' } | { readonly kind: 'needs-earlier-tests' } {
+  const { spec, task } = state.facts;
+  const { addedTests, earlierTests, failure, holds, isRequested, reviews } = findings;
+  const { held } = change;
+  const approved = approvalOf(state);
+  const accepted = acceptedKinds(task.evidence?.approvals ?? [], approved);
+  // With `checks`, approving this commit accepts only the holds in it.
+  const work = { ...change.work, checks: {} };
+  const checksWith = (all: readonly Hold[]): Checks =>
+    present({ holds: all.length === 0 ? undefined : all.slice(0, MAX_EVIDENCE_ITEMS), earlierTests });
+  const askUser = (...added: readonly Hold[]): Verdict => {
+    const pending = [...added, ...holds.filter(({ kind }) => !accepted.has(kind))];
+    const suggestsReviewer = spec.review === undefined && held === undefined;
+    const reason = holdReason(pending, { result: state.result, suggestsReviewer });
+    return parked({ code: 'NEEDS_APPROVAL', reason, work: { ...work, checks: checksWith([...added, ...holds]) } });
+  };
+  const pass = (reviewed: string | undefined): Pass => {
+    const kinds = new Set([...accepted, ...holds.map(({ kind }) => kind)]);
+    const allowance = isRequested ? { tests: 'may-lose' as const } : testsAllowance(kinds, earlierTests);
+    return { kind: 'pass', checks: checksWith(holds), request: { ...allowance, ...present({ addedTests, reviewed }) } };
+  };
+
+  // Held-back content must not reach a reviewer, who may be another vendor's.
+  if (held !== undefined) return askUser(holdOf('content', held));
+  if (failure !== undefined) {
+    const message = rejectionText({ ...failure, hasOtherWork: false, ignored: [] });
+    return { kind: 'retry', about: 'check', code: failure.code, reason: failure.reason, message, work };
+  }
+  const areAccepted = holds.every(({ kind }) => accepted.has(kind));
+  if (spec.review === undefined || accepted.has('review') || (areAccepted && !isReviewRequired(spec.review, reviews))) {
+    return areAccepted ? pass(spec.review && approved) : askUser();
+  }
+  switch (review?.kind) {
+    case undefined:
+      return { kind: 'needs-review' };
+    case 'approved':
+      return pass(review.review.diff);
+    case 'changes':
+      return { ...review, kind: 'retry', about: 'held', code: 'NEEDS_APPROVAL', work };
+    case 'escalated':
+      // The user decides once, so earlier tests that were left to the merge queue run now.
+      return addedTests === undefined ? askUser(holdOf('review', review.reason)) : { kind: 'needs-earlier-tests' };
+  }
+}

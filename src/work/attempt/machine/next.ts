@@ -1,0 +1,343 @@
+/** Decides what an attempt does after each step. */
+
+import { invariant } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import { isStop } from '#definitions/agents/final-message.ts';
+import { missingProgramIn } from '../../git/hook-programs.ts';
+import type { MergeVerdict } from '../../merge-queue/merger.ts';
+import { firstLine } from '../../merge-queue/output.ts';
+import type { Refusal } from '../../worktree/commit/refusal.ts';
+import { stopOf } from '../delivery/stops.ts';
+import {
+  needsEmptyRequest,
+  noChangeIn,
+  resultOfCommit,
+  UNDECLARED_CHANGES,
+  unverifiedNoChange,
+} from '../delivery/worktree-ending.ts';
+import {
+  conflictText,
+  lostTestsText,
+  missingProgramReason,
+  noChanges,
+  refusedCommit,
+  rejectionReason,
+  rejectionText,
+  setupText,
+} from '../delivery/worktree-feedback.ts';
+import { parked } from '../outcome.ts';
+import { type Retry, subjectOfRejection, uncheckedVerdict, type Verdict } from '../policy.ts';
+import type { Change, Done } from '../steps.ts';
+import { conclude, end, reported } from './conclude.ts';
+import { approvalOf, decideGate, type Inspected } from './gate.ts';
+import { recall } from './resume.ts';
+import type { AttemptEvent, AttemptState, Committing, Pass, Submitting, Transition } from './state.ts';
+
+/** Conflicts in a row that are resolved without the agent, such as those in lock files. */
+const MAX_AUTOMATIC_MERGES = 20;
+
+/** The transition after `event`, which is the step that `state` came with and the value that the step returned. */
+export function next(state: AttemptState, event: AttemptEvent): Transition {
+  switch (event.kind) {
+    case 'locateApproval':
+      if (event.value === undefined) return { state, step: { kind: 'open' } };
+      return conclude(state, parked({ code: 'NEEDS_APPROVAL', reason: event.value }));
+    case 'open':
+      return onOpened(state, event);
+    case 'prepare':
+      return onPrepared(state, event);
+    case 'runAgent':
+      return { state: { ...state, round: event.value }, step: { kind: 'recordRound', round: event.value } };
+    case 'recordRound':
+      return onRecorded({ ...state, result: event.value.result }, event.value.isDeclared);
+    case 'commit':
+      return onCommitted(state, event);
+    case 'listIgnored':
+      return conclude(state, { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...noChanges(event.value) });
+    case 'emptyRequest':
+      return event.value === undefined ? completeUnchanged(state) : enqueue(state, event.value, noWork(state));
+    case 'screen':
+      return onScreened(state, event);
+    case 'publish':
+      return onPublished(state, event.value);
+    case 'inspect':
+      return atGate(state, { ...event, findings: event.value });
+    case 'review':
+      return atGate(state, { ...event, review: event.value });
+    case 'forgetLoss':
+      return conclude(state, event.verdict);
+    case 'clear':
+      return onCleared(state, event);
+    case 'enqueue':
+    case 'recall':
+      return onMergeVerdict(state, event.value);
+    case 'archive':
+      return onVerdict(state, { kind: 'completed', work: event.value });
+    case 'compare':
+      return onCompared(state, event);
+    case 'recordLoss':
+      return onLossRecorded(state, event);
+    case 'awaitTurn':
+      return event.rejection.isUnchecked ? resubmit(state, 'unchecked') : { state, step: { kind: 'takeComments' } };
+    case 'takeComments':
+      return onComments(state, event.value);
+    case 'catchUp':
+      return onCaughtUp(state, event);
+    case 'feedback':
+      return { state, step: { kind: 'runAgent', message: event.value, cause: event.cause } };
+    case 'beginAgain':
+      return { state, step: { kind: 'runAgent' } };
+  }
+}
+
+// Before the first round
+
+function onOpened(state: AttemptState, { value: { conflicts, missing } }: Done<'open'>): Transition {
+  const { entry, isNew } = state.facts;
+  if (missing !== undefined) {
+    const last = entry.kind === 'run' && { output: state.round.output };
+    return end(state, { kind: 'failed', next: 'final', code: 'BAD_INPUT', reason: missing, ...last });
+  }
+  const isFresh = isNew && conflicts.length === 0;
+  return { state: { ...state, phase: { kind: 'starting', conflicts } }, step: { kind: 'prepare', isFresh } };
+}
+
+function onPrepared(state: AttemptState, { value: failure }: Done<'prepare'>): Transition {
+  const { facts, phase, round } = state;
+  // The clean checkout decides whether `setup` works for existing work: here it may fail on files that a commit regenerates.
+  if (phase.kind === 'resuming') {
+    return phase.verdict ? conclude(state, phase.verdict) : { state, step: { kind: 'recordRound', round } };
+  }
+  invariant(phase.kind === 'starting', 'a worktree is prepared at the beginning of an attempt');
+  // Conflict markers in a manifest make `setup` fail.
+  if (phase.conflicts.length > 0) return firstRound(state, conflictText(phase.conflicts));
+  if (failure === undefined) return firstRound(state, undefined);
+  // Unfinished work may be the cause, and then every attempt would fail before its agent could finish it.
+  const hasWorked = facts.task.prompt !== undefined && !facts.isNew && facts.record.wasPrepared;
+  if (hasWorked) return firstRound(state, setupText(failure));
+  const { advice: reason, code, output } = failure;
+  // The exit code in the log is never that of `setup`, which `reason` has.
+  const exit = facts.entry.kind === 'run' && { exitCode: 0 };
+  return end(state, { kind: 'failed', next: 'retry', code, reason, output, ...exit });
+}
+
+/** Only a claimant gets here with a verdict on earlier work: its worktree is opened in any case. */
+function firstRound(state: AttemptState, message: string | undefined): Transition {
+  return (
+    recall(state, message) ?? { state: { ...state, phase: { kind: 'working' } }, step: { kind: 'runAgent', message } }
+  );
+}
+
+/** `message`: what a claimant is told unless `verdict` asks for a revision. */
+function onRecalled(state: AttemptState, verdict: Verdict, message: string | undefined): Transition {
+  switch (state.facts.entry.kind) {
+    case 'run':
+      return { state: { ...state, phase: { kind: 'resuming', verdict } }, step: { kind: 'prepare' } };
+    case 'open-claim':
+      return {
+        state: { ...state, phase: { kind: 'working' } },
+        step: verdict.kind === 'retry' ? { kind: 'feedback', cause: verdict } : { kind: 'runAgent', message },
+      };
+    case 'complete-claim':
+      if (verdict.kind === 'completed') return conclude(state, verdict);
+      return { state: { ...state, earlier: verdict, phase: { kind: 'resuming' } }, step: { kind: 'takeComments' } };
+  }
+}
+
+/** A claimant learns of comments when it completes its task, before anything is committed. */
+function onComments(state: AttemptState, message: string | undefined): Transition {
+  const mayDeliver = state.phase.kind === 'resuming' && message === undefined;
+  if (mayDeliver) return { state, step: { kind: 'prepare', showsFailure: true } };
+  return onVerdict(state, { kind: 'commented', message });
+}
+
+// From a round to its commit
+
+/** The partial work of an agent that has stopped stays uncommitted. */
+function onRecorded(state: AttemptState, isDeclared: boolean): Transition {
+  const round = reported(state);
+  const stop = isStop(round.result) ? stopOf(round, state.facts.task.id) : undefined;
+  if (stop !== undefined) return conclude(state, parked(stop));
+  return commit({ ...state, round }, { kind: 'committing', isDeclared, merges: 0 });
+}
+
+function commit(state: AttemptState, phase: Committing): Transition {
+  return { state: { ...state, phase }, step: { kind: 'commit', round: state.round } };
+}
+
+function onCommitted(state: AttemptState, { value }: Done<'commit'>): Transition {
+  const { phase } = state;
+  invariant(phase.kind === 'committing', 'a commit is made in its phase');
+  if ('lockFailure' in value) return conclude(state, refusedCommit(value.lockFailure));
+  if ('refused' in value) return onRefused(state, value);
+  if (value.commit === undefined || !phase.isDeclared) return withoutChange(state, value.commit);
+  const result = resultOfCommit(state.round.result, state.committedResult);
+  const { merges, pass } = phase;
+  return submit({ ...state, result, committedResult: result }, { kind: 'submitting', tip: value.commit, merges, pass });
+}
+
+function onRefused(before: AttemptState, { advice, isFinal, onTold, refused }: Refusal): Transition {
+  if (isFinal) return conclude(before, parked({ code: 'COMMIT_REFUSED', reason: firstLine(refused) }));
+  const { spec } = before.facts;
+  const line = missingProgramIn(refused);
+  const state = { ...before, missingProgram: line };
+  // The agent cannot install what a git hook needs. With `setup`, its changes may be the cause, so it is told once.
+  if (line !== undefined && (spec.setup === undefined || line === before.missingProgram)) {
+    return conclude(state, parked({ code: 'COMMIT_REFUSED', reason: missingProgramReason(line, spec) }));
+  }
+  const explained = advice === undefined ? {} : { advice, output: refused };
+  return conclude(state, { ...refusedCommit({ reason: refused, ...explained }), ...present({ onTold }) });
+}
+
+/** A command may make no changes. An agent must give a reason, and `verify` must pass. `leftover`: undeclared changes. */
+function withoutChange(before: AttemptState, leftover: string | undefined): Transition {
+  const { facts, round } = before;
+  const { spec, task } = facts;
+  const state = task.prompt === undefined ? before : { ...before, result: round.result ?? noChangeIn(round.output) };
+  const denial = stopOf(reported(state), task.id);
+  if (denial !== undefined) return conclude(state, parked(denial));
+  if (leftover !== undefined) {
+    return conclude(state, { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...UNDECLARED_CHANGES });
+  }
+  if (task.prompt !== undefined && state.result?.status !== 'no-change')
+    return { state, step: { kind: 'listIgnored' } };
+  return needsEmptyRequest(task, spec) ? { state, step: { kind: 'emptyRequest' } } : completeUnchanged(state);
+}
+
+function completeUnchanged(state: AttemptState): Transition {
+  return { state, step: { kind: 'archive', work: noWork(state) } };
+}
+
+function noWork({ facts }: AttemptState): WorktreeResult {
+  return { branch: facts.branch, merged: false, verified: false };
+}
+
+// From a commit through the gate to the merge queue
+
+function submission({ phase }: AttemptState): Submitting {
+  invariant(phase.kind === 'submitting', 'only a commit passes the gate');
+  return phase;
+}
+
+function submit(state: AttemptState, phase: Submitting): Transition {
+  return { state: { ...state, phase }, step: { kind: 'screen', tip: phase.tip, round: state.round } };
+}
+
+function resubmit(state: AttemptState, repeats: 'unchecked' | 'loss'): Transition {
+  return submit(state, { ...submission(state), pass: undefined, repeats });
+}
+
+function onScreened(state: AttemptState, { value: { warning, ...change } }: Done<'screen'>): Transition {
+  if (warning !== undefined)
+    return conclude(state, { kind: 'retry', about: 'held', code: 'COMMIT_REFUSED', ...warning });
+  const remote = change.held === undefined ? state.facts.spec.remote : undefined;
+  return { state, step: { kind: 'publish', ...change, remote } };
+}
+
+function onPublished(state: AttemptState, change: Change): Transition {
+  const { pass } = submission(state);
+  if (pass !== undefined && change.held === undefined) return onPassed(state, change, pass);
+  // A user who decides on a commit must see the result of its earlier tests.
+  const mayDefer = state.mayDefer && (approvalOf(state) ?? change.held) === undefined;
+  return { state, step: { kind: 'inspect', change, mayDefer } };
+}
+
+function atGate(state: AttemptState, inspected: Inspected): Transition {
+  const { change, findings, review } = inspected;
+  const decision = decideGate(state, inspected);
+  switch (decision.kind) {
+    case 'pass':
+      return onPassed(state, change, decision);
+    case 'needs-review':
+      return { state, step: { kind: 'review', change, findings, round: reported(state) } };
+    case 'needs-earlier-tests':
+      return { state, step: { kind: 'inspect', change, mayDefer: false, ...present({ review }) } };
+    case 'failed':
+      return { state, step: { kind: 'forgetLoss', verdict: decision } };
+    default:
+      return conclude(state, decision);
+  }
+}
+
+function onPassed(state: AttemptState, { work, ...change }: Change, pass: Pass): Transition {
+  const requested = { commit: change.commit, start: change.start, ...pass.request };
+  return {
+    state: { ...state, phase: { ...submission(state), pass } },
+    step: { kind: 'clear', requested, work: { ...work, checks: pass.checks } },
+  };
+}
+
+function onCleared(state: AttemptState, { requested, value, work }: Done<'clear'>): Transition {
+  if ('comments' in value) return conclude(state, { kind: 'commented', message: value.comments });
+  if (!('reserved' in value)) return enqueue(state, { ...requested, ...value }, work);
+  const reason = `the task changes files reserved by ${value.reserved.holder}: ${value.reserved.paths.join(', ')}`;
+  return conclude(state, parked({ code: 'RESERVED', reason, work }));
+}
+
+function enqueue(state: AttemptState, requested: RequestedWork, work: WorktreeResult): Transition {
+  return { state, step: { kind: 'enqueue', requested, round: reported(state), work } };
+}
+
+// After the merge queue
+
+function onMergeVerdict(state: AttemptState, verdict: MergeVerdict): Transition {
+  const { work } = verdict;
+  if (verdict.kind === 'merged') return { state, step: { kind: 'archive', work } };
+  const { rejection } = verdict;
+  if (rejection.isUnchecked) {
+    const strict = { ...state, mayDefer: false };
+    const isFirst = state.phase.kind === 'submitting' && state.phase.repeats === undefined;
+    // Without turns, all tasks of a returned batch would run their earlier tests at once.
+    if (isFirst) return { state: strict, step: { kind: 'awaitTurn', rejection } };
+    return onVerdict(strict, uncheckedVerdict(rejection, work));
+  }
+  switch (rejection.code) {
+    case 'MERGE_FAILED':
+      return onVerdict(state, parked({ ...rejection, work }));
+    case 'TESTS_LOST':
+      if (work.commit === undefined) return onVerdict(state, parked({ ...rejection, work }));
+      return { state, step: { kind: 'recordLoss', commit: work.commit, rejection, work } };
+    case 'NEW_COMMENTS':
+      return { state, step: { kind: 'awaitTurn', rejection } };
+    default:
+      return { state, step: { kind: 'compare', rejection, work } };
+  }
+}
+
+/** The agent is asked once to restore lost tests or to explain. If there is nothing to ask, the gate decides. */
+function onLossRecorded(state: AttemptState, { rejection, value, work }: Done<'recordLoss'>): Transition {
+  const { facts, phase, result } = state;
+  const isExplained = facts.task.prompt === undefined || result?.testChanges !== undefined || value.wasAsked;
+  if (isExplained && phase.kind === 'submitting' && phase.repeats !== 'loss') return resubmit(state, 'loss');
+  const { code, reason } = rejection;
+  const feedback = { message: lostTestsText(rejection), onTold: value.onTold };
+  return onVerdict(state, { kind: 'retry', about: 'check', code, reason, rejection, work, ...feedback });
+}
+
+function onCompared(state: AttemptState, { rejection, value: hasOtherWork, work }: Done<'compare'>): Transition {
+  const { facts, phase, result } = state;
+  const described = { ...rejection, hasOtherWork, ignored: rejection.ignored ?? [] };
+  const about = subjectOfRejection(described);
+  const feedback =
+    work.commit === undefined && about !== 'conflict'
+      ? unverifiedNoChange(rejection, result)
+      : { reason: rejectionReason(described), message: rejectionText(described) };
+  const verdict: Retry = { kind: 'retry', about, code: rejection.code, rejection, work, ...feedback };
+  const mayMerge =
+    phase.kind === 'submitting' && phase.merges < MAX_AUTOMATIC_MERGES && facts.task.prompt !== undefined;
+  if (about === 'conflict' && mayMerge) return { state, step: { kind: 'catchUp', conflict: verdict } };
+  return onVerdict(state, verdict);
+}
+
+function onCaughtUp(state: AttemptState, { conflict, value: isResolved }: Done<'catchUp'>): Transition {
+  if (!isResolved) return conclude(state, conflict);
+  const { merges, pass } = submission(state);
+  return commit(state, { kind: 'committing', isDeclared: true, merges: merges + 1, pass });
+}
+
+/** Routes a verdict that may be about earlier work. */
+function onVerdict(state: AttemptState, verdict: Verdict): Transition {
+  return state.phase.kind === 'recalling' ? onRecalled(state, verdict, state.phase.message) : conclude(state, verdict);
+}

@@ -1,0 +1,55 @@
+/** Decides where an attempt begins, from what earlier attempts have left. */
+
+import { present } from '#base/values/present.ts';
+import { isStop } from '#definitions/agents/final-message.ts';
+import { resultIn } from '../delivery/worktree-ending.ts';
+import { NO_REVISIONS } from '../policy.ts';
+import type { Round } from '../steps.ts';
+import type { AttemptState, Facts, Transition } from './state.ts';
+
+/** The first state and step. No agent repeats work that is merged, approved, in review or submitted. */
+export function resume(facts: Facts): Transition {
+  const { entry, merged, task, tip } = facts;
+  const round = firstRound(facts);
+  const state: AttemptState = { facts, round, phase: { kind: 'resuming' }, revisions: NO_REVISIONS, mayDefer: true };
+  const starting: AttemptState = { ...state, phase: { kind: 'starting', conflicts: [] } };
+  if (entry.kind === 'open-claim') return { state: starting, step: { kind: 'open' } };
+  if (entry.kind === 'complete-claim') return recall(state) ?? { state, step: { kind: 'takeComments' } };
+  if (tip !== undefined && merged !== undefined) {
+    const step = { kind: 'enqueue', requested: { commit: tip, start: tip }, round, work: merged } as const;
+    return { state: { ...state, phase: { kind: 'recovering' } }, step };
+  }
+  const finished = withFinishedWork(state);
+  if (finished !== undefined) return { state: finished, step: { kind: 'prepare' } };
+  const start = task.approvedCommit === undefined ? 'open' : 'locateApproval';
+  return recall(state) ?? { state: starting, step: { kind: start } };
+}
+
+/** The state in which the commit of the worktree is delivered without its agent; undefined if it needs the agent. */
+function withFinishedWork(state: AttemptState): AttemptState | undefined {
+  const { facts, round } = state;
+  const { earlier, isAsSubmitted, record, task, tip } = facts;
+  // An approval or a review covers a commit, but not what an agent has begun since.
+  const hasStopped = task.prompt !== undefined && (isStop(resultIn(round)) || record.isUnfinished);
+  if (tip !== undefined && !hasStopped) {
+    if (task.approvedCommit === tip) return state;
+    if (task.pendingReview?.commit === tip) {
+      const { output, result } = task.pendingReview;
+      return { ...state, round: { ...round, output, ...present({ result }) } };
+    }
+  }
+  const needsOnlyGate = earlier?.kind === 'rejected' && earlier.rejection.isUnchecked && isAsSubmitted;
+  return needsOnlyGate ? { ...state, mayDefer: false } : undefined;
+}
+
+/** Examines the verdict on earlier work; undefined if there is none. */
+export function recall(state: AttemptState, message?: string): Transition | undefined {
+  const { earlier: verdict } = state.facts;
+  return verdict && { state: { ...state, phase: { kind: 'recalling', message } }, step: { kind: 'recall', verdict } };
+}
+
+function firstRound({ entry }: Facts): Round {
+  if (entry.kind === 'complete-claim') return entry.report;
+  const { denied, output = '', result } = (entry.kind === 'run' && entry.last) || {};
+  return { exitCode: 0, output, ...present({ denied, result }) };
+}

@@ -1,0 +1,119 @@
+/** The state of an attempt in a worktree, the steps that it asks for, and the events that advance it. */
+
+import type { AttemptResult } from '#consensus/tasks/commands/command.ts';
+import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { AgentResult, Checks } from '#consensus/tasks/task/evidence.ts';
+import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { WorktreeResult, WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { ExecutionResult } from '../../executors/port.ts';
+import type { MergeVerdict } from '../../merge-queue/merger.ts';
+import type { Conflict } from '../../worktree/conflicts/catch-up.ts';
+import type { WorktreeRecord } from '../../worktree/record.ts';
+import type { Completed } from '../outcome.ts';
+import type { Ending, Revisions, Verdict } from '../policy.ts';
+import type { Done, Effect, Round } from '../steps.ts';
+
+/** How the attempt is entered. A claimant works between two calls, each of which may run in a new process. */
+export type Entry =
+  /** Runs until the attempt ends. `last`: the report of the previous attempt, which is kept if no agent has to work. */
+  | { readonly kind: 'run'; readonly last: Pick<ExecutionResult, 'denied' | 'output' | 'result'> | undefined }
+  | { readonly kind: 'open-claim' }
+  | { readonly kind: 'complete-claim'; readonly report: Pick<AttemptResult, 'exitCode' | 'output' | 'usage'> };
+
+/** What the log, the worktree's record and git show when the attempt is entered. */
+export interface Facts {
+  readonly entry: Entry;
+  readonly task: Pick<TaskDetail, 'approvedCommit' | 'evidence' | 'id' | 'pendingReview'> &
+    /** `prompt` is undefined for a command. */
+    Readonly<Record<'prompt' | 'source', string | undefined>>;
+  readonly spec: WorktreeSpec;
+  readonly record: Pick<WorktreeRecord, 'isUnfinished' | 'wasPrepared'>;
+  readonly branch: string;
+  /** The worktree was created for this attempt. Its branch may be older. */
+  readonly isNew: boolean;
+  /** The tip of the branch, if an earlier attempt may have left a commit that this one can deliver. */
+  readonly tip?: string | undefined;
+  /** Describes `tip`, if the result contains it. */
+  readonly merged?: WorktreeResult | undefined;
+  /** The verdict of the merge queue on work that was submitted before. Absent if there is none yet, or the work is lost. */
+  readonly earlier?: MergeVerdict | undefined;
+  /** The worktree has exactly that work, and no user has commented since. */
+  readonly isAsSubmitted?: boolean;
+}
+
+/** What the merge queue needs to know about work that has passed the gate. */
+export interface Pass {
+  readonly kind: 'pass';
+  readonly checks: Checks;
+  readonly request: Pick<RequestedWork, 'addedTests' | 'obsoleteTests' | 'reviewed' | 'tests'>;
+}
+
+/** The work of a round is being committed, or is verified as it is because it has no commit. */
+export interface Committing {
+  readonly kind: 'committing';
+  /** The agent stands behind its changes, if there are any. */
+  readonly isDeclared: boolean;
+  /** The conflicts of this round that were resolved without the agent. */
+  readonly merges: number;
+  /** The decision of the gate, while it applies. An automatic merge adds nothing that was not checked or approved. */
+  readonly pass?: Pass | undefined;
+}
+
+/** The commit `tip` is on its way through the gate and the merge queue. */
+export interface Submitting extends Pick<Committing, 'merges' | 'pass'> {
+  readonly kind: 'submitting';
+  readonly tip: string;
+  /** Why it passes the gate again. Each cause counts once, in this order. */
+  readonly repeats?: 'unchecked' | 'loss';
+}
+
+type Phase =
+  /** The worktree is made ready for its first round, which must resolve `conflicts`. */
+  | { readonly kind: 'starting'; readonly conflicts: readonly Conflict[] }
+  /** `Facts.earlier` is being examined. `message`: for a claimant, unless that verdict has another one. */
+  | { readonly kind: 'recalling'; readonly message?: string | undefined }
+  /** The worktree is made ready to act on `verdict`, or without one to deliver the work that it has. */
+  | { readonly kind: 'resuming'; readonly verdict?: Verdict }
+  /** The result has the work already, because an attempt below log level 6 ended between its merge and its record. */
+  | { readonly kind: 'recovering' }
+  /** The agent has its turn, or is about to. */
+  | { readonly kind: 'working' }
+  | Committing
+  | Submitting;
+
+/** It is not stored: after a crash, `resume` derives a new state from the facts. */
+export interface AttemptState {
+  readonly facts: Facts;
+  readonly phase: Phase;
+  /** The latest round. Before the first one, it stands for the previous attempt. */
+  readonly round: Round;
+  /** The agent's result for the work that is being delivered. It replaces that of `round`. */
+  readonly result?: AgentResult | undefined;
+  /** The result of the latest round that had a commit. */
+  readonly committedResult?: AgentResult | undefined;
+  /** The verdict on what a claimant has submitted with its previous call. */
+  readonly earlier?: Verdict;
+  readonly revisions: Revisions;
+  /** False once the merge queue has returned work whose earlier tests were left to it. */
+  readonly mayDefer: boolean;
+  /** The line in which the latest git hook that refused a commit has reported a missing program. */
+  readonly missingProgram?: string | undefined;
+}
+
+/** Gives the agent its turn. `cause`: the verdict that asks for it, of which `message` informs the agent. */
+export interface AgentStep {
+  readonly kind: 'runAgent';
+  readonly message?: string | undefined;
+  readonly cause?: Exclude<Verdict, Completed>;
+}
+
+export type Step = Effect | AgentStep | { readonly kind: 'end'; readonly outcome: Ending };
+
+/** A step that has happened. A round in which the agent fails is no event: it ends the attempt, as an error does. */
+export type AttemptEvent = Done | (AgentStep & { readonly value: Round });
+
+/** A state, and the step whose event advances it. */
+export interface Transition<S extends Step = Step> {
+  readonly state: AttemptState;
+  readonly step: S;
+}

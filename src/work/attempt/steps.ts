@@ -1,0 +1,117 @@
+/** The effects of an attempt in a worktree. `WorktreeSteps` has git and processes behind them, and the simulator a model. */
+
+import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import type { AgentResult, Checks, Hold, Review } from '#consensus/tasks/task/evidence.ts';
+import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import type { ExecutionResult, HeldPaths } from '../executors/port.ts';
+import type { MergeVerdict } from '../merge-queue/merger.ts';
+import type { CommitOutcome } from '../worktree/commit/commit.ts';
+import type { Conflict } from '../worktree/conflicts/catch-up.ts';
+import type { LockFailure } from '../worktree/conflicts/lock-files.ts';
+import type { Ending, Retry, Verdict } from './policy.ts';
+import type { ReviewOrder, ReviewOutcome } from './reviewer/port.ts';
+
+/** What an agent or a command has reported at the end of a round of work. */
+export type Round = Partial<ExecutionResult> & Pick<ExecutionResult, 'output'>;
+
+/** The change of a task: the difference between `start` and `commit`. */
+export interface Change {
+  readonly start: string;
+  readonly commit: string;
+  /** Why content of the commit is held back. */
+  readonly held?: string | undefined;
+  /** Describes the commit in a verdict. */
+  readonly work: WorktreeResult;
+}
+
+/** What the checks have found in a change. */
+export interface Findings extends Pick<ReviewOrder, 'checked'> {
+  readonly holds: readonly Hold[];
+  /** The output of the commands behind the holds. */
+  readonly details: string;
+  readonly earlierTests?: NonNullable<Checks['earlierTests']>;
+  /** Replaces `earlierTests` if they are left to the merge queue. */
+  readonly addedTests?: readonly string[];
+  /** The commit fails `setup` or `verify`, so its earlier tests cannot judge it. */
+  readonly failure?: Failure;
+  /** The user has asked for exactly this change, so nothing was checked. */
+  readonly isRequested?: boolean;
+  /** The reviews in the log, including those of this attempt. */
+  readonly reviews?: readonly Review[] | undefined;
+}
+
+/** A step waits out outages by itself. Any other error ends the attempt, and the process may die during any step. */
+export interface Steps {
+  /** Returns why the commit that a user has approved cannot be delivered from this machine. */
+  locateApproval(): Promise<string | undefined>;
+  /** Brings a new or replanned worktree up to date. `missing`: why the task's directory cannot be used. */
+  open(): Promise<{ readonly conflicts: readonly Conflict[]; readonly missing: string | undefined }>;
+  /** Runs `setup` if the worktree needs it. `advice` is `reason` with a remedy for the user. */
+  prepare(order: {
+    readonly isFresh?: boolean;
+    readonly showsFailure?: boolean;
+  }): Promise<(Failure & { readonly advice: string }) | undefined>;
+
+  /** Stores the agent's result before anything is committed. `isDeclared`: the agent stands behind its changes. */
+  recordRound(order: { readonly round: Round }): Promise<{ result: AgentResult | undefined; isDeclared: boolean }>;
+  /** Commits the files of the worktree. `lockFailure`: a lock file could not be regenerated first. */
+  commit(order: { readonly round: Round }): Promise<CommitOutcome | { readonly lockFailure: LockFailure }>;
+  /** Returns the paths that the agent has created and git ignores, and names them in a note. */
+  listIgnored(): Promise<readonly string[]>;
+  /** Returns the request that verifies a task without changes; undefined if the user has asked for that outcome. */
+  emptyRequest(): Promise<RequestedWork | undefined>;
+
+  /** Looks for content that must not land, and squashes history that had some. `warning`: the agent must be told. */
+  screen(order: {
+    readonly tip: string;
+    readonly round: Round;
+  }): Promise<Omit<Change, 'work'> & { readonly warning?: Pick<Retry, 'message' | 'onTold' | 'reason'> }>;
+  /** Describes the change, and pushes it if there is a `remote`. */
+  publish(order: Omit<Change, 'work'> & { readonly remote: string | undefined }): Promise<Change>;
+  /** Runs the checks. `mayDefer`: the merge queue may run the earlier tests. `review`: the outcome, if it is known. */
+  inspect(order: { change: Change; mayDefer: boolean; review?: ReviewOutcome }): Promise<Findings>;
+  review(order: { change: Change; findings: Findings; round: Round }): Promise<ReviewOutcome>;
+  /** Forgets lost tests before `verdict` parks the task: a retry counts them again, as the cause may be gone. */
+  forgetLoss(order: { readonly verdict: Verdict }): Promise<void>;
+
+  /** Releases the agent and waits for reserved files. Returns what keeps the work out of the queue, or else its `onto`. */
+  clear(order: {
+    readonly requested: RequestedWork;
+    readonly work: WorktreeResult;
+  }): Promise<{ readonly reserved: HeldPaths } | { readonly comments: string } | Pick<RequestedWork, 'onto'>>;
+  /** Submits the work, and waits until the merge queue has merged or rejected it. */
+  enqueue(order: { requested: RequestedWork; round: Round; work: WorktreeResult }): Promise<MergeVerdict>;
+  /** Shows the verdict on work that was submitted before this process began, as `enqueue` shows its own. */
+  recall(order: { readonly verdict: MergeVerdict }): Promise<MergeVerdict>;
+  /** Saves the ignored files of finished work, and adds the archive to it. */
+  archive(order: { readonly work: WorktreeResult }): Promise<WorktreeResult>;
+
+  /** Returns whether rejected work was tried together with work that its worktree lacks. */
+  compare(order: { readonly rejection: Rejection; readonly work: WorktreeResult }): Promise<boolean>;
+  /** Stores that the files of `commit` lose tests. `wasAsked`: the agent has been told about such a loss before. */
+  recordLoss(order: {
+    readonly commit: string;
+    readonly rejection: Rejection;
+    readonly work: WorktreeResult;
+  }): Promise<{ readonly wasAsked: boolean; onTold(): Promise<void> }>;
+  /** Waits until the merge queue lets the attempt continue after this rejection. */
+  awaitTurn(order: { readonly rejection: Rejection }): Promise<void>;
+  takeComments(): Promise<string | undefined>;
+  /** Merges the head into the worktree. Returns false if that leaves `conflict` to the agent. */
+  catchUp(order: { readonly conflict: Retry }): Promise<boolean>;
+  /** Shows `notice`, waits for a free agent, and brings the worktree up to date. Returns the message for the agent. */
+  feedback(order: { readonly cause: Exclude<Verdict, Ending>; readonly notice?: string }): Promise<string | undefined>;
+  /** Shows `notice`, waits for free capacity, and discards a command's work so that it can run on the merged files. */
+  beginAgain(order: { readonly notice: string }): Promise<void>;
+}
+
+type OrderOf<K extends keyof Steps> = Steps[K] extends (order: infer Order) => unknown ? Order : never;
+
+/** The call of one method of `Steps`, as data. */
+export type Effect<K extends keyof Steps = keyof Steps> = { [P in K]: { readonly kind: P } & OrderOf<P> }[K];
+
+/** An effect that has happened, with the value that it returned. */
+export type Done<K extends keyof Steps = keyof Steps> = {
+  [P in K]: Effect<P> & { readonly value: Awaited<ReturnType<Steps[P]>> };
+}[K];
