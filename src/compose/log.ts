@@ -44,7 +44,7 @@ interface LogParts {
   readonly life: string;
 }
 
-interface OpenLog {
+export interface OpenLog {
   readonly snapshots: SnapshotStore;
   start(parts: LogParts): ReplicatedLog<ApplyResult>;
   /** The command level that a member understands, where the log says so. */

@@ -13,7 +13,7 @@ import { type Assignment, applyAssignment } from '#swarm/hosting/assignment.ts';
 import { askMembers, resolveIdentity } from '#swarm/members/membership.ts';
 import type { Executor } from '#work/executors/port.ts';
 import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
-import { openLog } from './log.ts';
+import { type OpenLog, openLog } from './log.ts';
 
 export interface StateOptions {
   readonly folder: SwarmFolder;
@@ -57,7 +57,7 @@ export async function openState(options: StateOptions, onRevoked: (error: SwarmE
   const former = admission?.former;
   const runKey = stored.seeds === undefined ? undefined : assignment?.runKey;
   const security = await openInstanceSecurity({ ...self, memberId, former, machine, onRevoked, runKey });
-  const log = await openLog({ folder, name, clusterId, machine, member, memberId, onTrouble, roster });
+  const log: OpenLog = await openLog({ folder, name, clusterId, machine, member, memberId, onTrouble, roster });
   removeAbandonedFolders().catch(onTrouble);
 
   // The URLs of the other members are in the log, which a new instance does not have yet.
