@@ -10,7 +10,7 @@ export interface Address {
 }
 
 /** Means "listen on every address of this machine"; other machines cannot dial it. */
-const WILDCARDS: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
+export const WILDCARDS: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
 
 /**
  * All addresses under which a server that listens on `host` can be dialled; the first one is told to peers.
@@ -48,6 +48,22 @@ export function sourceFor(host: string, target: URL) {
   // A target given by name resolves to an address that is reachable from here.
   if ((familyOf(there) ?? family) !== family) return undefined;
   return { localAddress: host, family };
+}
+
+/** Where a node also listens if its address `canBeLost`. */
+export const FALLBACK_HOST = '127.0.0.1';
+
+/** Whether `host` is an address that a machine loses when it changes its network. */
+export function canBeLost(host: string): boolean {
+  return familyOf(host) !== undefined && !WILDCARDS.has(host) && !isLoopbackHost(host);
+}
+
+/** The URL to dial in place of `url` after this machine has lost the address `host`. */
+export function fallbackUrl(url: string, host: string): string {
+  const target = new URL(url);
+  if (target.hostname !== addressOf(host).name) return url;
+  target.hostname = FALLBACK_HOST;
+  return target.origin;
 }
 
 /** Undefined for a name. Node compiles the expression behind `isIPv6` at its first call, which takes 10 ms. */

@@ -1,11 +1,11 @@
 import { randomUUID, type X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import { type RawData, WebSocket } from 'ws';
-import { type Outcome, SwarmError } from '#base/errors/errors.ts';
+import { isCode, type Outcome, SwarmError } from '#base/errors/errors.ts';
 import { HELLO_DEADLINE_MS, KEEP_ALIVE_INTERVAL_MS } from '#base/limits/connections.ts';
 import { MAX_FRAME_BYTES } from '#base/limits/log.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { sourceFor } from './address.ts';
+import { fallbackUrl, sourceFor } from './address.ts';
 import { asBytes } from './bytes.ts';
 import { closeWith, errorOfClose } from './closing.ts';
 import {
@@ -65,7 +65,21 @@ export interface DialOptions {
  *
  * Errors: the other end's refusal, `NOT_RUNNING` when nothing answers at the URL, `TIMEOUT`.
  */
-export function dial(
+export function dial(options: DialOptions, done: (outcome: Outcome<DialledLink>) => void): () => void {
+  const { from = '', url } = options;
+  let isCancelled = false;
+  let cancel = dialOnce(options, (outcome) => {
+    if (outcome.ok || isCancelled || outcome.error.details.isSourceLost !== true) return done(outcome);
+    // The machine has changed its network. Its own nodes are still on loopback, and others may be reachable as well.
+    cancel = dialOnce({ ...options, url: fallbackUrl(url, from), from: '' }, done);
+  });
+  return () => {
+    isCancelled = true;
+    cancel();
+  };
+}
+
+function dialOnce(
   { url, ours, expected, from = '', credentials }: DialOptions,
   done: (outcome: Outcome<DialledLink>) => void,
 ): () => void {
@@ -76,9 +90,10 @@ export function dial(
   }
   const target = found.value;
   const tls = target.protocol === 'wss:' ? credentials : undefined;
+  const source = sourceFor(from, target);
   const socket = new WebSocket(target, {
     ...SOCKET_OPTIONS,
-    ...sourceFor(from, target),
+    ...source,
     ...(tls === undefined ? {} : dialOptions(tls)),
     // Masks protect proxies from scripts in browsers. Neither is involved here, and a zero mask costs nothing.
     generateMask: (mask) => mask.fill(0),
@@ -91,7 +106,8 @@ export function dial(
   });
   socket.on('error', (error) => {
     failure ??= errorOfTls(error, url);
-    failure ??= new SwarmError('NOT_RUNNING', `cannot connect to ${url}: ${error.message}`, { url });
+    const details = { url, ...(source !== undefined && isCode(error, 'EADDRNOTAVAIL') && { isSourceLost: true }) };
+    failure ??= new SwarmError('NOT_RUNNING', `cannot connect to ${url}: ${error.message}`, details);
   });
   socket.on('unexpected-response', (_request, response) => {
     failure ??= errorOfStatus(response.statusCode ?? 0, url);

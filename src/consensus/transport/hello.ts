@@ -47,6 +47,8 @@ export interface Identity {
   readonly nonce: string;
   /** The link replaces one that stays open until everything sent on it has arrived. */
   readonly renewal?: boolean;
+  /** Where a node can be dialled now. Absent for clients and older releases. */
+  readonly url?: string;
 }
 
 /** The first frame in either direction. */
@@ -71,7 +73,7 @@ export interface Expected {
 
 /** `link`: this end's nonce for the link. Without one the sender numbers no frames, and offers an older protocol. */
 export function encodeHello(
-  { protocols = PROTOCOLS, clusterId, nodeId, token, version, level, nonce, renewal }: Identity,
+  { protocols = PROTOCOLS, clusterId, nodeId, token, version, level, nonce, renewal, url }: Identity,
   kind: LinkKind,
   link?: string,
 ): string {
@@ -88,6 +90,7 @@ export function encodeHello(
     nonce,
     link,
     renewal,
+    url,
   });
 }
 
@@ -159,6 +162,7 @@ function readFields({
   nonce,
   link,
   renewal = false,
+  url,
 }: Fields): Omit<Hello, 'protocol'> | FieldName {
   if (kind !== 'peer' && kind !== 'client') return 'kind';
   if (!isText(clusterId, 1, 128)) return 'clusterId';
@@ -169,8 +173,9 @@ function readFields({
   if (!isText(nonce, 1, 64)) return 'nonce';
   if (link !== undefined && !isText(link, 1, 64)) return 'link';
   if (typeof renewal !== 'boolean') return 'renewal';
+  if (!isUrlOrAbsent(url)) return 'url';
   const ids = { clusterId: clusterId as ClusterId, nodeId: nodeId as NodeId };
-  return { kind, ...ids, token, version, level, nonce, ...present({ link, renewal: renewal || undefined }) };
+  return { kind, ...ids, token, version, level, nonce, ...present({ link, renewal: renewal || undefined, url }) };
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -182,6 +187,10 @@ function isCount(value: unknown): value is number {
 
 function isText(value: unknown, least: number, most: number): value is string {
   return typeof value === 'string' && value.length >= least && value.length <= most;
+}
+
+function isUrlOrAbsent(value: unknown): value is string | undefined {
+  return value === undefined || (isText(value, 1, 512) && URL.canParse(value));
 }
 
 function levelTooLow({ nodeId, level, version }: Hello, least: number): SwarmError {

@@ -10,7 +10,9 @@ import type { Transport, TransportListener } from './port.ts';
 
 interface PeerNetworkOptions
   extends Omit<PeerLinkOptions, 'peer' | 'onUp' | 'onDown'>,
-    Omit<InboundFilterOptions, 'self'> {}
+    Omit<InboundFilterOptions, 'self'> {
+  readonly onPeerUrl?: (peer: NodeId, url: string) => void;
+}
 
 export type PeerNetwork = ReturnType<typeof createPeerNetwork>;
 
@@ -48,12 +50,8 @@ export function createPeerNetwork(options: PeerNetworkOptions) {
   };
 
   const addPair = (peer: NodeId): void => {
-    const outbound = new PeerLink({
-      ...options,
-      peer,
-      onUp: () => opened(peer, pair),
-      onDown: () => closed(peer, pair),
-    });
+    const events = { onUp: () => opened(peer, pair), onDown: () => closed(peer, pair) };
+    const outbound = new PeerLink({ ...options, ...events, peer });
     const none = { inbound: undefined, retiring: undefined, level: undefined };
     const pair: Pair = { outbound, ...none, announced: false };
     pairs.set(peer, pair);
@@ -120,6 +118,7 @@ export function createPeerNetwork(options: PeerNetworkOptions) {
       if (replaceInbound(pair, { socket, hello })) closed(peer, pair);
       socket.on('message', (data: RawData) => receive(peer, link, asBytes(data)));
       socket.on('close', () => inboundGone(peer, socket));
+      if (hello.url !== undefined) options.onPeerUrl?.(peer, hello.url);
       pair.outbound.reconnectNow(hello.nonce);
       // The outbound link is still up, but messages from the peer may have been lost meanwhile.
       if (pair.outbound.isUp) opened(peer, pair);

@@ -1,11 +1,11 @@
 import type { IncomingMessage, Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createServer, type Server as Listener } from 'node:net';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_CONNECTIONS } from '#base/limits/connections.ts';
 import { MAX_LINK_BUFFERED_BYTES } from '#base/limits/log.ts';
 import type { Ballot, Misconduct } from '#base/protocol/message.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { addressesOf, authorityOf } from './address.ts';
+import { addressesOf, authorityOf, canBeLost, FALLBACK_HOST } from './address.ts';
 import type { ClientConnection, ClientHandlers } from './client-connection.ts';
 import { createConnectionAcceptor } from './connection-acceptor.ts';
 import {
@@ -38,6 +38,8 @@ export interface TransportServerOptions {
   readonly credentials?: () => LinkCredentials | undefined;
   /** The peer's current URL (`ws://host:port`); asked before each attempt. */
   readonly resolve: (peer: NodeId) => Promise<string | undefined>;
+  /** An authenticated peer has connected, and named its own URL. Called before that peer is dialled back. */
+  readonly onPeerUrl?: (peer: NodeId, url: string) => void;
   /** The log's current level; peers whose release supports less are refused. Default: 1. */
   readonly minLevel?: () => number;
   /** In [0, 1); spreads reconnects. */
@@ -91,6 +93,7 @@ export async function openTransportServer(options: TransportServerOptions) {
   const port = await listen(http, options);
 
   const scheme = security.tls === undefined ? 'http' : 'https';
+  const url = `${security.tls === undefined ? 'ws' : 'wss'}://${authorityOf(addresses[0], port)}`;
   const guard = createGuard({ addresses, port, scheme });
   const onFlood = (address: string, detail: string): void =>
     onMisconduct({ kind: 'flood', subject: `address ${address}`, detail });
@@ -98,7 +101,7 @@ export async function openTransportServer(options: TransportServerOptions) {
   const pending = createPendingConnections((address) => onFlood(address, 'too many connections from one address'));
   const gate = createConnectionGate({ limits, pending, isSecured: security.tls !== undefined });
   const callbacks = { minLevel, maxBufferedBytes, onBallot, onMisconduct, onTrouble };
-  const network = createPeerNetwork({ ...options, ...callbacks, ours: identity });
+  const network = createPeerNetwork({ ...options, ...callbacks, ours: { ...identity, url } });
   const admission = { guard, network, pending, limits, checkRequest: gate.checkRequest };
   const acceptor = createConnectionAcceptor({ ...options, ...callbacks, ...admission, security });
   guardConnections(http, gate.admit);
@@ -109,11 +112,12 @@ export async function openTransportServer(options: TransportServerOptions) {
   http.on('upgrade', acceptor.upgrade);
   onFailedHandshake(http, acceptor.onTlsFailure);
   http.on('error', (cause: Error) => onTrouble(new SwarmError('NOT_RUNNING', `server socket error: ${cause.message}`)));
+  const fallback = canBeLost(host) ? listenOnLoopback(http, port) : undefined;
 
   return {
     port,
     /** `ws://host:port`, or `wss:` with TLS: the URL for peers and clients on any machine. */
-    url: `${security.tls === undefined ? 'ws' : 'wss'}://${authorityOf(addresses[0], port)}`,
+    url,
     /** Closing it leaves the clients connected; closing the server closes it too. */
     transport: network.transport,
     levelOf: network.levelOf,
@@ -127,6 +131,7 @@ export async function openTransportServer(options: TransportServerOptions) {
     links: (): readonly LinkReport[] => [...network.dialled().map(reportOf), ...acceptor.links()],
     /** Closes every link with a reason and frees the port. */
     async close(): Promise<void> {
+      fallback?.close();
       const portFree = new Promise((resolve) => http.close(resolve));
       await Promise.all([network.transport.close(), acceptor.close()]);
       http.closeAllConnections();
@@ -167,6 +172,14 @@ function listen(http: Server, { host, port }: { readonly host: string; readonly 
       resolve((http.address() as AddressInfo).port);
     });
   });
+}
+
+/** Serves the same port on loopback, where the processes of this machine meet once it has lost its address. */
+function listenOnLoopback(http: Server, port: number): Listener {
+  const listener = createServer({ noDelay: true }, (socket) => http.emit('connection', socket));
+  listener.maxConnections = MAX_CONNECTIONS;
+  // Another program may have that port on loopback. The node works without it for as long as it has its address.
+  return listener.on('error', () => undefined).listen({ host: FALLBACK_HOST, port });
 }
 
 function listenError(cause: NodeJS.ErrnoException, at: { readonly host: string; readonly port: number }): Error {

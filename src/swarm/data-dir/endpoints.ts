@@ -112,12 +112,14 @@ interface AddressBookOptions {
 const SAVE_AFTER_MS: Millis = 200;
 
 /**
- * The URLs of all members, for one node. Sources in this order: what the nodes of this machine have published, the log,
- * and, before this node has read its log, the URLs that it knew last.
+ * The URLs of all members, for one node. Sources in this order: what the nodes of this machine have published, what a
+ * member has reported itself, the log, and, before this node has read its log, the URLs that it knew last.
  */
 export class AddressBook {
   readonly #options: AddressBookOptions;
   readonly #known: Map<string, string>;
+  /** URLs that the log does not have yet. */
+  readonly #reported = new Map<string, string>();
   #saving: NodeJS.Timeout | undefined;
 
   constructor(options: AddressBookOptions) {
@@ -130,6 +132,12 @@ export class AddressBook {
     for (const { id, url } of members) if (url !== null) this.#know(id, url);
   }
 
+  /** A peer has connected from `url`. If it is a leader that has moved, this node gets no log until it dials it there. */
+  onPeerUrl(peer: NodeId, url: string): void {
+    if (this.#options.machine.members.get(peer)?.url === url) this.#reported.delete(peer);
+    else this.#reported.set(peer, url);
+  }
+
   onApplied(events: readonly TaskEvent[]): void {
     for (const event of events) if (event.type === 'member' && event.change === 'retired') this.#forget(event.memberId);
     if (events.some(({ type }) => type === 'member')) this.onRestored();
@@ -139,12 +147,15 @@ export class AddressBook {
   onRestored(): void {
     for (const { id, url } of this.#options.machine.members.values()) {
       if (url !== undefined) this.#know(id, url);
+      if (url === this.#reported.get(id)) this.#reported.delete(id);
     }
   }
 
   find(peer: NodeId): string | undefined {
     const { folder, machine } = this.#options;
-    return localUrlOf(folder, peer) ?? machine.members.get(peer)?.url ?? this.#known.get(peer);
+    return (
+      localUrlOf(folder, peer) ?? this.#reported.get(peer) ?? machine.members.get(peer)?.url ?? this.#known.get(peer)
+    );
   }
 
   /** Writes what is not written yet. */
@@ -160,6 +171,7 @@ export class AddressBook {
 
   /** Every run adds members, and a client waits for each address that does not answer. */
   #forget(id: string): void {
+    this.#reported.delete(id);
     if (this.#known.delete(id)) this.#saving ??= setTimeout(() => this.#save(), SAVE_AFTER_MS);
   }
 
@@ -179,6 +191,12 @@ export class AddressBook {
 /** URLs of other members that an instance knew last; some may be out of date. */
 export function knownAddresses(folder: SwarmFolder, name: NodeId): readonly string[] {
   return Object.values(readSavedUrls({ folder, name }));
+}
+
+/** The URL of a member that an instance of `folder` knew last. */
+export function knownAddressOf(folder: SwarmFolder, memberId: NodeId): string | undefined {
+  const urls = loadRoster(folder).nodes.map(({ id }) => readSavedUrls({ folder, name: id as NodeId })[memberId]);
+  return urls.find((url) => url !== undefined);
 }
 
 const savedUrls = z.record(z.string(), z.string());

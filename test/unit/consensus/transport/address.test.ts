@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { networkInterfaces } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { nodeId } from '#base/values/ids.ts';
-import { addressesOf, authorityOf, sourceFor } from '#consensus/transport/address.ts';
+import { addressesOf, authorityOf, fallbackUrl, sourceFor } from '#consensus/transport/address.ts';
 import { openClientLink } from '#consensus/transport/client-link.ts';
 import { createGuard } from '#consensus/transport/http.ts';
 import { forward } from '../../../support/transport/forward.ts';
@@ -200,4 +200,17 @@ describe('nodes at other addresses', () => {
     const everywhere = lab.join(A, { host: '0.0.0.0' });
     await expect(everywhere).rejects.toMatchObject({ code: 'BAD_INPUT' });
   });
+});
+
+test.each([
+  {
+    why: 'its own nodes are on loopback',
+    url: 'wss://192.0.2.11:7102',
+    host: '192.0.2.11',
+    dialled: 'wss://127.0.0.1:7102',
+  },
+  { why: 'IPv6 in any notation', url: 'wss://[fd00::2]:7101', host: 'fd00:0::2', dialled: 'wss://127.0.0.1:7101' },
+  { why: 'other machines stay', url: 'wss://192.0.2.12:7101', host: '192.0.2.11', dialled: 'wss://192.0.2.12:7101' },
+])('after a machine has lost its address: $why', ({ dialled, host, url }) => {
+  expect(fallbackUrl(url, host)).toBe(dialled);
 });

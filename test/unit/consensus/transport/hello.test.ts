@@ -32,6 +32,14 @@ describe('a hello', () => {
     expect(decodeHello(encode(old))).toMatchObject({ ok: true, value: { level: 1 } });
   });
 
+  test.each([
+    { url: 'wss://192.0.2.21:7101', expected: { ok: true, value: { url: 'wss://192.0.2.21:7101' } } },
+    { url: '192.0.2.21', expected: { ok: false, error: { code: 'MALFORMED' } } },
+    { url: 7101, expected: { ok: false, error: { code: 'MALFORMED' } } },
+  ])('with the URL $url is accepted: $expected.ok', ({ expected, url }) => {
+    expect(decodeHello(encode({ ...wellFormed, url }))).toMatchObject(expected);
+  });
+
   test('may have unknown fields', () => {
     expect(decodeHello(encode({ ...wellFormed, region: 'north' }))).toMatchObject({ ok: true });
   });

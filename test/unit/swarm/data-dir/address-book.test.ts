@@ -40,6 +40,16 @@ test('who publishes its address in the folder is found there, under the name tha
   book.close();
 });
 
+test('a peer that connects from a new address is found there, unless it runs on this machine', async () => {
+  const { book, publish } = await openBook();
+  book.learn([{ id: two, url: 'ws://127.0.0.1:1' }]);
+  book.onPeerUrl(two, 'ws://127.0.0.1:2');
+  expect(book.find(two)).toBe('ws://127.0.0.1:2');
+  publish('ws://127.0.0.1:3');
+  expect(book.find(two)).toBe('ws://127.0.0.1:3');
+  book.close();
+});
+
 test('what was learned together is written once, at the latest when it ends', async () => {
   const { book, folder } = await openBook();
   for (const id of [one, two]) book.learn([{ id, url: `ws://${id}` }]);
