@@ -9,6 +9,7 @@ import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
 import { openTransportServer } from '#consensus/transport/server.ts';
 import { SharedRunCleaner } from '#runs/machines/cleaner.ts';
+import { keepMemberAwake } from '#runs/machines/member-awake.ts';
 import { createCrdtSynchronizer } from '#siblings/crdt-synchronizer/plugin.ts';
 import { createPerformanceBenchmarker } from '#siblings/performance-benchmarker/plugin.ts';
 import { createQuorumManager, refuseQuorumRequests } from '#siblings/quorum-manager/plugin.ts';
@@ -23,7 +24,7 @@ import { TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
 import { enterSwarm } from '#swarm/members/membership.ts';
 import { Callers, isNeeded } from '#swarm/server/demand.ts';
 import { Instance } from '#swarm/server/instance.ts';
-import type { PluginFactory, PluginHost } from '#swarm/server/instance-plugin.ts';
+import type { PluginFactory } from '#swarm/server/instance-plugin.ts';
 import { reportStatus, Service } from '#swarm/server/service.ts';
 import { agentsOf, attemptSettings, workerSettings } from '#swarm/server/worker-settings.ts';
 import { NodeMetrics } from '#swarm/telemetry/node-metrics.ts';
@@ -112,7 +113,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     plugins: [
       ...siblingPlugins(roster),
       (host) => new ResultFollower({ ...host, placeOf: (run) => resultPlaceOf(attempts, run) }),
-      ...(cleansClone(options, roster) ? [(host: PluginHost) => new SharedRunCleaner(host, attempts)] : []),
+      ...(cleansClone(options, roster) ? sharedRunPlugins(attempts) : []),
       metrics.plugin,
       ...(tracer === undefined ? [] : [tracer.plugin]),
       security.plugin,
@@ -166,6 +167,10 @@ function cleansClone({ assignment, capacity, id }: ComposeOptions, { nodes }: Ro
   return assignment?.runKey === undefined && capacity !== 0 && nodes[0]?.id === id;
 }
 
+function sharedRunPlugins(attempts: AttemptOptions): readonly PluginFactory[] {
+  return [(host) => new SharedRunCleaner(host, attempts), (host) => keepMemberAwake(host, process.env)];
+}
+
 /** The worker of an instance, with the runner of its attempts and the holder of its merge queues. */
 function createWorker(options: AttemptOptions & InstanceServices & Omit<WorkerOptions, 'runAttempt'>): Worker {
   const spares = new SpareSupply(options);
@@ -197,6 +202,7 @@ async function openServer(
     security: links,
     credentials,
     resolve: async (peer) => addresses.find(peer),
+    onPeerUrl: (peer, url) => addresses.onPeerUrl(peer, url),
     minLevel: () => machine.level,
     random: Math.random,
     metrics: () => metrics.read(),

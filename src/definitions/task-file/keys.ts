@@ -158,7 +158,8 @@ export const FILE_ONLY = {
   keepAwake: {
     type: types.BOOLEAN,
     default: '`true`',
-    description: 'Whether the machine is kept from idle sleep while it hosts the run or follows its pull request.',
+    description:
+      'Whether a machine is kept from idle sleep while it hosts or helps the run, or follows its pull request.',
     page: 'guides/unattended.md#sleep',
   },
   // The flags of the next four keys are declared with those that swarms have too.

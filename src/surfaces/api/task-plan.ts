@@ -113,7 +113,7 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly followBots?: readonly string[];
   /** Where notifications go: `desktop`, the URL of a webhook, or `$NAME` for a variable that has it. */
   readonly notify?: string | false;
-  /** Whether the machine is kept from idle sleep while it hosts the run or follows its pull request. Default: `true`. */
+  /** Whether a machine is kept from idle sleep while it hosts or helps the run, or follows its pull request. Default: `true`. */
   readonly keepAwake?: boolean;
   /** The number of workers, 1 to 64. Default: 3. */
   readonly agents?: number;
