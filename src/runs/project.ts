@@ -59,7 +59,7 @@ export class Project {
   constructor(context: StartContext, connection?: ProjectConnection) {
     this.context = context;
     this.#connection = connection;
-    this.#catalog = new Catalog(context);
+    this.#catalog = new Catalog(context, 'reachable');
   }
 
   /** Newest first, without the default run. */

@@ -1,12 +1,14 @@
 /** Reads all logs of a project: that of its swarm, and those of runs with a private swarm. */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import { ifCode, orElse, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { isUnanswered } from '#swarm/client/lost-quorum.ts';
 import { findRun } from '#swarm/client/run-scope.ts';
 import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '#swarm/data-dir/discovery.ts';
+import { isSecured } from '#swarm/data-dir/security-folder.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import type { ReadContext } from '../context.ts';
 import { SwarmLog } from './log-reader.ts';
@@ -16,6 +18,12 @@ export interface RunEntry {
   readonly run: RunJson;
 }
 
+/**
+ * What a read does while the project's swarm lacks its other machines: a `complete` one fails, and a `reachable` one returns
+ * what the logs of local runs have, with a warning. A caller that deletes or verifies by what it finds needs the first.
+ */
+type Coverage = 'complete' | 'reachable';
+
 /** For `Project`, and for the code that hosts a run, which `Run` depends on. */
 export class Catalog {
   readonly #context: ReadContext;
@@ -23,8 +31,11 @@ export class Catalog {
   #logs = new Map<string, SwarmLog>();
   readonly #reported = new WeakSet<SwarmLog>();
 
-  constructor(context: ReadContext) {
+  readonly #coverage: Coverage;
+
+  constructor(context: ReadContext, coverage: Coverage = 'complete') {
     this.#context = context;
+    this.#coverage = coverage;
   }
 
   /** The project's log first. */
@@ -35,24 +46,28 @@ export class Catalog {
   }
 
   /** Newest first. */
-  async runs(): Promise<readonly RunEntry[]> {
-    const entries = await this.collect(async (log) => (await log.runs()).map((run) => ({ log, run })));
+  async runs(coverage = this.#coverage): Promise<readonly RunEntry[]> {
+    const entries = await this.collect(async (log) => (await log.runs()).map((run) => ({ log, run })), coverage);
     return entries.toSorted((a, b) => b.run.createdAt - a.run.createdAt);
   }
 
   /** @throws SwarmError UNKNOWN_RUN with the candidates. */
   async run(name: string): Promise<RunEntry> {
-    const entries = await this.runs();
-    return findRun(
-      entries.map((entry) => ({ ...entry.run, entry })),
-      name,
-    ).entry;
+    const findIn = (entries: readonly RunEntry[]): RunEntry =>
+      findRun(
+        entries.map((entry) => ({ ...entry.run, entry })),
+        name,
+      ).entry;
+    const reachable = await this.runs('reachable');
+    // A run is unknown only if every log has answered.
+    return orElse(() => findIn(reachable), ifCode('UNKNOWN_RUN')) ?? findIn(await this.runs('complete'));
   }
 
   /** The ids of the runs in all logs except that of the swarm in `root`, and one whose other machines are down. */
   namesOutside(root: string): Promise<readonly string[]> {
     return this.collect(async (log) => {
-      const runs = log.folder.root === root ? [] : await log.runs().catch(ifCode('NO_QUORUM', 'OUTCOME_UNKNOWN'));
+      const unreachable = ifCode('NO_QUORUM', 'OUTCOME_UNKNOWN', 'NOT_RUNNING');
+      const runs = log.folder.root === root ? [] : await log.runs().catch(unreachable);
       return (runs ?? []).map(({ id }) => id);
     });
   }
@@ -63,19 +78,28 @@ export class Catalog {
   }
 
   /** Reads each log. A private log that cannot be read is skipped with one warning, and so is a stopped log in etcd. */
-  async collect<T>(read: (log: SwarmLog) => Promise<readonly T[]>): Promise<readonly T[]> {
-    const results: T[] = [];
+  async collect<T>(read: (log: SwarmLog) => Promise<readonly T[]>, coverage = this.#coverage): Promise<readonly T[]> {
+    let results: readonly T[] = [];
+    let cutOff: { readonly log: SwarmLog; readonly error: SwarmError } | undefined;
     for (const log of this.logs()) {
       try {
-        for (const result of await read(log)) results.push(result);
+        results = results.concat(await read(log));
       } catch (error) {
-        if (!(error instanceof SwarmError && maySkip(log, error))) throw error;
-        const skipped = log.kind === 'archive' ? log.folder.root : `the runs in ${log.folder.root}`;
-        if (!this.#reported.has(log)) this.#context.warn(`skipping ${skipped}: ${error.message}`);
-        this.#reported.add(log);
+        if (error instanceof SwarmError && maySkip(log, error)) this.#reportSkipped(log, error);
+        else if (coverage === 'reachable' && isUnanswered(error) && isSecured(log.folder)) cutOff = { log, error };
+        else throw error;
       }
     }
+    if (cutOff === undefined) return results;
+    if (results.length === 0) throw cutOff.error;
+    this.#reportSkipped(cutOff.log, cutOff.error);
     return results;
+  }
+
+  #reportSkipped(log: SwarmLog, { message }: SwarmError): void {
+    const skipped = log.kind === 'archive' ? log.folder.root : `the runs in ${log.folder.root}`;
+    if (!this.#reported.has(log)) this.#context.warn(`skipping ${skipped}: ${message}`);
+    this.#reported.add(log);
   }
 }
 

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { type ErrorCode, hasCode, SwarmError } from '#base/errors/errors.ts';
+import { type ErrorCode, hasCode, ifSwarmError, reworded, SwarmError } from '#base/errors/errors.ts';
 import type { Configuration } from '#base/protocol/state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Clock } from '#base/time/clock.ts';
@@ -15,8 +15,10 @@ import { isUp } from '../data-dir/discovery.ts';
 import { joinedSwarmEndpoints, knownAddresses, localEndpoints } from '../data-dir/endpoints.ts';
 import { credentialsFor } from '../data-dir/link-credentials.ts';
 import { loadRoster, loadToken } from '../data-dir/roster.ts';
+import { isSecured } from '../data-dir/security-folder.ts';
 import type { Answers, ExecuteOptions, Notice, Query, Swarm } from '../port.ts';
 import { isLarge, submitLarge } from './large-submission.ts';
+import { explainMissingLeader, isUnanswered } from './lost-quorum.ts';
 import { clientOfRun, noticeOfRun, type TaskClient } from './run-view.ts';
 import { CommandSession } from './session.ts';
 import {
@@ -151,7 +153,10 @@ export async function expectRunning(options: ClientOptions): Promise<void> {
  */
 export class ClusterClient implements Swarm {
   /** Sees the whole swarm, also after `scopeTo`. */
-  readonly unscoped: TaskClient = { execute: this.#execute.bind(this), query: this.#query.bind(this) };
+  readonly unscoped: TaskClient = {
+    execute: (command, options) => this.#explained(this.#execute(command, options)),
+    query: (query, options) => this.#explained(this.#query(query, options)),
+  };
   #scoped = this.unscoped;
   readonly #options: ClientOptions;
   readonly #clock: Clock;
@@ -198,6 +203,22 @@ export class ClusterClient implements Swarm {
       await this.#retry(() => this.#linked(leftMs()), { when: isRefusedForNow, timeoutMs: leftMs() });
     }
     return this.#session.execute(command, { timeoutMs: leftMs() });
+  }
+
+  /** If `request` fails because a node of this machine lacks the voters of other machines, its error names those. */
+  #explained<T>(request: Promise<T>): Promise<T> {
+    const { dialler, folder, name, only, url: there, version } = this.#options;
+    if ((dialler ?? only ?? there) !== undefined) return request;
+    return request.catch(async (error: unknown) => {
+      if (!isUnanswered(error) || this.#closed || !isSecured(folder)) throw error;
+      const url = localEndpoints(folder)[0]?.url;
+      if (url === undefined) throw error;
+      const status = await withClient({ folder, name, version, url, dials: 'once' }, (client) =>
+        client.query({ kind: 'status' }, { timeoutMs: UNSEEN_TIMEOUT_MS }),
+      ).catch(ifSwarmError);
+      const cause = status && explainMissingLeader(folder, status);
+      throw cause === undefined ? error : reworded(error, cause);
+    });
   }
 
   #retry<T>(request: () => Promise<T>, options: RetryOptions): Promise<T> {
@@ -302,7 +323,12 @@ export class ClusterClient implements Swarm {
       const cancel = this.#clock.setTimer(this.#clock.now() + waitMs, () => {
         if (waitMs < timeoutMs) {
           this.#abandon(link);
-          reject(new SwarmError('OUTCOME_UNKNOWN', `${link.nodeId} is not responding`));
+          reject(
+            new SwarmError(
+              'OUTCOME_UNKNOWN',
+              `no response through ${link.nodeId}: it is paused, or cannot reach a majority of the voters; see "raft-manager status"`,
+            ),
+          );
         } else {
           // Only a query leaves nothing behind that the caller would have to look for.
           const code = kind === REQUEST.query ? 'NO_QUORUM' : 'OUTCOME_UNKNOWN';

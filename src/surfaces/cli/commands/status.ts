@@ -10,7 +10,8 @@ import { Project } from '#runs/project.ts';
 import { type Agenda, readAgenda } from '#runs/read/agenda.ts';
 import { crdt } from '#siblings/crdt-synchronizer/client.ts';
 import type { BlackboardJson } from '#siblings/crdt-synchronizer/operation.ts';
-import type { ClusterStatus } from '#swarm/client/status.ts';
+import { missingVotersText } from '#swarm/client/lost-quorum.ts';
+import { type ClusterStatus, votersDownElsewhere } from '#swarm/client/status.ts';
 import { isUp as mayRespond, runFolders } from '#swarm/data-dir/discovery.ts';
 import { hasLostHost, keyOfRun } from '#swarm/data-dir/run-folder.ts';
 import type { Overview } from '#swarm/port.ts';
@@ -75,7 +76,7 @@ async function executeStatus(options: StatusOptions): Promise<void> {
     const isReadable = clusterStatus.quorum || !mayRespond(folder);
     const agenda = isReadable && !options.brief ? await agendaOf(options, answers.overview) : undefined;
     const isIdle = !isUp && existsSync(folder.implicit);
-    show({ clusterStatus: await withEtcdChecked(clusterStatus), ...answers, ...agenda, isIdle }, options);
+    show({ clusterStatus: await withEtcdChecked(clusterStatus), ...answers, ...agenda, folder, isIdle }, options);
     process.exitCode = clusterStatus.quorum ? EXIT.ok : EXIT.unreachable;
     if (!options.watch) return;
     await delay(options.interval);
@@ -153,6 +154,7 @@ interface StatusOptions extends ReachOptions, ShowOptions {
 
 /** Everything that `status` shows. */
 interface Look extends Partial<Agenda> {
+  readonly folder: SwarmFolder;
   readonly clusterStatus: ClusterStatus;
   readonly overview: Overview | undefined;
   /** As the instance that answers knows it; undefined when none does. */
@@ -177,7 +179,12 @@ function screenLines(look: Look, { verbose }: ShowOptions): readonly string[] {
   const opening = hasAgenda ? openingLines({ runs, waiting }) : [];
   if (isIdle && !verbose) return [...opening, 'no swarm is running', ...queues];
   const lines = statusLines(clusterStatus, overview, { runId, verbose, ...tableOptions() });
-  return [...opening, ...lines, ...queues, ...wordLines(blackboard)];
+  return [...opening, ...lines, ...quorumLines(look), ...queues, ...wordLines(blackboard)];
+}
+
+function quorumLines({ clusterStatus: { engine, nodes, quorum }, folder }: Look): readonly string[] {
+  const text = quorum || engine !== null ? undefined : missingVotersText(folder, votersDownElsewhere(nodes));
+  return text === undefined ? [] : ['', text];
 }
 
 function openingLines(agenda: Agenda): readonly string[] {
