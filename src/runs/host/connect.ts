@@ -1,7 +1,9 @@
 /** Connects to the log of a run in order to change it. */
 import { SwarmError } from '#base/errors/errors.ts';
 import { type ClusterClient, withClient } from '#swarm/client/client.ts';
-import { outlineOf } from '#swarm/data-dir/discovery.ts';
+import { hasLiveNode, outlineOf } from '#swarm/data-dir/discovery.ts';
+import { checkAddress } from '#swarm/data-dir/own-address.ts';
+import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { upgradeReleasedRun } from '#swarm/data-dir/run-folder.ts';
 import { openHost } from '#swarm/hosting/host.ts';
 import { withStartLock } from '#swarm/hosting/start-lock.ts';
@@ -27,6 +29,7 @@ export async function withRunClient<T>(
   const ignore = (): void => undefined;
   const options = { folder, assignment: {}, environment, version: identity.version, onEvent: ignore, onFailed: ignore };
   const isMemberOnly = outlineOf(folder)?.seeds !== undefined;
+  if (!isMemberOnly && !hasLiveNode(folder)) await checkAddress(loadRoster(folder));
   const host = isMemberOnly ? undefined : await withStartLock(project, () => openHost(options));
   try {
     return await withClient({ ...identity, folder }, async (client) => {

@@ -18,6 +18,7 @@ import { hasLiveNode, isJoined, joinedSwarmOf, outlineOf, standingSwarm } from '
 import { saveRetention } from '#swarm/data-dir/etcd-retention.ts';
 import { isLeftDown, memberIdOf, standingOf } from '#swarm/data-dir/identity.ts';
 import { isLoopback } from '#swarm/data-dir/link-credentials.ts';
+import { checkAddress } from '#swarm/data-dir/own-address.ts';
 import {
   createSwarmFolder,
   draftSwarm,
@@ -59,6 +60,7 @@ export async function placeRun(run: PlannedRun, context: RunContext): Promise<Pl
     return { folder, isCreated: false };
   }
   const joined = memberSwarmFor(project, run.settings);
+  await checkNeededAddress(run, joined ?? standing);
   if (joined !== undefined) return { folder: joined, isCreated: false };
   // History must be readable without etcd, and later runs must be able to start the swarm without opening it to the network.
   if (roster.engine === undefined && !isExposed(roster) && (isNew || mayReshape(standing))) {
@@ -74,6 +76,12 @@ export async function placeRun(run: PlannedRun, context: RunContext): Promise<Pl
     warn(`this run uses a separate swarm, because ${conflict}; it does not see the reservations of other runs`);
   }
   return { folder: await createPrivateSwarm(project, run), isCreated: false };
+}
+
+/** @throws SwarmError BAD_INPUT if the swarm has lost its address, and a separate swarm would not do for the run. */
+async function checkNeededAddress({ resumedIn, settings }: PlannedRun, folder: SwarmFolder): Promise<void> {
+  const needsSwarm = isShared(settings) || resumedIn !== undefined || settings.sharesBudget;
+  if (needsSwarm && existsSync(folder.roster)) await checkAddress(loadRoster(folder));
 }
 
 function isExposed({ host }: Roster): boolean {
@@ -120,6 +128,7 @@ async function findConflict(run: PlannedRun, context: RunContext): Promise<strin
   try {
     const current = loadRoster(folder);
     if (isJoined(current)) return 'this clone has joined the swarm of another machine';
+    await checkAddress(current);
     const flag = conflictingFlag(run, current);
     if (flag !== undefined) return `${flag} conflicts with the project's swarm`;
     return supervisorOf(folder) === undefined

@@ -1,10 +1,7 @@
 /** Chooses where the instances of this machine listen for other machines. */
-import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
-import { createServer, isIPv6 } from 'node:net';
-import { networkInterfaces } from 'node:os';
-import { isCode, isSystemError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { isCode, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
+import { ownAddresses, tryToListen } from '#swarm/data-dir/own-address.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
 import { advertisedAt } from '#swarm/hosting/plan-swarm.ts';
 
@@ -21,8 +18,6 @@ export type Address = Required<Pick<AddressOptions, 'host' | 'port'>> & Pick<Add
 /** Below the ports that systems hand out, so that they are still free after a restart. */
 const FIRST_PORT = 7101;
 const LAST_PORT = 8100;
-/** Reserved for documentation (RFC 5737), so only the default route leads there. */
-const ANYWHERE = '203.0.113.1';
 
 /**
  * An address with `count` free ports. Default: the one from which this machine reaches `peer`, a host name or address.
@@ -34,7 +29,7 @@ export async function chooseAddress(
   { count, peer }: { readonly count: number; readonly peer?: string },
 ): Promise<Address> {
   const { advertise, port: given } = options;
-  const host = options.host ?? (await sourceFor(peer ?? ANYWHERE)) ?? onlyAddress();
+  const host = options.host ?? onlyAddress(await ownAddresses(peer));
   if (advertise === undefined && ['0.0.0.0', '::'].includes(host)) {
     throw new SwarmError('BAD_INPUT', `other machines cannot connect to --host ${host}; add --advertise HOST`);
   }
@@ -56,24 +51,7 @@ export function withAddress(roster: Roster, { advertise: text, host, port }: Add
   return { ...roster, host, nodes };
 }
 
-/** Connecting a UDP socket selects a route, and sends nothing. Undefined if there is none. */
-async function sourceFor(peer: string): Promise<string | undefined> {
-  const socket = createSocket(isIPv6(peer) ? 'udp6' : 'udp4');
-  try {
-    socket.connect(FIRST_PORT, peer);
-    await once(socket, 'connect');
-    return socket.address().address;
-  } catch (error) {
-    if (!isSystemError(error)) throw error;
-    return undefined;
-  } finally {
-    socket.close();
-  }
-}
-
-function onlyAddress(): string {
-  const all = Object.values(networkInterfaces()).flatMap((infos = []) => infos);
-  const addresses = all.filter(({ family, internal }) => family === 'IPv4' && !internal).map(({ address }) => address);
+function onlyAddress(addresses: readonly string[]): string {
   const [first] = addresses;
   if (first !== undefined && addresses.length === 1) return first;
   const found =
@@ -85,17 +63,14 @@ function onlyAddress(): string {
 
 async function areFree({ host, port }: Address, count: number): Promise<boolean> {
   for (let at = 0; at < count; at += 1) {
-    const server = createServer();
-    try {
-      await once(server.listen({ host, port: port + at }), 'listening');
-      await once(server.close(), 'close');
-    } catch (error) {
-      if (isCode(error, 'EADDRINUSE')) return false;
-      throw new SwarmError(
-        'BAD_INPUT',
-        `cannot listen on ${host}: ${messageOf(error)}; specify an address of this machine with --host`,
-      );
-    }
+    const error = await tryToListen(host, port + at);
+    if (error === undefined) continue;
+    const { message } = error;
+    if (isCode(error, 'EADDRINUSE')) return false;
+    throw new SwarmError(
+      'BAD_INPUT',
+      `cannot listen on ${host}: ${message}; specify an address of this machine with --host`,
+    );
   }
   return true;
 }

@@ -1,5 +1,4 @@
 import { closeSync, existsSync, fstatSync, readSync } from 'node:fs';
-import { createServer } from 'node:net';
 import * as z from 'zod';
 import { ifMissing, isCode, orElse, SwarmError } from '#base/errors/errors.ts';
 import { isNewerFormat } from '#base/protocol/stored-format.ts';
@@ -10,6 +9,7 @@ import { abandonedBy, holderOf } from '#consensus/storage/folder-lock.ts';
 import { checkData } from '#consensus/storage/offline-log.ts';
 import { soundJson } from '../data-dir/checked-json.ts';
 import { isRemoved, memberIdOf, quarantineOf, standingOf } from '../data-dir/identity.ts';
+import { hasLostAddress, moveAdvice, tryToListen } from '../data-dir/own-address.ts';
 import type { Roster, RosterNode } from '../data-dir/roster.ts';
 import { INSTANCE_EXIT } from '../server/exit-codes.ts';
 
@@ -247,7 +247,6 @@ function readTail(path: string): string {
 
 const PORT_ADVICE: Readonly<Record<string, string>> = {
   EADDRINUSE: 'stop the process that is using the port, or change "port" in the roster',
-  EADDRNOTAVAIL: 'the address is no longer assigned to this machine; change "host" in the roster',
   EACCES: 'ports below 1024 require elevated privileges; change "port" in the roster',
 };
 
@@ -257,17 +256,11 @@ async function checkPort({ roster, member, folder }: InstancePlace): Promise<rea
   const { host = '127.0.0.1' } = roster;
   const error = await tryToListen(host, port);
   if (error === undefined) return [];
-  const advice = Object.entries(PORT_ADVICE).find(([code]) => isCode(error, code))?.[1] ?? 'correct "host" and "port"';
+  const advice = (await hasLostAddress(roster))
+    ? `the address is no longer assigned to this machine; ${await moveAdvice(roster)}`
+    : (Object.entries(PORT_ADVICE).find(([code]) => isCode(error, code))?.[1] ?? 'correct "host" and "port"');
   const what = `${id} cannot listen on ${host}:${port}: ${error.message}`;
   return [wrong({ about: 'port', path: folder.roster, what, advice }, id)];
-}
-
-function tryToListen(host: string, port: number): Promise<Error | undefined> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', resolve);
-    server.listen({ host, port, exclusive: true }, () => server.close(() => resolve(undefined)));
-  });
 }
 
 export interface InstancePlace {

@@ -4,12 +4,14 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { pickFields } from '#definitions/task-file/fields.ts';
 import { loadProjectFile } from '#runs/config/project-file.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';
+import { checkAddress } from '#swarm/data-dir/own-address.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import type { ProjectFolder, Where } from '#swarm/data-dir/state-folder.ts';
 import { alreadyRunning, isTemporary, keeperOf, keepingOf, unmarkTemporary } from '#swarm/hosting/background-swarm.ts';
 import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '#swarm/hosting/bootstrap.ts';
 import { type GivenOptions, hasOtherRoleFiles, namesWorkers } from '#swarm/hosting/change-roster.ts';
 import { detachKeeper } from '#swarm/hosting/detach.ts';
+import { newHostOf } from '#swarm/hosting/move-swarm.ts';
 import { prepareAndStart } from '#swarm/hosting/prepare-start.ts';
 import { takeOverProject } from '#swarm/hosting/take-over.ts';
 import { WORK_VARIABLE } from '#work/executors/port.ts';
@@ -79,7 +81,10 @@ async function executeUp(options: UpOptions, given: GivenOptions): Promise<void>
   const isRunning = keeperOf(folder) !== undefined;
   const isPermanent = isRunning && !isTemporary(folder);
   if (isRunning && options.temporary !== undefined) throw alreadyRunning(folder);
-  if (isPermanent && !namesWorkers(given)) await checkRolesChanged(project);
+  if (isPermanent && !namesWorkers(given) && newHostOf(project, given) === undefined) {
+    await checkAddress(loadRoster(folder));
+    await checkRolesChanged(project);
+  }
   let ended: Promise<void> | undefined;
   const start = async (): Promise<void> => {
     if (options.foreground) {
