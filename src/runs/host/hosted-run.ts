@@ -231,7 +231,7 @@ export class HostedRun {
     const open = async (): Promise<RunFence> => {
       await client.watch(PATIENT.timeoutMs);
       await checkRunLevel(client, run, { budget, context, startsSwarm, taken });
-      const sharing = await chooseSharing(client, { isMember, settings: run.settings, warn: context.warn });
+      const sharing = await chooseSharing(client, { isMember, settings: run.settings, swarm, warn: context.warn });
       // From here on the log may have the run, so its tasks must be on disk. Edits are saved once the log has them.
       this.#saveOrder(readRunOrder(this.#folder)?.tasks ?? run.tasks);
       const held = await recordStart(client, run, { budget, context, sharing, taken });

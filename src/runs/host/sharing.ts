@@ -6,7 +6,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
-import type { TaskClient } from '#swarm/client/run-view.ts';
+import type { ClusterClient } from '#swarm/client/client.ts';
 import { joinedSwarmOf } from '#swarm/data-dir/discovery.ts';
 import { executorOf, loadRoster, type Roster } from '#swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
@@ -15,6 +15,7 @@ import type { Overview } from '#swarm/port.ts';
 import { agentsByMachine } from '#views/machines.ts';
 import { checkExecutor, createWorkforce, type Workforce } from '#work/executors/registry.ts';
 import type { RunContext } from '../context.ts';
+import { voteNotices } from '../machines/votes.ts';
 import { settledLevel } from '../unattended-keys.ts';
 import type { RunSettings } from './settings.ts';
 import { remoteOf, type WorktreeOptions } from './worktree-plan.ts';
@@ -85,16 +86,18 @@ interface Start {
   readonly settings: RunSettings;
   /** The host has no workers of its own. */
   readonly isMember: boolean;
+  readonly swarm: SwarmFolder;
   warn(text: string): void;
 }
 
 /**
- * What the log must know to let members work for a run that starts. Tells the user who helps it, or stays idle.
+ * What the log must know to let members work for a run that starts. Tells the user who helps it or stays idle, and which
+ * machines must stay on.
  *
  * @throws SwarmError LEVEL_TOO_LOW if the run would have no workers.
  */
-export async function chooseSharing(client: TaskClient, start: Start): Promise<Sharing | undefined> {
-  const { isMember, settings, warn } = start;
+export async function chooseSharing(client: ClusterClient, start: Start): Promise<Sharing | undefined> {
+  const { isMember, settings, swarm, warn } = start;
   if (settings.worktrees === undefined || settings.isEmbedded) return undefined;
   if (isShared(settings) && (await settledLevel(client)) < UNATTENDED_LEVEL) {
     const cause = `other machines work for a run from log level ${UNATTENDED_LEVEL}; upgrade all members and let their running tasks end`;
@@ -105,7 +108,9 @@ export async function chooseSharing(client: TaskClient, start: Start): Promise<S
   const { instances } = await client.query({ kind: 'overview' });
   const text = staffText(instances, start);
   if (text !== undefined) warn(text);
-  return isShared(settings) ? { host: machineName(), helpers: isMember ? 'all' : 'joined' } : undefined;
+  if (!isShared(settings)) return undefined;
+  if (instances.some(({ isJoined }) => isJoined)) for (const line of await voteNotices(client, swarm)) warn(line);
+  return { host: machineName(), helpers: isMember ? 'all' : 'joined' };
 }
 
 function staffText(instances: Overview['instances'], { isMember, settings }: Start): string | undefined {

@@ -13,6 +13,7 @@ import { withClient } from '#swarm/client/client.ts';
 import { hasLiveNode, isJoined, standingSwarm, swarmFolders } from '#swarm/data-dir/discovery.ts';
 import { localEndpoints } from '#swarm/data-dir/endpoints.ts';
 import { isLoopback } from '#swarm/data-dir/link-credentials.ts';
+import { hasLostAddress } from '#swarm/data-dir/own-address.ts';
 import { loadRoster, type Roster, updateRoster } from '#swarm/data-dir/roster.ts';
 import { isSecured } from '#swarm/data-dir/security-folder.ts';
 import { isImplicit } from '#swarm/hosting/reshape.ts';
@@ -22,6 +23,7 @@ import type { RunContext } from '../context.ts';
 import { type AddressOptions, chooseAddress, withAddress } from './address.ts';
 import { describeRemote, type SharedRemote } from './repository.ts';
 import { startSwarm, stopIdleSwarm } from './start.ts';
+import { voteNotices } from './votes.ts';
 import { checkClients, chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
 
 export interface InviteOptions extends AddressOptions, WorkerOptions {
@@ -58,12 +60,15 @@ export async function invite(options: InviteOptions, context: RunContext): Promi
   // Only runs that other machines host need the agents of this one.
   if (roster === undefined)
     await checkClients(workers, context).catch((error: unknown) => warnOfClients(error, context));
-  const isReachable = roster !== undefined && isSecured(folder) && hasAddress(roster, options);
+  const isReachable =
+    roster !== undefined && isSecured(folder) && hasAddress(roster, options) && !(await hasLostAddress(roster));
   const address = isReachable ? undefined : await open(roster, { ...options, ...workers }, context);
   await startSwarm(context, { founding: { ...workers, ...address }, given: roster === undefined ? {} : workers });
-  const { expiresAt, token } = await withClient({ ...identity, folder }, (swarm) =>
-    createJoinToken({ by: identity.name, folder, swarm }, options.life),
-  );
+  const { expiresAt, token } = await withClient({ ...identity, folder }, async (swarm) => {
+    const created = await createJoinToken({ by: identity.name, folder, swarm }, options.life);
+    for (const line of await voteNotices(swarm, folder)) context.warn(line);
+    return created;
+  });
   const url = localEndpoints(folder)[0]?.url;
   if (url === undefined) throw new SwarmError('NOT_RUNNING', `no instance of ${folder.root} is running`);
   const flags = Object.entries({ ...shared, ...present({ engine: loadRoster(folder).engine }) });

@@ -15,6 +15,7 @@ import { prepareToJoin } from '#siblings/security-manager/join.ts';
 import { type ClusterClient, withClient } from '#swarm/client/client.ts';
 import { isJoined, outlineOf, runFolders, standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { isLeftDown, memberIdOf } from '#swarm/data-dir/identity.ts';
+import { hasLostAddress, hostOfUrl } from '#swarm/data-dir/own-address.ts';
 import { loadRoster, type Roster, updateRoster } from '#swarm/data-dir/roster.ts';
 import { isUnfinished, keyOfRun } from '#swarm/data-dir/run-folder.ts';
 import { BOOTSTRAP_DEFAULTS, planFromOptions } from '#swarm/hosting/bootstrap.ts';
@@ -31,6 +32,7 @@ import { checkCommands } from './commands.ts';
 import { checkSameRemote, hasFileAt } from './repository.ts';
 import { startSwarm, stopIdleSwarm } from './start.ts';
 import { spreadVoters, type Tolerance } from './voters.ts';
+import { voteNotices } from './votes.ts';
 import { checkClients, chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
 
 /** `url`, `token`, `remote`, `commit` and `engine` are those of the invitation. */
@@ -84,11 +86,12 @@ export async function joinMachine(options: JoinOptions, context: RunContext): Pr
   if (isMember) await rejoin(options, context);
   else await enrol(options, file?.keys ?? {}, context);
   await startSwarm(context, { given: isMember ? workerOptionsOf(options) : {} });
-  return withClient({ ...identity, folder }, async (client) => ({
-    machine: machineName(),
-    members: await untilRegistered(client, context),
-    tolerance: loadRoster(folder).engine === undefined ? await spreadVoters(client) : null,
-  }));
+  return withClient({ ...identity, folder }, async (client) => {
+    const members = await untilRegistered(client, context);
+    const tolerance = loadRoster(folder).engine === undefined ? await spreadVoters(client) : null;
+    if (tolerance?.survives === 0) for (const line of await voteNotices(client, folder)) inform(line);
+    return { machine: machineName(), members, tolerance };
+  });
 }
 
 /** Returns the id of the swarm. */
@@ -114,17 +117,14 @@ async function checkPulled({ commit, remote }: JoinOptions, { cwd }: RunContext)
   throw new SwarmError('BAD_INPUT', message);
 }
 
-function peerOf({ url }: JoinOptions): string {
-  return new URL(url).hostname.replace(/^\[|\]$/g, '');
-}
-
 /** The invitation has the current address of the swarm, and the options may have a new one for this machine. */
 async function rejoin(options: JoinOptions, context: RunContext): Promise<void> {
   const folder = standingSwarm(context.project);
   const roster = { ...loadRoster(folder), seeds: [options.url] };
-  if ((options.host ?? options.port ?? options.advertise) === undefined) return updateRoster(folder, roster);
+  const keepsAddress = (options.host ?? options.port ?? options.advertise) === undefined;
+  if (keepsAddress && !(await hasLostAddress(roster))) return updateRoster(folder, roster);
   await stopIdleSwarm(context, 'change its address');
-  const address = await chooseAddress(options, { count: roster.nodes.length, peer: peerOf(options) });
+  const address = await chooseAddress(options, { count: roster.nodes.length, peer: hostOfUrl(options.url) });
   updateRoster(folder, withAddress(roster, address));
 }
 
@@ -138,7 +138,7 @@ async function enrol(options: JoinOptions, keys: ProjectKeys, context: RunContex
     { ...context, name: 'swarm', secured: true },
   );
   checkReplaceable(context);
-  const address = await chooseAddress(options, { count: planned.nodes.length, peer: peerOf(options) });
+  const address = await chooseAddress(options, { count: planned.nodes.length, peer: hostOfUrl(options.url) });
   await checkCommands(options, keys, context);
   const stem = idStem(machineName().split('.')[0] ?? '').slice(0, MAX_STEM_CHARS);
   const nodes = planned.nodes.map((node, at) => ({ ...node, id: `${stem}-${at + 1}`, voter: false }));

@@ -54,6 +54,11 @@ export async function attachHost(project: Project, hub: Host, number: number): P
   return host;
 }
 
+/** As on another network. `host.address` keeps the former address. */
+export function changeAddress(host: Host, address: string): void {
+  ip(host, 'address flush dev eth0', `address add ${address}/24 dev eth0`);
+}
+
 /** Kills all that runs there at once, as a power failure does. The host can be used again. */
 export function crash({ pid }: Host): void {
   const namespace = namespaceOf(pid);

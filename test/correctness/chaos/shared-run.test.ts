@@ -9,10 +9,10 @@ import { installScripts, journal } from '../../support/merge-queue/steps.ts';
 import { type Command, eventually, json, MAIN, ok, ROOT } from '../../support/process/harness.ts';
 import { openRepositoryProject, type RepositoryProject } from '../../support/runs/repository-project.ts';
 import { type Clone, openClones, untilTasks } from './clones.ts';
-import { crash, partition } from './namespaces.ts';
+import { changeAddress, crash, partition } from './namespaces.ts';
 
 const STEPS = stepsOf(readFileSync(join(ROOT, 'docs/operations/several-machines.md'), 'utf8'));
-const [INVITE, JOIN, RUN, RESUME, RESTART] = [0, 1, 2, 3, 4];
+const [INVITE, JOIN, RUN, RESUME, RESTART, MOVE_VOTES, MOVE_ADDRESS] = [0, 1, 2, 3, 4, 5, 6];
 
 /** Waits for the file `go-HOST`. `left` and `right` change one line, and both start before either ends. */
 const AGENT = `
@@ -62,10 +62,15 @@ function paste(clone: Clone, step: number, invitation = ''): Command {
   return clone.shell(script);
 }
 
+/** The output that the manual shows, for machines and members of any name. */
+function shownAt(step: number): readonly string[] {
+  return (STEPS[step]?.shown ?? []).map((line) => line.replaceAll(/\b(server|laptop)(-[\d.]+)?/g, '…'));
+}
+
 /** As `paste`, and compares the result with the manual. Returns the standard output. */
 async function follow(clone: Clone, step: number, invitation?: string): Promise<string> {
   const { exitCode, stderr, stdout } = await paste(clone, step, invitation).ended;
-  const missing = firstMissing(STEPS[step]?.shown ?? [], stdout);
+  const missing = firstMissing(shownAt(step), stderr + stdout);
   expect({ exitCode, missing }, stderr + stdout).toEqual({ exitCode: 0, missing: undefined });
   return stdout;
 }
@@ -85,7 +90,7 @@ function untilClean(clones: readonly Clone[]): Promise<unknown> {
 }
 
 test('the page has no block that this file leaves out', () => {
-  expect(STEPS).toHaveLength(RESTART + 1);
+  expect(STEPS).toHaveLength(MOVE_ADDRESS + 1);
 });
 
 test('a run outlives a partition and the machine that started it', async () => {
@@ -201,6 +206,31 @@ test('a host that was replaced while it was cut off exits, and lands nothing', a
   });
   expect([a, b].map(({ git }) => git('rev-list', '--count', `${base}..main`))).toEqual(['0', '1']);
   expect((await show(a)).run).toMatchObject({ state: 'finished', sharing: { host: 'host-12' } });
+});
+
+test('a laptop that has invited changes its address, gives its votes to the server, and sleeps', async () => {
+  const { clones, project } = await openMachines(() => ({ review: false, tasks: [{ id: 'one', prompt: 'write' }] }));
+  const [laptop, server] = clones;
+  await follow(server, JOIN, await follow(laptop, INVITE));
+
+  changeAddress(laptop, '192.0.2.21');
+  const cutOff = /no quorum without the voters on 192\.0\.2\.11 /;
+  await eventually('the server to name the laptop', async () => cutOff.test((await server.run(['runs'])).stderr));
+  await ok(laptop, ['run', project.write('local.json', JSON.stringify({ tasks: [{ id: 'x', run: 'touch x' }] }))]);
+  expect(await ok(laptop, ['runs'])).toMatch(/local-\S+ +finished/);
+  expect((await laptop.run(['up'])).stderr).toContain('"raft-manager up --host 192.0.2.21"');
+  await follow(laptop, MOVE_ADDRESS);
+  await eventually('the server to follow', async () => (await server.run(['status'])).exitCode === 0);
+
+  const host = paste(laptop, RUN);
+  await eventually('an agent to work', () => journal(project, 'call').length > 0);
+  expect(firstMissing(shownAt(RUN), host.stderr())).toBeUndefined();
+  const [, commands = 'exit 1'] = /move the votes to host-12: (.*)/.exec(host.stderr()) ?? [];
+  expect(commands.replace(/host-12-1\.\d+/, 'server-1.10')).toBe(STEPS[MOVE_VOTES]?.script);
+  expect(firstMissing(shownAt(MOVE_VOTES), (await laptop.shell(commands).ended).stdout)).toBeUndefined();
+  crash(laptop);
+  project.write('go-host-12', '');
+  await untilTasks(server, ['one'], isCompleted);
 });
 
 test('run --host needs "security init" only until that is done', async () => {
