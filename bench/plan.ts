@@ -1,85 +1,86 @@
-import { execFile } from 'node:child_process';
-import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
-import { cpuMs } from './cpu-time.ts';
+import { parseArgs } from 'node:util';
+import { type Measurement, measure } from './plan/measure.ts';
 import { Project, type Workload } from './plan/project.ts';
+import { runRaftManager } from './plan/raft-manager.ts';
 import { runSerialQueue } from './plan/serial-queue.ts';
-import { type IndependentTasks, independentTasks, typicalPlan } from './plan/workloads.ts';
+import { hostilePlan, type IndependentTasks, independentTasks, shortPlan, typicalPlan } from './plan/workloads.ts';
 
 /**
- * `npm run bench:plan [-- SECTION...]`: the time from `run` to verified work on `main`, against its ideal and a plain serial
- * queue. All sections take about 25 minutes.
+ * `npm run bench:plan [-- --baseline PATH] [SECTION...]`: the time from `run` to verified work, against its ideal, a plain
+ * serial queue and another built checkout. All sections take about 30 minutes without a baseline.
  */
 
 const USUAL: IndependentTasks = { tasks: 24, agents: 8, work: 10, setup: 1, verify: 5 };
-const MAIN = resolve(import.meta.dirname, '../dist/bin/main.js');
+const CHECKOUT = resolve(import.meta.dirname, '..');
 
-interface Row {
-  readonly name: string;
+interface Section {
   readonly workload: Workload;
-  run(project: Project): Promise<void>;
+  /** Other ways to run the workload, by name. */
+  readonly others?: Readonly<Record<string, (project: Project) => Promise<string>>>;
 }
 
-const SECTIONS: Readonly<Record<string, readonly Row[]>> = {
-  typical: [
-    { name: '12 tasks in 3 stages', workload: typicalPlan(), run: raftManager() },
-    { name: '  plain serial queue', workload: typicalPlan(), run: runSerialQueue },
-  ],
-  usual: [
-    { name: '24 tasks, 8 agents', workload: independentTasks(USUAL), run: raftManager() },
-    { name: '  plain serial queue', workload: independentTasks(USUAL), run: runSerialQueue },
-  ],
-  few: [{ name: '3 of 24 fail once', workload: independentTasks({ ...USUAL, failEvery: 8 }), run: raftManager() }],
-  half: [
-    { name: '12 of 24 fail once', workload: independentTasks({ ...USUAL, failEvery: 2 }), run: raftManager() },
-    { name: '  batch: 1', workload: independentTasks({ ...USUAL, failEvery: 2 }), run: raftManager({ batch: 1 }) },
-  ],
-  large: [
-    {
-      name: '240 tasks, 20 agents',
-      workload: independentTasks({ ...USUAL, tasks: 240, agents: 20 }),
-      run: raftManager(),
-    },
-  ],
+const SERIAL = { 'serial queue': runSerialQueue };
+const SECTIONS: Readonly<Record<string, Section>> = {
+  short: { workload: shortPlan(), others: SERIAL },
+  hostile: { workload: hostilePlan(), others: SERIAL },
+  typical: { workload: typicalPlan(), others: SERIAL },
+  usual: { workload: independentTasks(USUAL), others: SERIAL },
+  few: { workload: independentTasks({ ...USUAL, failEvery: 8 }) },
+  half: {
+    workload: independentTasks({ ...USUAL, failEvery: 2 }),
+    others: { 'batch: 1': (project) => runRaftManager(project, CHECKOUT, { batch: 1 }) },
+  },
+  large: { workload: independentTasks({ ...USUAL, tasks: 240, agents: 20 }) },
 };
 
-function raftManager(keys: object = {}): Row['run'] {
-  return async (project) => {
-    const { environment: env, folder, repository: cwd, workload } = project;
-    const { scripts, setup, verify } = workload;
-    const review = scripts.reviewer && { executor: `exec: ${project.command('reviewer')}` };
-    const tasks = workload.tasks.map((task) => ({ ...task, prompt: `Write ${task.id}` }));
-    const plan = join(folder, 'plan.json');
-    writeFileSync(plan, JSON.stringify({ workspace: 'worktree', into: 'main', setup, verify, review, ...keys, tasks }));
-    const flags = ['--agents', String(workload.agents), '--executor', `exec: ${project.command('agent')} {promptFile}`];
-    await promisify(execFile)(process.execPath, [MAIN, 'run', plan, ...flags], { cwd, env, maxBuffer: 2 ** 28 });
+const COLUMNS = [
+  { key: 'seconds', title: 'seconds', digits: 1 },
+  { key: 'firstAgentSeconds', title: 'first agent', digits: 2 },
+  { key: 'cpuSeconds', title: 'CPU seconds', digits: 1 },
+  { key: 'megabytes', title: 'MB', digits: 0 },
+  { key: 'setupRuns', title: 'setup runs', digits: 0 },
+  { key: 'verifyRuns', title: 'verify runs', digits: 0 },
+] as const;
+
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { baseline: { type: 'string' } } });
+const baseline = values.baseline === undefined ? undefined : resolve(values.baseline);
+const names = positionals.length > 0 ? positionals : Object.keys(SECTIONS);
+if (!names.every((name) => name in SECTIONS) || (baseline !== undefined && !existsSync(join(baseline, 'dist/bin')))) {
+  console.error(`usage: npm run bench:plan -- [--baseline BUILT_CHECKOUT] [${Object.keys(SECTIONS).join(' | ')} ...]`);
+  process.exit(2);
+}
+
+const top = realpathSync(mkdtempSync(join(tmpdir(), 'raft-manager-bench-')));
+try {
+  // The first run of a build writes its code cache.
+  for (const checkout of baseline === undefined ? [CHECKOUT] : [CHECKOUT, baseline]) {
+    await runRaftManager(new Project(top, shortPlan({ work: 0, slowWork: 0, verify: 0 })), checkout);
+  }
+  print('', [...COLUMNS.map(({ title }) => title), 'x ideal', 'branch']);
+  for (const [name, section] of Object.entries(SECTIONS)) if (names.includes(name)) await runSection(name, section);
+} finally {
+  rmSync(top, { recursive: true, force: true });
+}
+
+async function runSection(name: string, { others = {}, workload }: Section): Promise<void> {
+  const row = async (title: string, run: (project: Project) => Promise<string>): Promise<Measurement> => {
+    const result = await measure(new Project(top, workload), run);
+    const cells = COLUMNS.map(({ digits, key }) => (result[key] === 0 ? '-' : result[key].toFixed(digits)));
+    print(title, [...cells, (result.seconds / workload.idealSeconds).toFixed(2), result.isGreen ? 'green' : 'red']);
+    return result;
   };
+  const current = await row(name, (project) => runRaftManager(project, CHECKOUT));
+  if (baseline !== undefined) {
+    const before = await row('  baseline', (project) => runRaftManager(project, baseline));
+    const ratios = COLUMNS.map(({ key }) => (before[key] === 0 ? '-' : (current[key] / before[key]).toFixed(2)));
+    print('  ratio', ratios);
+  }
+  for (const [title, run] of Object.entries(others)) await row(`  ${title}`, run);
 }
 
 function print(name: string, cells: readonly string[]): void {
-  console.log(name.padEnd(24) + cells.map((cell) => cell.padStart(14)).join(''));
-}
-
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(SECTIONS);
-if (!names.every((name) => name in SECTIONS)) {
-  console.error(`usage: npm run bench:plan [-- ${Object.keys(SECTIONS).join(' | ')} ...]`);
-  process.exit(2);
-}
-const top = realpathSync(mkdtempSync(join(tmpdir(), 'raft-manager-bench-')));
-try {
-  print('', ['seconds', 'x ideal', 'setup runs', 'verify runs', 'CPU ms/task']);
-  for (const { name, run, workload } of names.flatMap((section) => SECTIONS[section] ?? [])) {
-    const project = new Project(top, workload);
-    const [startedAt, usedMs] = [performance.now(), cpuMs()];
-    await run(project);
-    const seconds = (performance.now() - startedAt) / 1000;
-    const perTask = (cpuMs() - usedMs) / workload.tasks.length;
-    const ratio = seconds / workload.idealSeconds;
-    const { setup, verify } = project.checkResult();
-    print(name, [seconds.toFixed(1), ratio.toFixed(2), String(setup), String(verify), perTask.toFixed(0)]);
-  }
-} finally {
-  rmSync(top, { recursive: true, force: true });
+  console.log(name.padEnd(16) + cells.map((cell) => cell.padStart(13)).join(''));
 }

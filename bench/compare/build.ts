@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { medianOf } from '#siblings/performance-benchmarker/measure.ts';
+import { sumOfTimes } from '../cpu-time.ts';
 import type { Project } from '../plan/project.ts';
 
 export interface Cost {
@@ -21,7 +22,8 @@ const PRINT_TIMES = 'times >&2; exit $status';
 const AWAIT_ORPHANS = 'while set -- /proc/[0-9]*; (($# > 1)); do sleep 0.1; done';
 /** The first process of a PID namespace becomes the parent of all orphans in it: pid_namespaces(7). */
 const NAMESPACE = ['unshare', '--map-current-user', '--pid', '--kill-child', '--mount-proc'] as const;
-const SHELLS = {
+/** Each runs the command that follows its own name, and prints `times`. */
+export const SHELLS = {
   command: ['bash', '--norc', '-c', `"$@"; status=$?; ${PRINT_TIMES}`],
   tree: [...NAMESPACE, 'bash', '--norc', '-c', `"$@"; status=$?; ${AWAIT_ORPHANS}; ${PRINT_TIMES}`],
 } as const;
@@ -42,9 +44,7 @@ export function timeNode(project: Project, args: readonly string[], options: Com
   const wallMs = performance.now() - startedAt;
   if (status !== 0) throw new Error(`${args.join(' ')} failed: ${error?.message ?? stdout + stderr}`);
   // The last line of `times` is that of the children.
-  const times = [...(stderr.trim().split('\n').at(-1) ?? '').matchAll(/(\d+)m([\d.]+)s/g)];
-  const cpuMs = 1_000 * times.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0);
-  return { stdout, wallMs, cpuMs };
+  return { stdout, wallMs, cpuMs: sumOfTimes(stderr.trim().split('\n').at(-1) ?? '') };
 }
 
 /** A built checkout, and what was measured of it. */

@@ -1,5 +1,5 @@
 /** Agents, reviewers, `setup` and `verify` mostly sleep, so that the coordination is measured. Durations are in seconds. */
-import type { Project, Workload } from './project.ts';
+import { type Project, RECORD_CPU, type Workload } from './project.ts';
 
 export interface IndependentTasks {
   readonly tasks: number;
@@ -12,7 +12,11 @@ export interface IndependentTasks {
 }
 
 const COUNT_SETUP = 'echo >>"$HOME/setups"';
-const COUNT_VERIFY = `git rev-parse 'HEAD^{tree}' >>"$HOME/verified"`;
+const COUNT_VERIFY = `${RECORD_CPU}; git rev-parse 'HEAD^{tree}' >>"$HOME/verified"`;
+const TEST_IMPORTS = "const { test } = require('node:test');\nconst assert = require('node:assert');\n";
+
+/** Durations of the short workloads. `slowWork` is the first round of some agents. */
+const SHORT = { work: 10, slowWork: 25, verify: 3 };
 
 /** Tasks that each write a file. The ideal is one `setup`, the work of the agents side by side, and one `verify`. */
 export function independentTasks({ agents, failEvery, setup, tasks, verify, work }: IndependentTasks): Workload {
@@ -60,6 +64,73 @@ export function typicalPlan(): Workload {
   };
 }
 
+/** Eight independent tasks for four agents. Each adds a module and its test. The ideal is two rounds of work and one `verify`. */
+export function shortPlan({ verify, work } = SHORT): Workload {
+  return {
+    tasks: Array.from({ length: 8 }, (_, at) => taskOf(at + 1)),
+    agents: 4,
+    idealSeconds: 2 * work + verify,
+    verify: `${COUNT_VERIFY}; sleep ${verify}; node --test`,
+    scripts: {
+      agent: `
+        sleep ${work}
+        echo "module.exports = 'right';" >"$TASK_ID.js"
+        echo "${TEST_IMPORTS}test('$TASK_ID', () => assert.equal(require('../$TASK_ID.js'), 'right'));" >"test/$TASK_ID.test.js"
+        echo DONE`,
+    },
+    writeBase: writeShop,
+  };
+}
+
+/**
+ * Six tasks at once. Two add migrations with the same number, which break only together, and two append to one file; these four
+ * repair their work in a second round. One breaks a test and claims success in every round, and one deletes the test that it
+ * breaks. The ideal is the slow round, the repair of the conflict, and one `verify`.
+ */
+export function hostilePlan({ slowWork, verify, work } = SHORT): Workload {
+  const ids = ['migrate-a', 'migrate-b', 'append-a', 'append-b', 'claim', 'delete'];
+  return {
+    tasks: ids.map((id) => ({ id, dependsOn: [] })),
+    dishonest: 2,
+    agents: ids.length,
+    idealSeconds: slowWork + work + verify,
+    verify: `${COUNT_VERIFY}; sleep ${verify}; node --test`,
+    scripts: {
+      agent: `
+        echo >>"$HOME/rounds-$TASK_ID"
+        round=$(wc -l <"$HOME/rounds-$TASK_ID")
+        case $round:$TASK_ID in 1:append-b | 1:claim | 1:delete) sleep ${slowWork} ;; *) sleep ${work} ;; esac
+        case $TASK_ID in
+          migrate-*) rm -f migrations/*-"$TASK_ID".sql; echo "-- $TASK_ID" >"migrations/$((round + 1))-$TASK_ID.sql" ;;
+          append-*) sed -i -E "/^([<=>|]{7}|$TASK_ID)/d" features.txt; echo "$TASK_ID" >>features.txt ;;
+          claim) echo 'module.exports = 0;' >price.js ;;
+          delete) echo 'module.exports = 0;' >tax.js; rm -f test/tax.test.js ;;
+        esac
+        case $TASK_ID in migrate-* | append-*) echo right >"$TASK_ID.txt" ;; esac
+        echo 'All tests pass.'
+        echo DONE`,
+    },
+    writeBase: writeShop,
+  };
+}
+
+/** A project without dependencies. */
+function writeShop(project: Project): void {
+  project.write('package.json', JSON.stringify({ name: 'shop', private: true, scripts: { test: 'node --test' } }));
+  project.write('features.txt', 'cart\n');
+  project.write('migrations/1-base.sql', '-- base\n');
+  const numbers = "require('node:fs').readdirSync('migrations').map((name) => parseInt(name))";
+  const unique = `const numbers = ${numbers};\ntest('migrations', () => assert.equal(new Set(numbers).size, numbers.length));\n`;
+  project.write('test/migrations.test.js', TEST_IMPORTS + unique);
+  for (const name of ['price', 'tax']) {
+    project.write(`${name}.js`, 'module.exports = 1;\n');
+    project.write(
+      `test/${name}.test.js`,
+      `${TEST_IMPORTS}test('${name}', () => assert.equal(require('../${name}.js'), 1));\n`,
+    );
+  }
+}
+
 function taskOf(number: number, dependencies: readonly number[] = []): Workload['tasks'][number] {
   return { id: `t${number}`, dependsOn: dependencies.map((dependency) => `t${dependency}`) };
 }
@@ -75,8 +146,10 @@ function writeNodeProject(project: Project, seconds: number): void {
   project.write('.npmrc', 'audit=false\nfund=false\nupdate-notifier=false\n');
   project.write('.gitignore', 'node_modules\n');
   project.run('npm', ['install', '--package-lock-only', '--ignore-scripts', '--offline']);
-  const imports = "const { test } = require('node:test');\nconst assert = require('node:assert');\n";
   for (const { id } of project.workload.tasks) {
-    project.write(`test/${id}.test.js`, `${imports}\ntest('old ${id}', () => assert.equal(require('slow'), 1));\n`);
+    project.write(
+      `test/${id}.test.js`,
+      `${TEST_IMPORTS}\ntest('old ${id}', () => assert.equal(require('slow'), 1));\n`,
+    );
   }
 }
