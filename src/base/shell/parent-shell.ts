@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { invariant, isCode, isSystemError } from '../errors/errors.ts';
 import { openSync } from './files.ts';
 import { reportSession, shellWord } from './processes.ts';
-import type { Spawn, SpawnError, Spawned } from './spawn.ts';
+import { type SpawnError, type Spawned, spawnPlain } from './spawn.ts';
 import { couldNotStart, type Exit, killedBy, type NotStarted, type Start, type Started } from './started.ts';
 
 /**
@@ -59,13 +59,13 @@ function hasDescriptorFiles(): boolean {
 }
 
 /** Starts a program as the child of `shell`, a result of `findParentShell`. */
-export async function startUnderShell(start: Start, shell: string, spawn: Spawn): Promise<Started | NotStarted> {
+export async function startUnderShell(start: Start, shell: string): Promise<Started | NotStarted> {
   const { args, cwd, environment, program } = start;
   const found = findProgram(start);
   if ('code' in found) return couldNotStart(start, found);
   // `-p` ignores BASH_ENV, SHELLOPTS and exported functions. `--norc`: bash reads ~/.bashrc when its input is a socket.
   const command = [shell, '--norc', '-p', '-c', scriptFor(start), program, found.path, ...args];
-  const spawned = spawn(command, { cwd, environment, stdio: ['pipe', 'pipe', 'ignore'] });
+  const spawned = spawnPlain(command, { cwd, environment, stdio: ['pipe', 'pipe', 'ignore'] });
   if (spawned.kind === 'failed') {
     const { code, message } = await spawned.error;
     return couldNotStart(start, { code, message: message.replace(`spawn ${shell}`, `spawn ${program}`) });

@@ -9,8 +9,8 @@ import { hideEnvironment } from './own-environment.ts';
 import { findParentShell, startUnderShell } from './parent-shell.ts';
 import { killAfter, reportSession, signalGroup } from './processes.ts';
 import { Redactor, redactionsFor } from './redaction.ts';
-import { startInReusedShell } from './reused-shell.ts';
-import { loadSpawn, type Spawn } from './spawn.ts';
+import { dismissIdleShells, startInReusedShell } from './reused-shell.ts';
+import { spawnPlain } from './spawn.ts';
 import { couldNotStart, type Exit, type NotStarted, type Start, type Started } from './started.ts';
 
 export interface ProgramRun extends Start {
@@ -53,6 +53,7 @@ const groups = new Set<number>();
 // Groups are detached so that they can be killed as a whole. Therefore they would also outlive this process.
 process.on('exit', () => {
   for (const pid of groups) signalGroup(pid, 'SIGKILL');
+  dismissIdleShells();
 });
 
 /** Default time between SIGTERM and SIGKILL for the whole group, in which `git` removes its lock files. */
@@ -75,7 +76,7 @@ const MAX_DRAIN_ROUNDS = 20;
 export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   checkEnvironment(run.environment);
   hideEnvironment();
-  const child = await (run.runsScripts === false ? startInReusedShell(run) : startWithExeca(run));
+  const child = await (run.runsScripts === false ? startInReusedShell(run) : startInNewProcess(run));
   if (child.kind !== 'started') return neverStarted(child);
   const startedAt = performance.now();
   // A program may exit without reading its input.
@@ -90,11 +91,10 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   return { end, ...reader.all(), durationMs: Math.round(performance.now() - startedAt) };
 }
 
-async function startWithExeca(start: Start): Promise<Started | NotStarted> {
-  const spawn = await loadSpawn();
+async function startInNewProcess(start: Start): Promise<Started | NotStarted> {
   if (start.signal.aborted) return { kind: 'cancelled' };
   const shell = findParentShell();
-  return shell === undefined ? startDirectly(start, spawn) : startUnderShell(start, shell, spawn);
+  return shell === undefined ? startDirectly(start) : startUnderShell(start, shell);
 }
 
 function neverStarted(end: ProgramEnd): ProgramResult {
@@ -259,10 +259,10 @@ export function failureOf(end: ProgramEnd, timeoutMs: Millis): Failure | undefin
 }
 
 /** Starts a program as a child of this process. On Linux a real-time signal then looks like exit code 0. */
-async function startDirectly(start: Start, spawn: Spawn): Promise<Started | NotStarted> {
+async function startDirectly(start: Start): Promise<Started | NotStarted> {
   const { args, cwd, environment, input, program } = start;
   const stdio = [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'] as const;
-  const spawned = spawn([program, ...args], { cwd, environment, stdio });
+  const spawned = spawnPlain([program, ...args], { cwd, environment, stdio });
   if (spawned.kind === 'failed') return couldNotStart(start, await spawned.error);
   const { child, closed, pid } = spawned;
   const { stdin, stdout, stderr } = child;

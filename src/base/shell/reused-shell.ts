@@ -23,11 +23,14 @@ import {
 /** Spans the pauses between the git commands of one step. */
 const IDLE_MS: Millis = 2_000;
 
+/** Input up to this length is part of the command. Longer input would be slow there, because bash reads commands by the byte. */
+const MAX_INLINE_CHARS = 4_096;
+
 /** A shell reports signal n as 128 + n. SIGHUP is left out, because git exits with 129 for a usage error. */
 const SIGNAL_STATUSES = { first: 130, last: 192 };
 
 /**
- * The shell reads commands from descriptor 0 and writes statuses to 3; programs read their input from 4. `run DIRECTORY MARK`
+ * The shell reads commands from descriptor 0 and writes statuses to 3; programs read long input from 4. `run DIRECTORY MARK`
  * calls the function `job`, and ends both output streams with the mark.
  *
  * The program inherits the pipe of the command substitution as descriptor 6. So the marks wait for the processes that it
@@ -66,7 +69,15 @@ export async function startInReusedShell(start: Start): Promise<Started | NotSta
   return new Shell(spawned).start(start, found.path);
 }
 
-/** Leads a session, and shares its process group with the one program that it runs. Exits when this process is gone. */
+/** Ends the shells that run no program, so that the supervisor need not look for them after this process has exited. */
+export function dismissIdleShells(): void {
+  for (const shell of [...idle]) shell.dismiss();
+}
+
+/**
+ * Leads a session, and shares its process group with the one program that it runs. Exits when this process is gone. It reports
+ * its session once for all programs, because each report wakes the supervisor.
+ */
 class Shell {
   readonly #process: Running;
   readonly #pipes: Pipes;
@@ -85,9 +96,10 @@ class Shell {
     statuses.on('data', (line: Buffer) => this.#onEnd(line.toString().trim()));
     spawned.child.once('exit', (_code, signal) => {
       this.#hasExited = true;
-      if (idle.includes(this)) this.#dismiss();
+      if (idle.includes(this)) this.dismiss();
       this.#onEnd({ kind: 'signalled', signal: signal ?? 'a signal' });
     });
+    reportSession(spawned.pid, 'begun');
     commands.write(DEFINITIONS);
   }
 
@@ -101,43 +113,50 @@ class Shell {
     const exited = new Promise<Exit | NotStarted>((done) => {
       this.#onEnd = (end) => done(typeof end === 'string' ? endOf(end, start) : end);
     });
-    reportSession(pid, 'begun', start.graceMs);
     pipes.commands.write(`job() { ${commandOf(start, path)}; }; run ${shellWord(resolve(start.cwd))} ${mark}\n`);
-    const stdin = start.input === undefined ? undefined : pipes.input;
+    const stdin = (start.input?.length ?? 0) > MAX_INLINE_CHARS ? pipes.input : undefined;
     const closed = Promise.all([out.closed, err.closed]);
     const parent: ReusedParent = {
       isAlone: Promise.all([out.isMarked, err.isMarked]).then((marks) => marks.every(Boolean)),
       release: (state) => {
-        // Input ends when its descriptor is closed, so a shell can pass on only one.
+        // Input ends when its descriptor is closed, so a shell can pass on only one long input.
         if (state === 'alone' && stdin === undefined && !this.#hasExited) this.#rest();
-        else this.#dismiss();
+        else this.dismiss();
         return closed;
       },
     };
-    return { kind: 'started', pid, reported: [pid], stdin, stdout: out.part, stderr: err.part, exited, closed, parent };
+    return { kind: 'started', pid, reported: [], stdin, stdout: out.part, stderr: err.part, exited, closed, parent };
   }
 
   #rest(): void {
     for (const handle of [this.#process.child, ...Object.values(this.#pipes)]) handle.unref();
-    this.#idleTimer = setTimeout(() => this.#dismiss(), IDLE_MS).unref();
+    this.#idleTimer = setTimeout(() => this.dismiss(), IDLE_MS).unref();
     idle.push(this);
   }
 
-  #dismiss(): void {
+  dismiss(): void {
     clearTimeout(this.#idleTimer);
     if (idle.includes(this)) idle.splice(idle.indexOf(this), 1);
     for (const pipe of Object.values(this.#pipes)) pipe.destroy();
+    reportSession(this.#process.pid, 'ended');
   }
 }
 
 function commandOf({ args, environment, input }: Start, path: string): string {
   // A shell cannot set other names.
   const variables = Object.entries(environment).filter(([name]) => /^[A-Za-z_]\w*$/.test(name));
-  return [
-    ...variables.map(([name, value]) => `${name}=${shellWord(value)}`),
-    ...[path, ...args].map(shellWord),
-    input === undefined ? '</dev/null 4<&-' : '<&4 4<&-',
-  ].join(' ');
+  const assignments = variables.map(([name, value]) => `${name}=${shellWord(value)}`);
+  const command = [...assignments, ...[path, ...args].map(shellWord), '4<&-'].join(' ');
+  if (input === undefined) return `</dev/null ${command}`;
+  return input.length > MAX_INLINE_CHARS ? `<&4 ${command}` : `printf '${formatOf(input)}' | ${command}`;
+}
+
+/** A format for which printf(1) prints `text`, including NUL characters. */
+function formatOf(text: string): string {
+  const octal = (byte: string): string => `\\${byte.charCodeAt(0).toString(8).padStart(3, '0')}`;
+  return Buffer.from(text)
+    .toString('latin1')
+    .replace(/[^\w ./]/g, octal);
 }
 
 function endOf(report: string, start: Start): Exit | NotStarted {

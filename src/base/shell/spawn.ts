@@ -5,7 +5,7 @@ import {
   spawn,
   spawnSync as spawnAndWait,
 } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import type { Options } from 'execa';
 import { isSystemError } from '../errors/errors.ts';
 import { isHangupIgnored } from './hangup.ts';
@@ -70,7 +70,11 @@ export type Spawn = (command: readonly string[], options: SpawnOptions) => Spawn
 /** Starts a process without execa, which costs more CPU time than a short git command. Bytes are not accepted as input. */
 export const spawnPlain: Spawn = survivingHangup(
   ([program = '', ...args], { cwd, environment, session = 'new', stdio }) => {
-    const asSpawnError = ({ code = 'EINVAL', message }: NodeJS.ErrnoException): SpawnError => ({ code, message });
+    // Node blames the program for a missing directory.
+    const asSpawnError = ({ code = 'EINVAL', message }: NodeJS.ErrnoException): SpawnError => ({
+      code,
+      message: existsSync(`${cwd}/.`) ? message : `cannot enter ${cwd}`,
+    });
     try {
       const child = spawn(program, args, {
         cwd,

@@ -4,7 +4,6 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { findParentShell, startUnderShell } from '#base/shell/parent-shell.ts';
 import { endSession, reportSessions } from '#base/shell/processes.ts';
 import { type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
-import { loadSpawn } from '#base/shell/spawn.ts';
 import { bash, hearing, ownFolder, PATH } from '../../../support/shell/playground.ts';
 
 function start(program: string, args: readonly string[], changed: Partial<ProgramRun> = {}): Promise<ProgramResult> {
@@ -56,9 +55,8 @@ describe('the parent shell', () => {
   test('never starts a program that is cancelled while the shell starts', async () => {
     const cwd = ownFolder();
     const controller = new AbortController();
-    const spawn = await loadSpawn();
     const request = { program: 'touch', args: ['ran'], environment: { PATH }, cwd, signal: controller.signal };
-    const starting = startUnderShell(request, findParentShell() ?? '', spawn);
+    const starting = startUnderShell(request, findParentShell() ?? '');
     controller.abort();
     const end = await starting;
     expect(end).toEqual({ kind: 'cancelled' });

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
-import { processStart, signalGroup } from '#base/shell/processes.ts';
+import { expect, onTestFinished, test } from 'vitest';
+import { processStart, reportSessions, signalGroup } from '#base/shell/processes.ts';
 import { type ProgramRun, runProgram } from '#base/shell/program.ts';
+import { dismissIdleShells } from '#base/shell/reused-shell.ts';
 import { eventually } from '../../../support/process/harness.ts';
 import { hearing, numberIn, ownFolder, PATH, SETSID } from '../../../support/shell/playground.ts';
 
@@ -32,7 +33,7 @@ test('the next program has the same shell, and nothing of the environment or dir
 });
 
 test('concurrent programs get their own input, output and status, of any length', async () => {
-  const lengths = [0, 1, 35, 36, 37, 65_536, 3_000_000];
+  const lengths = [0, 1, 35, 36, 37, 4_096, 4_097, 65_536, 3_000_000];
   for (const source of ['input', 'program']) {
     const runs = lengths.map(async (length, at) => {
       let data = '';
@@ -50,9 +51,30 @@ test('concurrent programs get their own input, output and status, of any length'
   }
 });
 
-test('input that a program leaves unread does not reach the next', async () => {
-  await sh(':', { input: 'unread' });
-  expect((await sh('cat', { input: 'own' })).stdout).toBe('own');
+test.each([1, 1_000])('input that a program leaves unread does not reach the next: %i words', async (count) => {
+  await sh(':', { input: 'unread'.repeat(count) });
+  expect((await sh('cat', { input: 'own'.repeat(2 * count) })).stdout).toBe('own'.repeat(2 * count));
+});
+
+test('a short input arrives unchanged, and the next program has the same shell', async () => {
+  const input = `-v it's "$HOME" \`id\` %s \\n\\c\n\x001 é 😀`;
+  const { stdout } = await sh(`${GROUP}; cat`, { input });
+  expect(stdout).toBe(`${(await sh(GROUP)).stdout}${input}`);
+});
+
+test('a session is reported from its first program until its shell is dismissed', async () => {
+  dismissIdleShells();
+  const reports: unknown[] = [];
+  reportSessions((leader, change) => reports.push([leader, change]));
+  onTestFinished(() => reportSessions(() => undefined));
+  const pid = numberIn((await sh(GROUP)).stdout, 'group');
+  await sh(':');
+  expect(reports).toEqual([[pid, 'begun']]);
+  dismissIdleShells();
+  expect(reports).toEqual([
+    [pid, 'begun'],
+    [pid, 'ended'],
+  ]);
 });
 
 test('a process that a program leaves behind is killed, and its shell is not used again', async () => {
