@@ -176,11 +176,22 @@ const MAX_LISTINGS = 10;
 async function readEnvironments(): Promise<ReadonlyMap<number, string>> {
   const environments = new Map<number, string>();
   for (let listing = 0; listing < MAX_LISTINGS; listing += 1) {
-    const pids = listPids().filter((pid) => pid !== process.pid && !environments.has(pid));
+    const skipped = new Set([process.pid, ...kernelThreads()]);
+    const pids = listPids().filter((pid) => !skipped.has(pid) && !environments.has(pid));
     await Promise.all(pids.map(async (pid) => environments.set(pid, await readEnvironment(pid))));
     if (pids.every((pid) => environments.get(pid) !== '')) break;
   }
   return environments;
+}
+
+/** Among the flags of proc_pid_stat(5). */
+const PF_KTHREAD = 0x20_0000;
+
+/** kthreadd and its children, which are often half of all processes. Empty in a PID namespace, where pid 2 is another process. */
+function kernelThreads(): readonly number[] {
+  const flags = Number(fieldsOf(readIfThere('/proc/2/stat') ?? '')[6]);
+  if ((flags & PF_KTHREAD) === 0) return [];
+  return [2, ...(readIfThere('/proc/2/task/2/children') ?? '').split(' ').map(Number)];
 }
 
 /** The variables that the ancestors of this process were started with, the parent first. Linux and macOS only. */
