@@ -20,7 +20,7 @@ import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
 
 /** How many combinations of a Node and its V8 flags keep their caches. */
-const MAX_RUNTIMES = 4;
+const MAX_RUNTIMES = 8;
 const RUNTIME_NAME = /^v\d.*-\d+-\d+$/;
 /** A temporary file of this age has no writer any more. */
 const ABANDONED_AFTER_MS = 60_000;
@@ -32,21 +32,12 @@ export class CodeCache {
   #sourceDirectory;
   #cacheDirectory;
   #owner;
-  /** Undefined until the first miss. */
+  /** Undefined until the first miss in `#cacheDirectory`. */
   #isWritable;
 
   /** @param {string} sourceDirectory */
   constructor(sourceDirectory) {
     this.#sourceDirectory = sourceDirectory;
-    // The tag covers V8's version and flags, and the features of the CPU. Two builds of one Node can differ too.
-    const runtime = [
-      process.version,
-      process.platform,
-      process.arch,
-      crc32(process.execPath),
-      cachedDataVersionTag(),
-    ].join('-');
-    this.#cacheDirectory = join(sourceDirectory, 'cache', runtime);
     this.#owner = statSync(sourceDirectory).uid;
   }
 
@@ -56,6 +47,7 @@ export class CodeCache {
    * @returns {Script}
    */
   compile(name, source) {
+    this.#selectDirectory();
     const filename = `${this.#sourceDirectory}/${name}`;
     const path = `${this.#cacheDirectory}/${name}.bin`;
     const text = source.toString();
@@ -75,6 +67,15 @@ export class CodeCache {
     const script = compileEagerly(text, filename);
     this.#isWritable = unlessSystemError(() => this.#write(path, key, script.createCachedData())) ?? false;
     return script;
+  }
+
+  /** V8 rejects a cache that was made with other flags, and a process may change them while it runs. */
+  #selectDirectory() {
+    // The tag covers V8's version and flags, and the features of the CPU. Two builds of one Node can differ too.
+    const runtime = [process.version, process.platform, process.arch, crc32(process.execPath), cachedDataVersionTag()];
+    const directory = `${this.#sourceDirectory}/cache/${runtime.join('-')}`;
+    if (directory !== this.#cacheDirectory) this.#isWritable = undefined;
+    this.#cacheDirectory = directory;
   }
 
   #read(path, key) {

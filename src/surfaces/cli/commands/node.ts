@@ -1,3 +1,4 @@
+import { setFlagsFromString } from 'node:v8';
 import type { Command } from 'commander';
 import { pino } from 'pino';
 import { hasCode, messageOf, SwarmError } from '#base/errors/errors.ts';
@@ -89,11 +90,21 @@ export async function runNode({ assigned, id, swarm }: InstanceOptions): Promise
     });
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => void leave('hand-over'));
     notify({ type: 'ready', url: running.url });
+    if (assigned) optimizeLater();
     reportDemand(running.isNeeded, notify);
     void running.instance.caughtUp.then(() => notify({ type: 'caught-up' }));
   } catch (error) {
     stopFor(error, 'cannot start');
   }
+}
+
+/**
+ * Makes V8 optimize a function only after 32 times the usual work. The worker of a run mostly waits, so the compiler costs more
+ * CPU time than it saves. Call it after the start: with other flags, Node cannot use the code cache of its own modules.
+ */
+function optimizeLater(): void {
+  const isNode20 = process.versions.v8.startsWith('11.3.');
+  setFlagsFromString(isNode20 ? `--interrupt-budget=${32 * 67_584}` : `--invocation-count-for-turbofan=${32 * 3_000}`);
 }
 
 /** Calls `listener` when the channel to the supervisor closes, or immediately if it is already closed. */
