@@ -4,7 +4,7 @@ import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 import { BASE_FAILS } from '#consensus/tasks/queue/queue-record.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { RunState } from '#consensus/tasks/run/run.ts';
-import { accountNames, holdWords } from '#swarm/client/account-holds.ts';
+import { holdWords } from '#swarm/client/account-holds.ts';
 
 /** How the host of a run exited. `failed`: with an error, which is the summary. */
 export interface RunEnd {
@@ -48,9 +48,8 @@ const END_TEXTS: Readonly<Record<RunEnd['state'], string>> = {
 
 /** `now`: wall clock in ms. */
 export function messageFor(run: string, events: readonly Notification[], now: number): Message {
-  const nameOf = accountNames(events.flatMap((event) => (event.type === 'account-waits' ? event.account : [])));
   const lines = events.map((event) => {
-    if (event.type === 'account-waits') return holdWords(nameOf(event.account), event, now);
+    if (event.type === 'account-waits') return holdWords(event, now);
     if (event.type === 'base-fails') return `${BASE_FAILS}: ${plain(event.reason)}`;
     if (event.type === 'pull-request')
       return `pull request ${plain(event.url.split('/').at(-1) ?? '')}: ${event.summary}`;

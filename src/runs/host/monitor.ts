@@ -36,7 +36,9 @@ export class RunMonitor {
   /** Resolves when the run is closed, stopped or cancelled, or cannot continue without a login. */
   readonly settled: Promise<void>;
   readonly #options: MonitorOptions;
-  readonly #tasks = new Map<string, Pick<TaskJson, 'dependsOn' | 'id' | 'reason' | 'state'>>();
+  readonly #tasks = new Map<string, Pick<TaskJson, 'code' | 'dependsOn' | 'id' | 'reason' | 'state'>>();
+  /** By account, when its usage limit ends. Wall clock in ms. */
+  readonly #limits = new Map<string, number>();
   /** Workers that were reported as registered. */
   readonly #workers = new Set<string>();
   /** Task updates received while the latest query of the task list is pending. */
@@ -147,11 +149,17 @@ export class RunMonitor {
       this.#options.notifier?.onBaseFailure(event.baseFailure);
     if (event.type !== 'account') return;
     this.#options.notifier?.onAccount(event.account, event.hold);
-    // Other accounts may continue. If none does, only a user can unblock the run.
+    this.#limits.set(event.account, event.hold?.code === 'USAGE_LIMIT' ? event.hold.until : 0);
     if (event.hold?.code !== 'LOGIN' || this.#options.isAttended === true) return;
     setTimeout(() => {
-      if (this.#isIdle()) this.#settle();
+      if (this.#needsLogin()) this.#settle();
     }, LOGIN_TIMEOUT_MS).unref();
+  }
+
+  /** True if no other account has continued the task that met the expired login, and none will after its usage limit. */
+  #needsLogin(): boolean {
+    const isWaiting = [...this.#tasks.values()].some(({ code, state }) => state === 'queued' && code === 'LOGIN');
+    return isWaiting && this.#isIdle() && [...this.#limits.values()].every((until) => until <= Date.now());
   }
 
   #onRun(change: Extract<TaskEvent, { readonly type: 'run' }>['change']): void {
@@ -205,7 +213,8 @@ export class RunMonitor {
 
   #update(tasks: readonly TaskJson[]): void {
     this.#options.notifier?.onTasks(tasks);
-    for (const { dependsOn, id, reason, state } of tasks) this.#tasks.set(id, { dependsOn, id, reason, state });
+    for (const { code, dependsOn, id, reason, state } of tasks)
+      this.#tasks.set(id, { code, dependsOn, id, reason, state });
     if (!this.#isIdle()) return;
     this.#onIdle?.();
     if (this.#phase !== 'following' || this.#received !== undefined) return;

@@ -25,7 +25,7 @@ export async function budgetWarnings(
     const kind = budget.maxCostUsd === null ? 'token' : 'cost';
     const instead =
       reports === 'tokens' ? 'a token budget (--budget-tokens)' : 'a task `timeout` or the claude-code executor';
-    return `executor "${name}" cannot enforce the ${kind} budget, so its tasks will be parked; remove the budget with "raft-manager swarm budget --none --run ${id}", and use ${instead} instead`;
+    return `executor "${name}" cannot enforce the ${kind} budget, so it leaves its tasks to other executors or parks them; remove the budget with "raft-manager swarm budget --none --run ${id}", and use ${instead} instead`;
   });
 }
 

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { machineName } from '#base/shell/machine-name.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
@@ -9,6 +10,9 @@ import { decideHooks } from '#work/executors/trust/hook-policy.ts';
 import { isJoined } from '../data-dir/discovery.ts';
 import type { NodeAgents } from '../data-dir/node-agents.ts';
 import type { Roster } from '../data-dir/roster.ts';
+
+/** The end of a path distinguishes the clones of a machine. */
+const MAX_CLONE_CHARS = 100;
 
 interface InstanceSettings {
   readonly agents: NodeAgents;
@@ -30,7 +34,7 @@ export async function agentsOf({
 export function workerSettings(
   { capabilities, name }: AgentDefinition,
   executor: Executor,
-  roster: Pick<Roster, 'beside' | 'seeds'> = {},
+  roster: Pick<Roster, 'beside' | 'seeds' | 'workspace'>,
 ) {
   const acceptsPrompts = executor.refuse({ id: name, prompt: 'anything' }) === undefined;
   return {
@@ -40,8 +44,15 @@ export function workerSettings(
     account: executor.account === undefined ? undefined : `${executor.account}@${hostname()}`,
     steering: executor.steering,
     machineName: machineName(),
+    executorName: shortName(executor),
+    clone: isJoined(roster) ? roster.workspace.slice(-MAX_CLONE_CHARS) : undefined,
     isJoined: isJoined(roster) ? (true as const) : undefined,
   };
+}
+
+/** The command line of an `exec:` agent may contain a key, and this name appears in notifications. */
+function shortName({ name }: Executor): string {
+  return name.startsWith('exec:') ? `exec-${createHash('sha256').update(name).digest('hex').slice(0, 6)}` : name;
 }
 
 /** Settings that all attempts of the swarm share. */

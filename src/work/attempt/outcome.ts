@@ -19,7 +19,7 @@ export interface Completed extends Partial<AttemptResult>, Pick<CompleteCommand,
 }
 
 /** `next` says what happens to the task. `reason` is for the user. */
-export interface Failed extends Partial<AttemptResult>, Pick<FailCommand, 'next' | 'reason'> {
+export interface Failed extends Partial<AttemptResult>, Pick<FailCommand, 'isDeclined' | 'next' | 'reason'> {
   readonly kind: 'failed';
   readonly code?: string;
 }

@@ -192,7 +192,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   ],
   fail: [
     { ...fenced, ...attempt, reason: text, next: oneOf('retry', 'final', 'park') },
-    { ...measured, code: text },
+    { ...measured, code: text, isDeclined: isTrue },
   ],
   release: [
     { ...fenced, reason: text },
@@ -209,7 +209,16 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   expire: [{ ...fenced, renewedAt: positive }],
   register: [
     { instanceId: text, agent: text, capabilities: texts, capacity: natural, life: text },
-    { account: text, runKey: text, steering: isTrue, machine: text, isJoined: isTrue, declined: list(positive) },
+    {
+      account: text,
+      runKey: text,
+      steering: isTrue,
+      machine: text,
+      isJoined: isTrue,
+      declined: list(positive),
+      executor: text,
+      clone: text,
+    },
   ],
   unregister: [{ instanceId: text, life: text, cause: oneOf('stopped', 'lost') }],
   pause: [{ reason: text }, { runId: text }],

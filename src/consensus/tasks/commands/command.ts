@@ -74,7 +74,8 @@ export interface TaskSpec extends SandboxSpec {
 
 /** The account behind an executor cannot work for now, which is no failure of the task. */
 export interface AccountHold {
-  readonly code: 'USAGE_LIMIT' | 'LOGIN';
+  /** `FAILING`: its workers have failed several tasks in a row, and get only those that no other can take. */
+  readonly code: 'USAGE_LIMIT' | 'LOGIN' | 'FAILING';
   /** Wall clock in ms at which it may work again. For a login: when to try again. */
   readonly until: number;
   /** For people: what happened, and what to do. */
@@ -216,12 +217,14 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
       readonly next: 'retry' | 'final' | 'park';
       /** Machine-readable reason, such as `RATE_LIMITED`. */
       readonly code?: string;
+      /** The work has not begun, so the cause may be this worker. While another can try, nothing is counted. Since level 8. */
+      readonly isDeclined?: true;
     };
   /** The worker returns the task unfinished. Does not count as a failure. */
   readonly release: TaskFence & {
     readonly reason: string;
     readonly usage?: Usage;
-    /** Applies to the account of the instance. The task waits as long. */
+    /** Applies to the account of the instance; never `FAILING`. Below level 8, the task waits as long. */
     readonly hold?: AccountHold;
   };
   readonly cancel: { readonly taskId: string; readonly reason: string };
@@ -271,6 +274,10 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
     readonly steering?: true;
     /** The name of its machine. From log level 7, as are `isJoined` and `declined`. */
     readonly machine?: string;
+    /** A short name of its executor. From log level 8, as is `clone`. */
+    readonly executor?: string;
+    /** The path of its clone, if it has joined: a machine may have several. */
+    readonly clone?: string;
   } & WorkerRole;
   readonly unregister: {
     readonly instanceId: string;

@@ -112,6 +112,10 @@ function usesLevel8Fields(command: TaskCommand): boolean {
   switch (command.kind) {
     case 'submit':
       return command.tasks.some((spec) => 'agentName' in spec);
+    case 'fail':
+      return 'isDeclined' in command;
+    case 'register':
+      return 'executor' in command || 'clone' in command;
     case 'revise':
       return 'agentName' in command.task;
     default:

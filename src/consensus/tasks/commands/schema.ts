@@ -392,6 +392,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
       .string()
       .regex(/^[A-Z][A-Z0-9_]{0,63}$/, 'expected a name such as RATE_LIMITED')
       .exactOptional(),
+    isDeclined: z.literal(true).exactOptional(),
   }),
   z.strictObject({
     kind: z.literal('release'),
@@ -438,6 +439,8 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     runKey: id.exactOptional(),
     machine: line.min(1).exactOptional(),
     isJoined: z.literal(true).exactOptional(),
+    executor: key.exactOptional(),
+    clone: line.min(1).exactOptional(),
     declined: z.array(index).max(MAX_UNFINISHED_RUNS).exactOptional(),
   }),
   z.strictObject({

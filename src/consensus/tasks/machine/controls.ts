@@ -15,8 +15,10 @@ import {
   type UsageLimits,
   usageSince,
 } from '../task/usage.ts';
-import { accept, type Change, type Held, putRun, refuse, unknownRun } from './change.ts';
+import { accept, type Change, type Held, putRun, putTask, refuse, unknownRun } from './change.ts';
+import { namedAccount } from './sites.ts';
 import type { MachineState } from './state.ts';
+import { withoutDeclines } from './takers.ts';
 
 // What holds back new work: a pause, budgets, and accounts on hold.
 
@@ -174,39 +176,55 @@ const RESTART_INTERVAL_MS = 5_000;
 /** Time after the end of a hold from which the account has no limit. */
 const RESTART_MS = 5 * 60_000;
 
-/** Puts the account on hold that an attempt is using: its reviewer's, its role's or its instance's. Claimants have no account. */
-export function holdAccount({ state, at, hash, events }: Change, { lease, record }: Held, hold: AccountHold): void {
+/**
+ * Puts the account on hold that an attempt is using: its reviewer's, its role's or its instance's. Returns its name.
+ * Claimants have no account.
+ */
+export function holdAccount(change: Change, { lease, record }: Held, hold: AccountHold): string | undefined {
+  const { state } = change;
   const ofReviewer = record.stage === 'review' ? record.spec.worktree?.review?.executor : undefined;
-  const account = ofReviewer ?? record.spec.role?.executor ?? state.instances.get(lease.holder)?.account;
-  if (account === undefined) return;
+  const named = ofReviewer ?? record.spec.role?.executor;
+  const account =
+    named === undefined ? state.instances.get(lease.holder)?.account : namedAccount(state, named, lease.machine);
+  if (account !== undefined) putHold(change, account, hold);
+  return account;
+}
+
+/** A longer hold on the account stays. */
+export function putHold({ state, at, hash, events }: Change, account: string, hold: AccountHold): void {
   for (const [name, { until }] of state.holds) if (until + RESTART_MS < at) state.holds.delete(name);
   const known = state.holds.get(account);
-  if (known !== undefined && known.until >= hold.until) return;
+  if (known !== undefined && known.code !== 'FAILING' && known.until >= hold.until) return;
   const { code, until, reason } = hold;
   state.holds.set(account, { account, code, until, reason });
   hash.value(hold);
   events.push({ type: 'account', account, hold: { code, until, reason } });
 }
 
-/** Ends all holds, and the pauses of tasks that were released because of them. */
+export function dropHold({ state, hash, events }: Change, account: string): void {
+  state.holds.delete(account);
+  hash.value(account);
+  events.push({ type: 'account', account, hold: undefined });
+}
+
+/** Ends all holds, and the pauses of tasks that were released because of them. Workers retry what they have declined. */
 export function endHolds(change: Change): void {
-  const { state, hash, events } = change;
-  for (const account of [...state.holds.keys()]) {
-    state.holds.delete(account);
-    hash.value(account);
-    events.push({ type: 'account', account, hold: undefined });
-  }
+  const { state } = change;
+  for (const account of [...state.holds.keys()]) dropHold(change, account);
   for (const { id } of [...state.index.paused()]) {
     const record = state.tasks.get(id);
     const isHeld = record?.last?.outcome === 'released';
     if (isHeld) queueTask(change, record, { notBefore: 0, reason: '' });
+  }
+  for (const record of state.tasks.values()) {
+    if ((record.declinedBy ?? record.failedOn) !== undefined) putTask(change, withoutDeclines(record));
   }
 }
 
 /** Number of further prompts that the account may work on at `at`; undefined: no limit. */
 export function roomOf(state: MachineState, account: string | undefined, at: number): number | undefined {
   const hold = account === undefined ? undefined : state.holds.get(account);
-  if (hold === undefined || at >= hold.until + RESTART_MS) return undefined;
+  if (hold === undefined || hold.code === 'FAILING' || at >= hold.until + RESTART_MS) return undefined;
   if (at < hold.until) return 0;
   let active = 0;
   for (const { id, account: theirs } of state.instances.values()) {

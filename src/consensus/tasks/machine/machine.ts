@@ -54,6 +54,7 @@ import {
   type Settings,
   type StoredRecord,
 } from './state.ts';
+import { takersElsewhere } from './takers.ts';
 
 export interface ApplyResult {
   readonly result: TaskResult;
@@ -272,6 +273,12 @@ export class TaskMachine {
   /** Ids of the tasks without a run that are ready at wall clock `at`, best first. */
   readyTasks(at: number, runId?: string): readonly string[] {
     return readyTasks(this.#state, at, runId);
+  }
+
+  /** The workers at other sites than that of this instance which could be assigned the task, and have not declined it. */
+  takersElsewhere(instanceId: string, record: TaskRecord): readonly Instance[] {
+    const instance = this.#state.instances.get(instanceId);
+    return instance === undefined ? [] : takersElsewhere(this.#state, instance, record);
   }
 
   /** The assignments that the coordinator should propose at wall clock `at`. */

@@ -6,6 +6,8 @@ import { loseLease, returnLease } from '../task/lease.ts';
 import { leaseOf } from '../task/task.ts';
 import { accept, type Change, dropInstance, type Held, putInstance, refuse } from './change.ts';
 import { releaseHeldBy } from './reservation.ts';
+import { sitesOf } from './sites.ts';
+import { clearSite } from './stand-aside.ts';
 import type { Member } from './state.ts';
 
 /** Gives a member its id. A node that lost its data gets a new one, as it has forgotten its promises. */
@@ -51,7 +53,7 @@ function putMember({ state, hash, events }: Change, member: Member, change: 'enr
 export function register(change: Change, command: CommandOf<'register'>): TaskResult<'register'> {
   const { state, index } = change;
   const { instanceId, agent, capabilities, capacity, life, account, runKey, steering } = command;
-  const { declined, isJoined, machine } = command;
+  const { clone, declined, executor, isJoined, machine } = command;
   const known = state.instances.get(instanceId);
   if (known === undefined && state.instances.size >= MAX_INSTANCES) {
     return refuse('LIMIT_EXCEEDED', `${MAX_INSTANCES} instances are registered, which is the most there may be`);
@@ -62,7 +64,11 @@ export function register(change: Change, command: CommandOf<'register'>): TaskRe
     : [];
   const registeredIndex = known === undefined || isNewLife ? index : known.registeredIndex;
   const instance = { id: instanceId, agent, capabilities, capacity, life, registeredIndex };
-  putInstance(change, { ...instance, ...present({ account, runKey, steering, machine, isJoined, declined }) });
+  const failed = isNewLife ? undefined : known?.failed;
+  const optional = present({ account, runKey, steering, machine, isJoined, declined, executor, clone, failed });
+  putInstance(change, { ...instance, ...optional });
+  // A user who has repaired a machine restarts its workers.
+  if (registeredIndex === index) for (const site of sitesOf({ ...instance, ...optional })) clearSite(change, site);
   return accept({ instanceId, returned });
 }
 

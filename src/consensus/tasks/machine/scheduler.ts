@@ -10,6 +10,7 @@ import { accept, type Change, type Held, refuse, unknownTask } from './change.ts
 import { exhaustionOf, nextRoomAt, roomOf, whyHeldBack } from './controls.ts';
 import { BusyFiles, type Candidate, Candidates, isPreferred } from './file-preference.ts';
 import { compareSlots } from './ordered-set.ts';
+import { holdOn } from './sites.ts';
 import type { Instance, MachineState } from './state.ts';
 import { demandOf, isCapable, leavesToOthers, mayTake } from './takers.ts';
 
@@ -91,11 +92,16 @@ function homeMachineOf(state: MachineState, record: TaskRecord | undefined, at: 
   // The workers of a host register after it has resumed the run.
   const isStarting = sharing?.helpers === 'joined' && sharing.host === machine && renewedAt !== undefined;
   if (workers.length === 0) return isStarting && outcome !== 'lost' ? machine : undefined;
-  const canWork = ({ account, capabilities, capacity }: Instance): boolean =>
-    capacity > 0 &&
-    isCapable(capabilities, demand.requires) &&
-    (!usesWorkerModel(record.spec) || roomOf(state, account, at) !== 0);
+  const canWork = (one: Instance): boolean =>
+    one.capacity > 0 &&
+    isCapable(one.capabilities, demand.requires) &&
+    (!usesWorkerModel(record.spec) || roomOf(state, one.account, at) !== 0) &&
+    !isPassedOver(state, one, record, at);
   return workers.some(canWork) ? machine : undefined;
+}
+
+function isPassedOver(state: MachineState, instance: Instance, record: TaskRecord, at: number): boolean {
+  return holdOn(state, instance, record, at) !== undefined || leavesToOthers(state, instance, record, at);
 }
 
 function leaseMsOf({ runs, settings }: MachineState, { runId }: TaskRecord): number {
@@ -121,11 +127,10 @@ export function plan(state: MachineState, at: number, absent = NO_INSTANCES): Co
     const { queue, slot } = best;
     const record = state.tasks.get(slot.id);
     const home = homeMachineOf(state, record, at);
-    const worker = leastLoaded(
-      queue,
-      (instance) => (home ?? instance.machine) === instance.machine && !leavesToOthers(state, instance, record),
-    );
-    if (worker === undefined && home === undefined && record?.declinedBy === undefined) {
+    const isEligible = (one: Instance): boolean =>
+      (home ?? one.machine) === one.machine && record !== undefined && !isPassedOver(state, one, record, at);
+    const worker = leastLoaded(queue, isEligible);
+    if (worker === undefined && leastLoaded(queue, () => true) === undefined) {
       queues.delete(queue);
       continue;
     }
@@ -217,7 +222,10 @@ export function assign(change: Change, { assignments }: CommandOf<'assign'>): Ta
   return accept({ assigned, skipped });
 }
 
-/** Why the assignment is not possible; undefined if it was granted. */
+/**
+ * Why the assignment is not possible; undefined if it was granted. Preferences among workers are not checked again:
+ * they change with time alone, and nothing would make the coordinator plan again.
+ */
 function assignOne(change: Change, taskId: string, instanceId: string): string | undefined {
   const { state, at } = change;
   const record = state.tasks.get(taskId);
@@ -234,7 +242,6 @@ function assignOne(change: Change, taskId: string, instanceId: string): string |
   if (notReady !== undefined) return notReady;
   if (!mayTake(state, instance, demandOf(record))) return `${instanceId} works for another run`;
   if (!isCapable(instance.capabilities, needsOf(record.spec))) return lacking(instanceId, record);
-  if (leavesToOthers(state, instance, record)) return `${instanceId} has declined it`;
   if (!hasRoom(state, instance)) return `${instanceId} works on ${instance.capacity} already`;
   if (usesWorkerModel(record.spec) && roomOf(state, instance.account, at) === 0) {
     return `${instance.account} is on hold: ${state.holds.get(instance.account ?? '')?.reason}`;
@@ -296,7 +303,7 @@ export function grantNext(
 
 function wouldAssign({ at, state }: Change, record: TaskRecord, instance: Instance): boolean {
   if (!mayTake(state, instance, demandOf(record)) || !hasRoom(state, instance)) return false;
-  if (hasFreerInstance(state, record, instance) || leavesToOthers(state, instance, record)) return false;
+  if (hasFreerInstance(state, record, instance) || isPassedOver(state, instance, record, at)) return false;
   if ((homeMachineOf(state, record, at) ?? instance.machine) !== instance.machine) return false;
   return !usesWorkerModel(record.spec) || roomOf(state, instance.account, at) !== 0;
 }

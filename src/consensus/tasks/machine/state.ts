@@ -22,6 +22,11 @@ export interface Instance extends WorkerRole {
   readonly steering?: true;
   /** The name of its machine. */
   readonly machine?: string;
+  /** See `register`, also for `clone`. */
+  readonly executor?: string;
+  readonly clone?: string;
+  /** The latest tasks that it has failed since their site last completed one. */
+  readonly failed?: readonly { readonly site: string; readonly taskId: string }[];
 }
 
 export interface Reservation {
@@ -99,7 +104,7 @@ export interface MachineState {
   readonly claims: BoundedMap<ResultValues['claim']>;
   /** By `namespace/key`, in order of creation. */
   readonly records: Map<string, StoredRecord>;
-  /** By account, including holds that ended lately. */
+  /** By account, or by site for one that stands aside, including holds that ended lately. */
   readonly holds: Map<string, AccountHold & { readonly account: string }>;
   /** Total length of all values. */
   recordChars: number;

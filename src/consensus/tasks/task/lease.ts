@@ -1,11 +1,12 @@
-import { MAX_LOSSES, MAX_OUTPUT_CHARS, RETRY_BASE_MS, RETRY_CAP_MS } from '#base/limits/tasks.ts';
+import { MAX_LINE_CHARS, MAX_LOSSES, MAX_OUTPUT_CHARS, RETRY_BASE_MS, RETRY_CAP_MS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { AccountHold, AttemptResult, CommandOf, TaskResult } from '../commands/command.ts';
 import { accept, type Change, dropQueue, findHeld, type Held, putTask, refuse } from '../machine/change.ts';
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { releaseUnder, renewReservation } from '../machine/reservation.ts';
-import { hasOtherTaker, siteOf } from '../machine/takers.ts';
+import { HANDOVER_LEVEL, holdOn, siteOf } from '../machine/sites.ts';
+import { leavesToOthers, withoutDeclines } from '../machine/takers.ts';
 import { requestersOf } from '../queue/queue-lease.ts';
 import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from '../queue/queue-record.ts';
 import type { Attempt } from './attempt-record.ts';
@@ -91,7 +92,7 @@ export function loseLease(change: Change, held: Held, reason: string): void {
   putTask(change, { ...ended, losses, phase, reason: `lost ${losses} workers; latest: ${reason}` });
 }
 
-/** The worker returns the task in good order. After a `hold` it waits as long as the account. */
+/** The worker returns the task in good order. After a `hold`, a worker with another account may continue it. */
 export function returnLease(
   change: Change,
   held: Held,
@@ -100,22 +101,35 @@ export function returnLease(
 ): void {
   const code = hold === undefined ? {} : { code: hold.code };
   const ended = endLease(change, held, { outcome: 'released', ...code, ...(usage === undefined ? {} : { usage }) });
-  if (!outlivesAttempt(change, ended)) requeue(change, ended, { notBefore: hold?.until ?? 0, reason });
+  const { at, state } = change;
+  const instance = state.level < HANDOVER_LEVEL ? undefined : state.instances.get(held.lease.holder);
+  // A claimant has no account whose hold would keep the task from returning to it at once.
+  const mayMove = instance !== undefined && holdOn(state, instance, ended, at) !== undefined;
+  if (!outlivesAttempt(change, ended)) requeue(change, ended, { notBefore: mayMove ? 0 : (hold?.until ?? 0), reason });
 }
 
-/** Returns the task to the queue for the other workers, without counting a failure. Parks it if none is left. */
-export function declineLease(change: Change, held: Held, reason: string): 'queued' | 'parked' {
-  const { declinedBy: earlier = [], ...ended } = endLease(change, held, {
-    outcome: 'released',
-    code: AGENT_UNAVAILABLE,
-  });
+/**
+ * Ends an attempt whose worker could not start the work. The task goes to the other workers at no cost. If none is left,
+ * the attempt has failed.
+ */
+export function declineLease(change: Change, held: Held, failure: Failure): 'queued' | 'failed' | 'parked' {
+  const { at, state } = change;
+  const { code, next, reason, result } = failure;
+  const instance = state.instances.get(held.lease.holder);
+  if (instance !== undefined) {
+    const site = siteOf(instance, held.record);
+    const list = next === 'retry' ? 'failedOn' : 'declinedBy';
+    const record = { ...held.record, [list]: [...new Set([...(held.record[list] ?? []), site])] };
+    if (leavesToOthers(state, instance, record, at)) {
+      const ended = endLease(change, { ...held, record }, { outcome: 'released', result, ...present({ code }) });
+      if (outlivesAttempt(change, ended)) return 'queued';
+      const why = clip(`${site} leaves it to other workers: ${reason}`, MAX_LINE_CHARS);
+      return requeue(change, ended, { notBefore: 0, reason: why });
+    }
+  }
+  if (code !== AGENT_UNAVAILABLE) return failLease(change, held, failure);
+  const ended = withoutDeclines(endLease(change, held, { outcome: 'released', code }));
   if (outlivesAttempt(change, ended)) return 'queued';
-  const instance = change.state.instances.get(held.lease.holder);
-  const declined = {
-    ...ended,
-    declinedBy: [...new Set([...earlier, instance ? siteOf(instance) : held.lease.holder])],
-  };
-  if (hasOtherTaker(change.state, declined)) return requeue(change, declined, { notBefore: 0, reason });
   return park(change, { ...withoutRequest(ended), phase: { state: 'parked', cause: 'asked' }, reason }, ended.merge);
 }
 
@@ -159,17 +173,12 @@ function requeue(
   return 'parked';
 }
 
+interface Failure extends Pick<CommandOf<'fail'>, 'code' | 'next' | 'reason'> {
+  readonly result: AttemptResult;
+}
+
 /** Counts a failed attempt, and queues the task again after a delay or ends it. */
-export function failLease(
-  change: Change,
-  held: Held,
-  failure: {
-    readonly result: AttemptResult;
-    readonly reason: string;
-    readonly next: 'retry' | 'final' | 'park';
-    readonly code?: string;
-  },
-): 'queued' | 'failed' | 'parked' {
+export function failLease(change: Change, held: Held, failure: Failure): 'queued' | 'failed' | 'parked' {
   const { code, result } = failure;
   const ended = endLease(change, held, {
     outcome: 'failed',
@@ -177,7 +186,7 @@ export function failLease(
     ...(code === undefined ? {} : { code }),
   });
   if (isDecided(ended.merge) && outlivesAttempt(change, ended)) return 'queued';
-  const record = { ...withoutRequest(ended), failures: ended.failures + 1 };
+  const record = { ...withoutDeclines(withoutRequest(ended)), failures: ended.failures + 1 };
   const allowed = record.spec.retries === undefined ? change.state.settings.attempts : record.spec.retries + 1;
   if (failure.next === 'park') {
     const cause = taskExhaustion(record) === undefined ? 'asked' : 'budget';
@@ -185,7 +194,8 @@ export function failLease(
   }
   if (failure.next === 'retry' && record.failures < allowed) {
     const reason = `attempt ${record.failures} of ${allowed} failed: ${failure.reason}`;
-    return requeue(change, record, { notBefore: change.at + retryDelayMs(record.failures), reason });
+    const again = { ...record, ...present({ declinedBy: ended.declinedBy }) };
+    return requeue(change, again, { notBefore: change.at + retryDelayMs(record.failures), reason });
   }
   finishTask(change, record, { state: 'failed', reason: failure.reason });
   return 'failed';
@@ -222,7 +232,7 @@ export function finishTask(
 ): void {
   const phase: TaskPhase = { state: end.state, endedAt: change.at, finishedIndex: change.index };
   // The saved state is dropped: a later `retry` starts from the beginning.
-  const { pendingReview: _pending, saved: _dropped, ...rest } = withoutRequest(record);
+  const { pendingReview: _pending, saved: _dropped, ...rest } = withoutDeclines(withoutRequest(record));
   putTask(change, { ...rest, phase, reason: end.reason });
   updateDependents(change, record.id);
   if (record.spec.worktree !== undefined) dropQueueIfDone(change, record.spec.worktree.run);

@@ -10,7 +10,10 @@ import type { CommandOf, Refusal, TaskFence, TaskResult } from '../commands/comm
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from '../machine/change.ts';
 import { countUsage, holdAccount, taskExhaustion } from '../machine/controls.ts';
 import { grantedBefore, grantNext } from '../machine/scheduler.ts';
+import { HANDOVER_LEVEL } from '../machine/sites.ts';
+import { countFailure, countSuccess } from '../machine/stand-aside.ts';
 import type { MachineState } from '../machine/state.ts';
+import { withoutDeclines } from '../machine/takers.ts';
 import { whyDecided } from '../queue/merge-request.ts';
 import { isDecided, isInQueue } from '../queue/queue-record.ts';
 import { hasEnded, RUN_LEVEL } from '../run/run.ts';
@@ -68,6 +71,7 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
   }
   const archived = present({ archived: command.work?.archived });
   const result = merge?.status === 'merged' ? { ...command, work: { ...merge.result.work, ...archived } } : command;
+  countSuccess(change, held);
   const ended = endLease(change, held, { outcome: 'completed', result });
   finishTask(change, ended, { state: 'completed', reason: '' });
   const next = command.claimNext === undefined ? undefined : grantNext(change, held, command.claimNext);
@@ -91,9 +95,9 @@ function isDelivered(
 }
 
 export function fail(change: Change, command: CommandOf<'fail'>): TaskResult<'fail'> {
-  const isDeclined =
-    command.code === AGENT_UNAVAILABLE && change.state.tasks.get(command.taskId)?.spec.agentName !== undefined;
-  if (endedAs(change.state, command, isDeclined ? 'released' : 'failed')) {
+  const isNamed = change.state.tasks.get(command.taskId)?.spec.agentName !== undefined;
+  const isDeclined = command.isDeclined === true || (isNamed && command.code === AGENT_UNAVAILABLE);
+  if (endedAs(change.state, command, 'failed') || (isDeclined && endedAs(change.state, command, 'released'))) {
     const state = change.state.tasks.get(command.taskId)?.phase.state;
     return accept({
       ...fenceOf(command),
@@ -102,9 +106,9 @@ export function fail(change: Change, command: CommandOf<'fail'>): TaskResult<'fa
   }
   const held = findHeld(change.state, command);
   if (!held.ok) return held;
-  const state = isDeclined
-    ? declineLease(change, held, command.reason)
-    : failLease(change, held, { ...command, result: command });
+  // Any other failure that is not retried has its cause in the task.
+  if (command.next === 'retry' || command.code === 'BILLING') countFailure(change, held, command.reason);
+  const state = (isDeclined ? declineLease : failLease)(change, held, { ...command, result: command });
   return accept({ ...fenceOf(command), state });
 }
 
@@ -114,8 +118,9 @@ export function release(change: Change, command: CommandOf<'release'>): TaskResu
   if (!held.ok) return held;
   const { hold, reason } = command;
   const { holder } = held.lease;
-  if (hold !== undefined) holdAccount(change, held, hold);
-  const why = hold?.reason ?? `handed back by ${holder}${reason === '' ? '' : `: ${reason}`}`;
+  const account = hold && holdAccount(change, held, hold);
+  const prefix = account === undefined || change.state.level < HANDOVER_LEVEL ? '' : `${account} is paused: `;
+  const why = hold ? `${prefix}${hold.reason}` : `handed back by ${holder}${reason === '' ? '' : `: ${reason}`}`;
   returnLease(change, held, why, command);
   return accept(fenceOf(command));
 }
@@ -178,7 +183,7 @@ function queueAgain(change: Change, { taskId, pausedUntil }: CommandOf<'retry'>)
   const roots = blockersOf(change.state, record);
   for (const root of roots) {
     const fresh = {
-      ...withoutRequest(root),
+      ...withoutDeclines(withoutRequest(root)),
       failures: 0,
       losses: 0,
       ...freshBudget(root),
@@ -224,7 +229,7 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
   if (lease !== undefined) returnLease(change, { ok: true, record, lease }, 'its work was changed');
   // A conversation about the former work is dropped.
   const { saved: _dropped, ...rest } = withoutRequest(change.state.tasks.get(task.id) ?? record);
-  const revised = { ...withReviewsFor(task, rest), spec: task };
+  const revised = { ...withReviewsFor(task, withoutDeclines(rest)), spec: task };
   const { phase } = revised;
   const isWaiting = phase.state === 'queued' || (phase.state === 'parked' && phase.cause === 'gate');
   if (isWaiting) queueTask(change, revised, { notBefore: 'notBefore' in phase ? phase.notBefore : 0, reason: '' });

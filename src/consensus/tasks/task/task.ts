@@ -135,8 +135,10 @@ export interface TaskRecord extends GoalMarks {
   readonly merge?: MergeRequest;
   /** Tasks in the longest chain of its dependents, at most `MAX_CHAIN_LENGTH`. Absent: none was submitted at level 6. */
   readonly chain?: number;
-  /** The sites (`siteOf`) that cannot provide the agent that it names. Forgotten when it is parked for that. */
+  /** The sites (`siteOf`) that cannot do it, for example with its agent or budget. Forgotten when it is parked or ends. */
   readonly declinedBy?: readonly string[];
+  /** The sites on which it has failed before any work began. Forgotten with the next failure that counts. */
+  readonly failedOn?: readonly string[];
 }
 
 /** One attempt at a task. `null`: not known (yet). */

@@ -8,7 +8,7 @@ import type { Usage } from '#consensus/tasks/task/usage.ts';
 import { countStates, sumUsage } from '#runs/host/report.ts';
 import { type Leadership, NO_LEADERSHIP, observeLeader } from '#runs/read/leadership.ts';
 import { relativeTo } from '#runs/read/relative-paths.ts';
-import { accountNames, type Hold, holdLines, holdWords } from '#swarm/client/account-holds.ts';
+import { type Hold, holdLines, holdWords } from '#swarm/client/account-holds.ts';
 import type { Notice } from '#swarm/port.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
 import { isMerging } from '#views/queue-text.ts';
@@ -241,8 +241,7 @@ export class RunProgress {
   #onAccount({ account, hold }: Extract<TaskEvent, { readonly type: 'account' }>): string {
     if (hold === undefined) this.#holds.delete(account);
     else this.#holds.set(account, { account, ...hold });
-    const name = accountNames([account, ...this.#holds.keys()])(account);
-    return hold === undefined ? `${name} is available again` : holdWords(name, hold, this.#now());
+    return hold === undefined ? `${account} is available again` : holdWords({ account, ...hold }, this.#now());
   }
 
   /** The events of a task's state change, without the output lines that were printed while the attempt ran. */

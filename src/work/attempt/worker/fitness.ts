@@ -1,9 +1,10 @@
-/** Whether this machine has what a task of another machine's run needs. */
+/** Whether a worker can do a task. What it cannot do, it leaves to the others. */
 
 import { hasCode, isTransient } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { usesWorkerModel } from '#consensus/tasks/task/task.ts';
 import { isExecutorName } from '#definitions/agents/executor-name.ts';
-import { lackingVariable } from '#definitions/hooks/environment.ts';
+import { runsModel } from '../../executors/model-support.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { checkRemote } from '../../git/remote-refs.ts';
 import { findRepository } from '../../worktree/open/check.ts';
@@ -11,27 +12,52 @@ import { fetchCommits } from '../../worktree/result/result-branch.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 import { whyNotConfined } from './strict-attempt.ts';
 
-/** Undefined if it has the variables, the sandbox, the clients and the remote, or if an outage keeps it from knowing. */
-export async function whyUnfit(
+/**
+ * Why this machine can neither work for another machine's run nor hold its merge queue: it lacks the sandbox or the
+ * remote. Undefined if it has them, or if an outage keeps it from knowing.
+ */
+export async function whyUnfitForRun(
   spec: TaskSpec,
   options: AttemptOptions,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const { environment, workspace } = options;
-  const { envFrom = [], role, worktree } = spec;
-  const lacking = lackingVariable(environment, envFrom) ?? (await whyNotConfined(spec, options));
-  if (lacking !== undefined || worktree?.remote === undefined) return lacking;
-  const { base, remote, review, run } = worktree;
-  try {
-    const clients = [role?.executor, review?.executor].flatMap((name) => name ?? []).filter(isExecutorName);
-    for (const name of clients) await checkExecutor(await createExecutor(name), environment);
+  const { workspace } = options;
+  const unconfined = await whyNotConfined(spec, options);
+  if (unconfined !== undefined || spec.worktree?.remote === undefined) return unconfined;
+  const { base, remote, run } = spec.worktree;
+  return missingIn(async () => {
     const clone = { repository: await findRepository(workspace), root: workspace, run };
     await checkRemote(clone, remote);
     await fetchCommits(clone, [base], { remote, signal });
+  });
+}
+
+/** Why this machine cannot run the reviewer or the role of a task; undefined if it has their clients. */
+export function whyNoClient(
+  { role, worktree }: TaskSpec,
+  { environment }: AttemptOptions,
+): Promise<string | undefined> {
+  const clients = [role?.executor, worktree?.review?.executor].flatMap((name) => name ?? []).filter(isExecutorName);
+  return missingIn(async () => {
+    for (const name of clients) await checkExecutor(await createExecutor(name), environment);
+  });
+}
+
+async function missingIn(check: () => Promise<void>): Promise<string | undefined> {
+  try {
+    await check();
     return undefined;
   } catch (error) {
     if (isTransient(error)) return undefined;
     if (!hasCode(error, 'BAD_INPUT')) throw error;
     return error.message;
   }
+}
+
+/** A model that the task names for the worker's executor, and that this one cannot be expected to run. */
+export function foreignModel(spec: TaskSpec, executor: string): string | undefined {
+  const { model, role, worktree } = spec;
+  const own = usesWorkerModel(spec) ? (role?.model ?? model) : undefined;
+  const ofReviewer = worktree?.review?.executor === undefined ? worktree?.review?.model : undefined;
+  return [own, ofReviewer].find((name) => name !== undefined && !runsModel(executor, name));
 }

@@ -1,4 +1,4 @@
-import { hasCode, messageOf } from '#base/errors/errors.ts';
+import { hasCode, ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { outageOfError } from '#base/errors/outage.ts';
 import { DEFAULT_TASK_TIMEOUT_MS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { fullDiskError } from '#base/shell/full-disk.ts';
@@ -6,6 +6,7 @@ import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { HookRecord } from '#consensus/tasks/commands/command.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
+import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { budgetOver, budgetOwner } from '#consensus/tasks/run/run.ts';
 import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
@@ -45,7 +46,9 @@ import { showDelay } from '../show-delay.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
-import { whyUnfit } from './fitness.ts';
+import { Effort } from './effort.ts';
+import { foreignModel, whyNoClient, whyUnfitForRun } from './fitness.ts';
+import { pushUnfinished, UNFINISHED_NOTE } from './handover.ts';
 import { type AssignedTask, LocalLease } from './local-lease.ts';
 import { namedAgentOf } from './named-agent.ts';
 import { instanceVariables } from './queue-workspace.ts';
@@ -83,6 +86,7 @@ class WorkerAttempt {
   /** Undefined for a task without a worktree. */
   #attempt: OpenedAttempt | undefined;
   #sandbox: AttemptSandbox | undefined;
+  readonly #effort = new Effort();
 
   constructor(options: AttemptOptions & InstanceServices, assigned: AssignedTask) {
     const { executor, instanceId: agent, machine } = options;
@@ -119,7 +123,11 @@ class WorkerAttempt {
       (error: unknown) => this.#onFullDisk(error) ?? failed(messageOf(error)),
     );
     await this.#host.transcript?.close('reason' in outcome ? outcome.reason : undefined);
-    return outcome;
+    return this.#mayHandOver ? this.#effort.judge(outcome) : outcome;
+  }
+
+  get #mayHandOver(): boolean {
+    return this.#options.machine.level >= HANDOVER_LEVEL;
   }
 
   /** A worktree whose work is merged stays locked, and is removed when that is recorded. */
@@ -191,6 +199,7 @@ class WorkerAttempt {
   /** Waits for the work, and runs the post hook. */
   async #finish(work: Promise<AttemptOutcome>): Promise<AttemptOutcome> {
     const outcome = await work.catch((error: unknown) => this.#onFullDisk(error) ?? outcomeOfError(error));
+    await this.#handOver(outcome);
     await this.#lease.close(outcome.output ?? '');
     await this.#runPhase('post', outcome.kind === 'completed' ? 'true' : 'false');
     // An executor that was told to stop may end in any way.
@@ -198,24 +207,48 @@ class WorkerAttempt {
     return isPrompt(this.#record.spec) ? { ...outcome, commentsUpTo: this.#lease.commentsUpTo } : outcome;
   }
 
+  /** After a hold or a failure, another client or another machine may continue what the agent has begun. */
+  async #handOver(outcome: AttemptOutcome): Promise<void> {
+    const { spec } = this.#record;
+    if (!this.#mayHandOver || this.#lease.signal.aborted || !isPrompt(spec) || spec.role !== undefined) return;
+    const isOnHold = outcome.kind === 'handed-back' && outcome.hold !== undefined;
+    if (!isOnHold && (outcome.kind !== 'failed' || outcome.next !== 'retry' || !this.#effort.hasWorked)) return;
+    const { instanceId, machine } = this.#options;
+    // Work that waits for its reviewer is finished, and has been pushed.
+    if (machine.tasks.get(this.#record.id)?.stage === 'review') return;
+    if (!isOnHold && machine.takersElsewhere(instanceId, this.#record).length === 0) return;
+    const isNoted = this.#record.notes.some(({ text }) => text === UNFINISHED_NOTE);
+    if (!isNoted) await this.#lease.note(UNFINISHED_NOTE).catch(ifSwarmError);
+    if (this.#attempt !== undefined) await pushUnfinished(this.#attempt);
+  }
+
   /** A worker that only helps a run leaves what it cannot do to the others, at no cost to the task. */
   async #declination(): Promise<AttemptOutcome | undefined> {
-    const { instanceId, machine } = this.#options;
-    const [instance, run] = [machine.instances.get(instanceId), machine.runs.get(this.#record.runId ?? '')];
+    const { environment, instanceId, machine } = this.#options;
+    const { runId = '', spec } = this.#record;
+    const [instance, run] = [machine.instances.get(instanceId), machine.runs.get(runId)];
     if (instance === undefined || run === undefined || instance.runKey !== undefined) return undefined;
-    const cause = await whyUnfit(this.#record.spec, this.#options, this.#lease.signal);
-    if (cause === undefined) return undefined;
-    const reason = clip(`${instanceId} on ${instance.machine} leaves this run to others: ${cause}`, MAX_LINE_CHARS);
+    const forRun = await whyUnfitForRun(spec, this.#options, this.#lease.signal);
+    const cause = forRun ?? (await whyNoClient(spec, this.#options));
+    if (forRun === undefined && this.#mayHandOver) return cause === undefined ? undefined : failed(cause);
+    // Below that level it cannot decline a single task.
+    const lacking = cause ?? lackingVariable(environment, spec.envFrom ?? []);
+    if (lacking === undefined) return undefined;
+    const reason = clip(`${instanceId} on ${instance.machine} leaves this run to others: ${lacking}`, MAX_LINE_CHARS);
     return { kind: 'handed-back', reason, declines: run.fence };
   }
 
   /** The end of an attempt that this worker cannot start. */
   async #refusal(): Promise<AttemptOutcome | undefined> {
-    const { environment, executor } = this.#options;
+    const { environment, executor, instanceId, machine } = this.#options;
     const { id, spec } = this.#record;
     const impossible = executor.refuse({ id: bareId(id), run: spec.run, prompt: spec.prompt });
     // A role may have another executor.
     if (impossible !== undefined && spec.role === undefined) return failed(impossible, { next: 'final' });
+    const model = this.#mayHandOver ? foreignModel(spec, executor.name) : undefined;
+    const own = machine.instances.get(instanceId)?.executor;
+    if (model !== undefined && machine.takersElsewhere(instanceId, this.#record).some((one) => one.executor !== own))
+      return failed(`its executor does not run the model ${model}`, { next: 'park' });
     const lacking = lackingVariable(environment, spec.envFrom ?? []);
     // Another machine may have it.
     if (lacking !== undefined) return failed(lacking, { code: 'MISSING_VARIABLE' });
@@ -305,7 +338,11 @@ class WorkerAttempt {
     });
     const { hardBudget, transcript } = this.#host;
     const executor = withinHardBudget(patient, hardBudget);
-    const record = (one: Execution) => transcript?.execute(executor, one) ?? executor.execute(one);
+    const record = (one: Execution) =>
+      this.#effort.observe(
+        one.run === undefined ? 'agent' : 'command',
+        () => transcript?.execute(executor, one) ?? executor.execute(one),
+      );
     return {
       execute: (execution) =>
         this.#measure(

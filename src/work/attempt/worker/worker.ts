@@ -22,6 +22,7 @@ import {
 } from '#consensus/tasks/commands/level.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import type { Reservation } from '#consensus/tasks/machine/state.ts';
 import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import { type Lease, leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
@@ -53,6 +54,10 @@ export interface WorkerOptions {
   readonly runKey?: string | undefined;
   /** The name of its machine. */
   readonly machineName?: string | undefined;
+  /** See `executor` of the command `register`. */
+  readonly executorName?: string | undefined;
+  /** See the command `register`. */
+  readonly clone?: string | undefined;
   /** See `WorkerRole`. */
   readonly isJoined?: true | undefined;
   /** It registers only once its run has a later fence. Until then the log has the run as its dead host left it. */
@@ -162,10 +167,11 @@ export class Worker {
     const { instanceId, agent, capabilities, capacity, life, account, machine, runKey } = this.#options;
     const named = account === undefined || machine.level < WORKTREE_LEVEL ? {} : { account };
     const steering = machine.level < STEERING_LEVEL ? undefined : this.#options.steering;
-    const { isJoined, machineName } = this.#options;
+    const { clone, executorName: executor, isJoined, machineName } = this.#options;
     const declined = this.#declined.length === 0 ? undefined : this.#declined;
     const place = machine.level < UNATTENDED_LEVEL ? {} : present({ machine: machineName, isJoined, declined });
-    const optional = { ...named, ...present({ runKey, steering }), ...place };
+    const site = machine.level < HANDOVER_LEVEL ? {} : present({ executor, clone });
+    const optional = { ...named, ...present({ runKey, steering }), ...place, ...site };
     return { kind: 'register', instanceId, agent, capabilities, capacity, life, ...optional };
   }
 
@@ -296,7 +302,8 @@ export class Worker {
     const { instanceId, machine, session } = this.#options;
     const registration = this.#registration();
     const known = machine.instances.get(instanceId);
-    const isCurrent = (['account', 'steering', 'machine'] as const).every((key) => known?.[key] === registration[key]);
+    const keys = ['account', 'steering', 'machine', 'executor'] as const;
+    const isCurrent = keys.every((key) => known?.[key] === registration[key]);
     if (this.#phase !== 'working' || isCurrent) return;
     void this.#settle(() => session.execute(registration));
   }

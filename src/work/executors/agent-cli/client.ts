@@ -203,7 +203,7 @@ export interface ClientFailure extends Partial<Failure> {
 }
 
 /** Names that only Claude Code and the Messages API know, or that leave the choice to the client. */
-const CLAUDE_MODEL_NAMES = /^(inherit|default|best|opusplan|(opus|sonnet|haiku|fable)(\[1m\])?|claude-.*)$/i;
+export const CLAUDE_MODEL_NAMES = /^(inherit|default|best|opusplan|(opus|sonnet|haiku|fable)(\[1m\])?|claude-.*)$/i;
 
 /** The task's model, otherwise the instance's, otherwise the first in the agent file that is not specific to Claude. */
 export function modelOf({ agent, model }: Pick<Execution, 'agent' | 'model'>): string | undefined {

@@ -95,6 +95,37 @@ export async function commitTask(worktree: TaskWorktree, options: CommitOptions)
   return outcome;
 }
 
+/**
+ * Commits work that its agent has not finished, as the agent itself might have. No hook runs, because partial work would
+ * often fail it: `commitTask` later shows these changes to the pre-commit hook.
+ *
+ * @throws SwarmError as `runGit` does.
+ */
+export async function commitUnfinished(
+  worktree: TaskWorktree,
+  options: Omit<CommitOptions, 'output'>,
+): Promise<CommitOutcome> {
+  const { signal, task } = options;
+  // A commit would conclude the merge, and lose the record of its conflicts.
+  if (existsSync(gitFile(worktree, 'MERGE_HEAD'))) return { refused: 'its merge conflicts are being resolved' };
+  await grantWorktreeAccess(worktree);
+  const staged = await stageAll(worktree, { ...options, output: '' });
+  if ('refused' in staged) return staged;
+  if (staged.needsCommit) {
+    await changeRecord(worktree.record, { isUnfinished: true });
+    const settings = await commitSettings(worktree);
+    await gitIn(worktree, ['commit', signingOption(settings), '--quiet', '--cleanup=whitespace', '--file=-'], {
+      input: fallbackMessage(task),
+      settings: UTF8_MESSAGES,
+      environment: { ...settings.identity, ...CHECKPOINT },
+      signal,
+    });
+  }
+  if ((await readReflog(worktree)).moves.length > 0) await setCheckpoint(worktree);
+  const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
+  return { commit: (await hasWork(worktree, tip)) ? tip : undefined };
+}
+
 async function commitStaged(
   worktree: TaskWorktree,
   staged: { readonly needsCommit: boolean },

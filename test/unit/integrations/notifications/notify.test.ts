@@ -38,7 +38,7 @@ test('each change is told once, and all that come together as one message', asyn
       title: 'raft-manager: r1',
       text: [
         'pack needs review: tests fail',
-        'codex is paused until 2100-01-02 14:00: limit reached',
+        'codex@here is paused until 2100-01-02 14:00: limit reached',
         'run stopped and needs review: 1 parked in 3s',
       ].join('\n'),
       events: [

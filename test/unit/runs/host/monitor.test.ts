@@ -173,25 +173,30 @@ test('only new events of its own workers are reported', async () => {
 });
 
 describe('when a login has expired and no task can start', () => {
-  const hold = { code: 'LOGIN', until: 1, reason: 'log in with "claude login"' } as const;
-  const expired: Notice = {
+  const onHold = (account: string, code: 'LOGIN' | 'USAGE_LIMIT'): Notice => ({
     type: 'applied',
     index: 99,
-    events: [{ type: 'account', account: 'claude-code@host', hold }],
+    events: [{ type: 'account', account, hold: { code, until: Date.UTC(2100, 0), reason: 'why' } }],
     tasks: [],
-  };
+  });
 
   test.each([
-    { why: 'ends without a terminal', isOtherRunning: false, isAttended: false, ends: true },
-    { why: 'waits for the user at a terminal', isOtherRunning: false, isAttended: true, ends: false },
-    { why: 'continues while another account works', isOtherRunning: true, isAttended: false, ends: false },
-  ])('a run $why', async ({ ends, isAttended, isOtherRunning }) => {
+    { why: 'ends without a terminal', ends: true },
+    { why: 'waits for the user at a terminal', isAttended: true, ends: false },
+    { why: 'continues while another account works', other: 'works', ends: false },
+    { why: 'continues if another account has done the task', other: 'is done', ends: false },
+    { why: 'waits for the usage limit of another account', other: 'has a limit', ends: false },
+  ])('a run $why', async ({ ends, isAttended = false, other }) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const { monitor, log, seen } = await followed(TWO, { isAttended });
-    if (isOtherRunning) log.claim('r/two');
+    const hold = { code: 'LOGIN', until: 1, reason: 'log in with "claude login"' };
+    log.ok({ kind: 'release', taskId: 'r/one', fence: log.claim('r/one'), hold });
+    if (other === 'works') log.claim('r/two');
+    if (other === 'is done') log.ok({ kind: 'complete', taskId: 'r/one', fence: log.claim('r/one') });
     await monitor.follow();
-    monitor.onNotice(expired);
+    if (other === 'has a limit') monitor.onNotice(onHold('codex@host', 'USAGE_LIMIT'));
+    monitor.onNotice(onHold('claude-code@host', 'LOGIN'));
     await vi.advanceTimersByTimeAsync(60_000);
     expect(seen.isSettled).toBe(ends);
   });

@@ -132,7 +132,7 @@ describe('the status', () => {
           ],
         },
       ),
-      says: /quorum\nclaude-code is paused until 2100-01-02 14:00: limit\ntasks/,
+      says: /quorum\nclaude-code@a is paused until 2100-01-02 14:00: limit\ntasks/,
     },
     {
       why: 'that there is no budget any more',

@@ -196,14 +196,14 @@ describe('an account that waits is told in the time of the person', () => {
     { why: 'tomorrow', until: new Date(2030, 4, 7, 9, 5), shown: '2030-05-07 09:05' },
   ])('$why', ({ shown, until }) => {
     expect(told(['claude-code@mac', until])).toEqual([
-      `account    claude-code is paused until ${shown}: limit reached`,
+      `account    claude-code@mac is paused until ${shown}: limit reached`,
     ]);
   });
 
-  test('with the host only if there are several, and when it is available again', () => {
+  test('with its machine, and when it is available again', () => {
     const until = new Date(2030, 4, 6, 14, 0);
     expect(told(['codex@a', until], ['codex@b', until], ['codex@a', undefined])).toEqual([
-      'account    codex is paused until 14:00: limit reached',
+      'account    codex@a is paused until 14:00: limit reached',
       'account    codex@b is paused until 14:00: limit reached',
       'account    codex@a is available again',
     ]);

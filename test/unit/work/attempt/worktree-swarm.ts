@@ -5,6 +5,7 @@ import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { isSettled, PROMPT_WORK, type TaskJson, toJson, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -201,6 +202,7 @@ export class WorktreeSwarm {
       capacity: 1,
       runKey: this.#runKey,
       machineName: `host-${instanceId}`,
+      account: machine.level < HANDOVER_LEVEL ? undefined : `scripted@host-${instanceId}`,
     };
     return new Worker({
       ...options,

@@ -46,7 +46,11 @@ test('a machine without the agent leaves that task to the others, and the last o
   log.register('member', { capabilities, machine: 'beta', isJoined: true });
   log.submit(NAMED, { id: 'b', prompt: 'Other.' });
   for (const id of ['own-1', 'own-2']) log.register(id, { capabilities, machine: 'alpha' });
-  expect(log.decline('a', 'member')).toMatchObject({ state: 'queued', failures: 0, reason: 'not trusted' });
+  expect(log.decline('a', 'member')).toMatchObject({
+    state: 'queued',
+    failures: 0,
+    reason: 'agent@beta leaves it to other workers: not trusted',
+  });
   expect(log.planned).toEqual(['a to own-1', 'b to member']);
   expect(log.decline('a', 'own-1')).toMatchObject({ state: 'parked', failures: 0, code: AGENT_UNAVAILABLE });
   log.ok({ kind: 'retry', taskId: 'a' });

@@ -1,0 +1,57 @@
+/** The accounts and sites of workers, and the holds on them. */
+import { type TaskRecord, usesWorkerModel } from '../task/task.ts';
+import type { Instance, MachineState } from './state.ts';
+
+/** First level at which a task leaves a worker that is on hold or has failed it. */
+export const HANDOVER_LEVEL = 8;
+
+/**
+ * Names the workers that are expected to fail `record` alike: those with the same executor in the same clone. The
+ * executor of a worker has no part in a command, or in a role that names its own.
+ */
+export function siteOf(instance: Instance, { spec }: TaskRecord): string {
+  return siteName(instance, usesWorkerModel(spec) ? instance.executor : (spec.role?.name ?? 'command'));
+}
+
+/** The sites of an instance for prompts and for commands. */
+export function sitesOf(instance: Instance): readonly string[] {
+  return [siteName(instance, instance.executor), siteName(instance, 'command')];
+}
+
+function siteName({ clone, machine = 'unnamed' }: Instance, program = 'agent'): string {
+  return clone === undefined ? `${program}@${machine}` : `${program}@${machine}:${clone}`;
+}
+
+/** The account of the executor that a reviewer or a role names. Each machine has its own login. */
+export function namedAccount({ level }: MachineState, executor: string, machine: string | undefined): string {
+  return level < HANDOVER_LEVEL || machine === undefined ? executor : `${executor}@${machine}`;
+}
+
+/** The code of a hold that keeps `instance` from the next attempt at `record`; undefined if there is none at `at`. */
+export function holdOn(
+  state: MachineState,
+  instance: Instance,
+  record: TaskRecord,
+  at: number,
+): 'USAGE_LIMIT' | 'LOGIN' | undefined {
+  if (state.holds.size === 0) return undefined;
+  for (const account of accountsFor(state, instance, record)) {
+    const hold = state.holds.get(account);
+    if (hold !== undefined && hold.code !== 'FAILING' && at < hold.until) return hold.code;
+  }
+  return undefined;
+}
+
+function accountsFor(state: MachineState, instance: Instance, { pendingReview, spec }: TaskRecord): readonly string[] {
+  const own = usesWorkerModel(spec) && instance.account !== undefined ? [instance.account] : [];
+  const named = pendingReview === undefined ? spec.role?.executor : spec.worktree?.review?.executor;
+  // Below this level the task itself waits for such an account.
+  if (named === undefined || state.level < HANDOVER_LEVEL) return own;
+  return [...own, namedAccount(state, named, instance.machine)];
+}
+
+/** Whether the site has failed so many tasks in a row that others are preferred at `at`. */
+export function standsAside({ holds }: MachineState, site: string, at: number): boolean {
+  const hold = holds.get(site);
+  return hold?.code === 'FAILING' && at < hold.until;
+}
