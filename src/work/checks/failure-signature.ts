@@ -51,18 +51,25 @@ function relevantLines(output: string): readonly string[] {
     .filter((line) => line !== '' && !IRRELEVANT.some((pattern) => pattern.test(line)));
 }
 
-const IRRELEVANT: readonly RegExp[] = [
-  // Passed, skipped and announced tests, whose names may contain any word.
+/** Passed, skipped and announced tests, whose names may contain any word. */
+const PASSED: readonly RegExp[] = [
   /^(?:ok\b|[\u2713\u2714\u221a\u2193\u25b6]|PASS(?:ED)?\b|--- (?:PASS|SKIP)|=== (?:RUN|PAUSE|CONT)|# Subtest:)/,
   /\.\.\. (?:ok|OK|ignored|skipped)\b|\s(?:PASSED|SKIPPED|XFAIL)\b/,
   // The directives of TAP, which are case-insensitive.
   /# (?:todo|skip)\b/i,
+];
+
+const STACK_FRAME = /^at .*(?::\d+|<anonymous>)\)?(?: \{)?$/;
+
+const IRRELEVANT: readonly RegExp[] = [
+  ...PASSED,
   // Totals and progress.
   /^(?:#|\u2139) \w+ [\d.]+$|^1\.\.\d+$|^(?:Ran|running|Found) \d+ |^FAILED \(\w+=\d|^[.FEsx]+$/,
   /^(?:Tests|Test Files|Test Suites):? +\d|^test result: |^\u276f .*\(\d+ tests?\b|Failed (?:Tests|Suites) \d/,
   /^\W*\d+ (?:\w+ )?(?:passed|passing|failed|failing|errors?|problems?)\b|^error: '\d+ subtests? failed'/,
   // Stack frames, excerpts of source code, and the commands that npm echoes.
-  /^at .*(?::\d+|<anonymous>)\)?(?: \{)?$|^File ".*", line \d|^>? ?\d+ ?\||^> /,
+  STACK_FRAME,
+  /^File ".*", line \d|^>? ?\d+ ?\||^> /,
 ];
 
 const FAILURE: readonly RegExp[] = [
@@ -77,6 +84,34 @@ const WRAPPER = /^npm (?:error|ERR!)|ELIFECYCLE|^error Command failed|^make(?:\[
 
 function reportsFailure(line: string): boolean {
   return !WRAPPER.test(line) && FAILURE.some((pattern) => pattern.test(line));
+}
+
+/** Some runners print the assertion before the error, and most print the values after it. */
+const CONTEXT_LINES = { before: 3, after: 20 } as const;
+
+/**
+ * The lines that report failures, with the assertions and values around them, but without passed tests and stack frames.
+ * The whole output if no line reports a failure. Takes linear time.
+ */
+export function failingAssertions(output: string): string {
+  const kept: string[] = [];
+  let preceding: string[] = [];
+  let remaining = 0;
+  for (const line of stripVTControlCharacters(output).split(/[\r\n]/)) {
+    const text = line.trim().slice(0, MAX_LINE_LENGTH);
+    const matches = (pattern: RegExp): boolean => pattern.test(text);
+    if (text === '' || matches(STACK_FRAME)) continue;
+    // `ok(value)` is an assertion, and `ok: true` a value.
+    if (PASSED.some(matches) && !matches(/^ok\S/)) [preceding, remaining] = [[], 0];
+    else if (!IRRELEVANT.some(matches) && reportsFailure(text)) {
+      kept.push(...preceding, line);
+      [preceding, remaining] = [[], CONTEXT_LINES.after];
+    } else if (remaining > 0) {
+      kept.push(line);
+      remaining -= 1;
+    } else preceding = [...preceding, line].slice(-CONTEXT_LINES.before);
+  }
+  return kept.length === 0 ? output : kept.join('\n');
 }
 
 /** What varies between two runs with the same failure. Other numbers stay: `case 1` and `case 2` are different tests. */

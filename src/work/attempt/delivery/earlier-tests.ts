@@ -16,6 +16,7 @@ import {
   writeEarlierTree,
 } from '../../checks/earlier-tests/earlier-tree.ts';
 import { type Judgement, judgeEarlierTests, type Trial } from '../../checks/earlier-tests/judge.ts';
+import { failingAssertions } from '../../checks/failure-signature.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
 import { outputTail } from '../../merge-queue/output.ts';
@@ -26,7 +27,7 @@ import { changeRecord, readRecord, type WorktreeRecord } from '../../worktree/re
 import type { Attempt } from '../open-attempt.ts';
 
 export type EarlierTestsCheck =
-  /** `finding`: one line, if the work must be held. `output`: the end of the output of the failing run. */
+  /** `finding`: one line, if the work must be held. `output`: the failing assertions. */
   | { readonly evidence: EarlierTests; readonly finding?: string; readonly output?: string }
   /** The task's own commit fails. It must not be submitted: it might pass in a batch, with its tests never judged. */
   | { readonly failure: Failure }
@@ -163,7 +164,7 @@ function describe(
   });
   if (judgement.kind === 'not-run') return held('could not be checked: verify ran no test');
   const { reason } = judgement.failure;
-  const output = outputTail(judgement.failure.output);
+  const output = outputTail(failingAssertions(judgement.failure.output));
   if (judgement.kind === 'unknown') {
     return { ...held(`could not be checked: ${reason}, as it does without this task`), output };
   }

@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { isAbsolute, join, posix } from 'node:path';
+import { rm } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -11,7 +12,7 @@ import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';
 import type { TaskHistory } from '../../executors/history.ts';
 import type { Execution, ExecutionResult } from '../../executors/port.ts';
 import type { RunPlace, Worktree } from '../../git/place.ts';
-import { readDiff } from '../../worktree/diff/review-diff.ts';
+import { readDiff, readRevision } from '../../worktree/diff/review-diff.ts';
 import { cargoVariables } from '../../worktree/isolation/cargo.ts';
 import { enterDirectory } from '../../worktree/open/directory.ts';
 import { withReviewCheckout } from '../../worktree/open/review-checkout.ts';
@@ -24,6 +25,7 @@ import { VERDICT_SCHEMA } from './verdict.ts';
 
 /** About 25,000 tokens. */
 const MAX_DIFF_CHARS = 96 * 1024;
+const MAX_REVISION_CHARS = 32 * 1024;
 const DEFAULT_TIMEOUT_MS: Millis = 30 * 60_000;
 
 /** The surroundings of all calls in one attempt. */
@@ -72,7 +74,18 @@ export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<Ex
     // Not `.diff`, which many projects ignore: some clients refuse to read ignored files.
     const file = join(cwd, `review-${id}-diff.txt`);
     const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS });
-    const message = reviewMessage({ ...call, diff, restored, spec, paths: { checkout: checkout.path, diff: file } });
+    // A reviewer that finds the file reads the diff a second time.
+    if (diff.omittedCount === 0) await rm(file, { force: true });
+    const earlier = call.task.evidence?.reviews.at(-1);
+    const revision = earlier && (await readRevision(place, { earlier, later: order, maxChars: MAX_REVISION_CHARS }));
+    const message = reviewMessage({
+      ...call,
+      diff,
+      restored,
+      revision,
+      spec,
+      paths: { checkout: checkout.path, diff: file },
+    });
     const execution = await executionOf(setting, call, { checkout, cwd, message });
     const sandbox = confinement && { sandbox: confinement.policyIn(checkout.path) };
     const review = () =>

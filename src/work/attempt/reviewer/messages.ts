@@ -30,7 +30,9 @@ export interface ReviewBrief {
     'criteria' | 'dependencies' | 'evidence' | 'goal' | 'notes' | 'prompt' | 'run' | 'title'
   >;
   readonly diff: DiffExcerpt;
-  /** Absolute paths of the checkout, and of the file with the whole diff. */
+  /** What has changed since the previous review, if there was one. */
+  readonly revision?: DiffExcerpt | undefined;
+  /** Absolute paths of the checkout, and of the file that has the whole diff if `diff` omits a part. */
   readonly paths: { readonly checkout: string; readonly diff: string };
   /** See `ReviewCheckout`. */
   readonly restored: readonly string[];
@@ -42,17 +44,30 @@ export interface ReviewBrief {
 export function reviewMessage(brief: ReviewBrief): string {
   const { diff, paths, restored } = brief;
   const restoredNote = `These files configure agents, so the checkout has the user's versions. The task's changes to them are in the diff: ${asData(restored.slice(0, MAX_LISTED_PATHS))}`;
-  const omittedNote = `The diffs of ${diff.omittedCount} of the changed files are too long for this message. Read them in that file before you decide. They start with: ${asData(diff.omitted)}`;
+  const omittedNote = `The diffs of ${diff.omittedCount} of the changed files are too long for this message. Before you decide, read them in ${asPath(paths.diff)}, which is not part of the change. They start with: ${asData(diff.omitted)}`;
   return [
     `Review the following change before it is merged. ${asPath(paths.checkout)} is a checkout with the change applied.`,
     ...(restored.length === 0 ? [] : [restoredNote]),
     ...contextLines(brief),
     checksText(brief),
-    `The whole diff is in ${asPath(paths.diff)}, which is not part of the change.`,
     ...(diff.omittedCount === 0 ? [] : [omittedNote]),
     asBlock('diff', diff.files.join('').replace(/\n$/, '')),
+    ...revisionLines(brief),
     verdictRules(brief),
   ].join('\n\n');
+}
+
+function revisionLines({ order, revision, task }: ReviewBrief): readonly string[] {
+  if (revision === undefined) return [];
+  const { files, omitted, omittedCount } = revision;
+  if (files.length + omittedCount === 0) return ['The files are the same as in the previous review.'];
+  const hasMoved = task.evidence?.reviews.at(-1)?.start !== order.start;
+  const intro = [
+    'The next block has what changed since the previous review. Check that it makes the requested changes; your verdict covers the whole diff above.',
+    hasMoved && 'It may include work of other tasks that was merged meanwhile.',
+    omittedCount > 0 && `It omits ${omittedCount} long diffs, which start with: ${asData(omitted)}`,
+  ];
+  return [intro.filter(Boolean).join(' '), asBlock('since the previous review', files.join('').replace(/\n$/, ''))];
 }
 
 function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {

@@ -70,9 +70,9 @@ const MAX_NAMED_FILES = 100;
 export async function readDiff(
   place: Repository,
   range: Range,
-  { file, maxChars }: { readonly file: string; readonly maxChars: number },
+  { file, maxChars, paths }: { readonly file: string; readonly maxChars: number } & Pick<DiffOptions, 'paths'>,
 ): Promise<DiffExcerpt> {
-  await writeDiff(place, range, { file, flags: [] });
+  await writeDiff(place, range, { file, flags: [], paths });
   const excerpt = { files: [] as string[], omitted: [] as string[], omittedCount: 0 };
   let room = maxChars;
   let section = '';
@@ -94,6 +94,31 @@ export async function readDiff(
   return excerpt;
 }
 
+/** Keeps the command line short. */
+const MAX_PATHS = 500;
+
+/**
+ * How a change differs from an earlier version of it, as `readDiff` returns it. If the start has moved, it has only the files
+ * that either version changes. Undefined if git no longer has the earlier commits.
+ */
+export async function readRevision(
+  place: Repository,
+  { earlier, later, maxChars }: Record<'earlier' | 'later', Range> & { readonly maxChars: number },
+): Promise<DiffExcerpt | undefined> {
+  const pathsIn = async ({ commit, start }: Range): Promise<string[]> =>
+    (await gitAt(place, ['diff-tree', '-r', '-z', '--name-only', start, commit, '--'])).stdout.split('\0').slice(0, -1);
+  const folder = await makeTemporaryFolder();
+  try {
+    const own = earlier.start === later.start ? [] : [...(await pathsIn(earlier)), ...(await pathsIn(later))];
+    const options = { file: join(folder, 'diff'), maxChars, paths: own.length > MAX_PATHS ? [] : own };
+    return await readDiff(place, { start: earlier.commit, commit: later.commit }, options);
+  } catch (error) {
+    return ifCode('BAD_INPUT')(error);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
 async function* linesWithLockFilesLast(file: string): AsyncGenerator<string> {
   for (const wantsLockFiles of [false, true]) {
     let isWanted = false;
@@ -104,14 +129,22 @@ async function* linesWithLockFilesLast(file: string): AsyncGenerator<string> {
   }
 }
 
+interface DiffOptions {
+  readonly file: string;
+  readonly flags: readonly string[];
+  /** Absent or empty: all files. */
+  readonly paths?: readonly string[] | undefined;
+}
+
 /** Runs in the user's checkout, so that a `.gitattributes` of the task cannot hide a file as binary. */
 async function writeDiff(
   place: Repository,
   { commit, start }: Range,
-  { file, flags }: { readonly file: string; readonly flags: readonly string[] },
+  { file, flags, paths = [] }: DiffOptions,
 ): Promise<void> {
   const args = ['diff-tree', '-r', '-p', '--find-renames', '--ignore-submodules=none', ...flags, `--output=${file}`];
-  await gitAt(place, [...args, start, commit, '--'], { settings: ['core.quotePath=false'] });
+  const pathspecs = paths.map((path) => `:(top,literal)${path}`);
+  await gitAt(place, [...args, start, commit, '--', ...pathspecs], { settings: ['core.quotePath=false'] });
 }
 
 /** Lines with their endings. Only a line feed ends a line, as in git. */

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { failsAlike } from '#work/checks/failure-signature.ts';
+import { failingAssertions, failsAlike } from '#work/checks/failure-signature.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const failed = (output: string, reason = '"npm test" failed: exit code 1') => ({ reason, output });
@@ -16,6 +16,8 @@ test.each(['tap', 'spec'])('compares real output of node --test with the %s repo
     return failed(spawnSync(process.execPath, args, { cwd: join(folder, checkout), encoding: 'utf8' }).stdout);
   };
   const base = run('merge+', { one: false, two: false, three: true });
+  expect(failingAssertions(base.output)).toMatch(/two.*expected: true/s);
+  expect(failingAssertions(base.output)).not.toMatch(/(?:ok 3 -|✔) three|^ +at .*:\d+\)$/m);
   expect(failsAlike(base, run('merge2--raft', { 'reports an error': true, one: true, two: false }))).toBe(true);
   expect(failsAlike(base, run('merge3--raft', { one: true, two: false, three: false }))).toBe(false);
 });

@@ -44,6 +44,8 @@ test('requested changes go to the agent, and its repair is reviewed again before
   expect(reviews[1]?.consultation?.message).toMatch(
     /task: .*do t.*earlier-reviews: .*I did it.*BEGIN diff .*\n\+round 2\n/s,
   );
+  expect(reviews[1]?.consultation?.message).toMatch(/BEGIN since the previous review .*\n-round 1\n\+round 2\n/s);
+  expect(reviews[0]?.consultation?.message).not.toMatch(/previous review|diff\.txt/);
   expect(reviews[1]?.agent.tools.allowed).toEqual(['Read', 'Grep', 'Glob']);
   expect(await reviews[1]?.checkpoint.load()).toBeUndefined();
 });

@@ -1,7 +1,7 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { diffId, isRestackOf, type Range, readDiff } from '#work/worktree/diff/review-diff.ts';
+import { diffId, isRestackOf, type Range, readDiff, readRevision } from '#work/worktree/diff/review-diff.ts';
 import { read, TestRepository } from '../../../../support/worktree/repository.ts';
 
 /** Commits `a.txt` with this content on `start`. */
@@ -26,6 +26,16 @@ test('a restack keeps the identity of a change, and moving its lines does not', 
   expect(new Set(await Promise.all([reviewed, ...later].map((range) => diffId(place, range)))).size).toBe(1);
   expect(await Promise.all(later.map((range) => isRestackOf(place, reviewed, range)))).toEqual([true, false, false]);
   expect(await isRestackOf(place, { start: base, commit: '1'.repeat(40) }, reviewed)).toBe(false);
+});
+
+test('a revision on a later start leaves out the files of others', async () => {
+  const repository = new TestRepository();
+  const base = repository.commit({ 'a.txt': 'base\n' });
+  const head = repository.commit({ 'other.txt': 'other\n' });
+  const [earlier, later] = [change(repository, base, 'first\n'), change(repository, head, 'second\n')];
+  const revision = (range: Range) => readRevision(repository.place, { earlier: range, later, maxChars: 1_000 });
+  expect((await revision(earlier))?.files).toEqual([expect.stringContaining('-first\n+second\n')]);
+  expect(await revision({ start: base, commit: '1'.repeat(40) })).toBeUndefined();
 });
 
 test('whitespace, line endings, modes and every byte change the id', async () => {
