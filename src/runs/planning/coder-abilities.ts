@@ -3,6 +3,7 @@
 import { asData } from '#base/values/text.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
+import { OUTDATED_TESTS } from '#work/attempt/goal/planner-facts.ts';
 import { hasShell } from '#work/executors/denials.ts';
 import { confinesUnderAuto } from '#work/executors/port.ts';
 import { loadCoders } from '#work/executors/trust/role-trust.ts';
@@ -31,6 +32,7 @@ export async function coderAbilities(coders: Coders): Promise<string> {
     ...(held.length === 0
       ? []
       : [`Work that ${held.join(', or ')} is held for approval; if the goal needs that, say why in the prompt.`]),
+    OUTDATED_TESTS,
   ].join(' ');
 }
 

@@ -18,6 +18,7 @@ import { parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { realPathOf } from '#swarm/data-dir/discovery.ts';
 import { type AgentOffer, assignmentErrors, MAX_OFFER_CHARS, offerOf } from '#work/attempt/goal/agent-offer.ts';
 import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
+import { runtimeParagraphs } from '#work/attempt/goal/planner-facts.ts';
 import { whyTesterCannotExecute } from '#work/attempt/goal/tester-ability.ts';
 import { loadRoleAgent, readingWarnings } from '#work/attempt/reviewer/agent.ts';
 import type { ConsultedAgent } from '#work/attempt/reviewer/consultation.ts';
@@ -298,6 +299,7 @@ async function consult(
     planner,
     mayAsk,
     abilities: await coderAbilities({ ...planning, ...coders }),
+    runtimes: await runtimeParagraphs(checkout, { environment, setup, signal, verify }),
     agents: offer.paragraphs,
     isShared: start.specification === undefined,
     checkout: checkout.path,

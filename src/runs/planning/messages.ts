@@ -30,6 +30,8 @@ export interface PlanningBrief {
   readonly planner: string;
   /** What the agents of the tasks may do. */
   readonly abilities: string;
+  /** See `runtimeParagraphs`. */
+  readonly runtimes: readonly string[];
   /** The paragraphs of an `AgentOffer`. */
   readonly agents: readonly string[];
   readonly mayAsk: boolean;
@@ -80,6 +82,7 @@ export function planningMessage(brief: PlanningBrief): string {
       ? 'An agent receives the goal, its own task and the summaries of its dependencies. A file that the goal came from may be missing from its worktree.'
       : NOT_SHARED,
     abilities,
+    ...brief.runtimes,
     ...(setup === undefined ? [] : [`This command prepares each worktree: ${asData(setup)}`]),
     ...(verify === undefined ? [] : [`This command must pass after each task: ${asData(verify)}`]),
     ...(removed.length === 0

@@ -15,8 +15,10 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { withAcceptance } from '#definitions/task-file/read-task.ts';
 import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
+import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';
 import { type AgentOffer, assignmentErrors } from './agent-offer.ts';
 import { type AnsweredTask, findAnswer, readAnswer, tasksSchema } from './planner-answer.ts';
+import { OUTDATED_TESTS } from './planner-facts.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { defectText } from './tester-answer.ts';
 
@@ -76,7 +78,7 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
     ...block('criteria', criteria),
     ...block('defects', check?.defects?.map(defectText) ?? []),
     ...block('findings that no criterion covers', purpose === 'defects' ? [] : (check?.uncovered ?? [])),
-    ...block('assumptions of the plan', goal.assumptions),
+    ...block('assumptions of the plan', goal.assumptions).map((text) => `${ASSUMPTIONS_NOTICE}\n${text}`),
     ...block(
       'tasks',
       work.map((task) => describe(task, planner)),
@@ -94,6 +96,7 @@ function messageOf({ checkout, goal, record: planner, tasks: readTasks }: RoleSe
       messages.flatMap(({ isAnswer, text }) => (isAnswer ? text : [])),
     ),
     ...block('command that must pass after each task', [planner.spec.worktree?.verify ?? '']),
+    OUTDATED_TESTS,
     `The merged work is checked out in ${asPath(checkout)}. Use no absolute paths: this checkout will be gone. A coder receives the goal, the criteria and its own prompt, but not the findings above.`,
     'Return only new tasks, and under the same id those marked as replaceable that need another prompt. Keep the restrictions in the prompts unless they make the goal impossible, and name in your summary any that you lift. Return none if only the user can help, as when a criterion is wrong or access is missing, or if the user has dropped the work that is needed.',
   ].join('\n\n');

@@ -34,6 +34,7 @@ import { type AttemptSandbox, openSandbox } from '../worker/attempt-sandbox.ts';
 import type { LocalLease } from '../worker/local-lease.ts';
 import { whyNotConfined } from '../worker/strict-attempt.ts';
 import { offerOf } from './agent-offer.ts';
+import { runtimeParagraphs } from './planner-facts.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 import { replanQuestion } from './replanner.ts';
 import { RoleCheckout } from './role-checkout.ts';
@@ -95,10 +96,17 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
 }
 
 async function questionOf(
-  { agent, checkout, commit, options, record, role, sandbox }: Conversation,
+  { agent, checkout, commit, host, lease, options, record, role, sandbox, task }: Conversation,
   setting: RoleSetting,
 ): Promise<RoleQuestion> {
-  if (role.name === 'planner') return replanQuestion(setting, offerOf(await assignableAgents(record.spec, options)));
+  if (role.name === 'planner') {
+    const question = replanQuestion(setting, offerOf(await assignableAgents(record.spec, options)));
+    const project = { ...task.worktree, environment: host.environment, signal: lease.signal };
+    return {
+      ...question,
+      message: [question.message, ...(await runtimeParagraphs(checkout.worktree, project))].join('\n\n'),
+    };
+  }
   const tree = (await gitIn(checkout.worktree, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
   return testerQuestion({ ...setting, agent, commit, id: newCallId(), restored: checkout.restored, sandbox, tree });
 }

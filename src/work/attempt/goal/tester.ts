@@ -9,6 +9,7 @@ import { latestReporter } from '#consensus/tasks/goal/status.ts';
 import { toJson } from '#consensus/tasks/task/task.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
+import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';
 import { type SandboxPolicy, sandboxRules } from '../../sandbox/policy.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
 import { verdictFormat } from '../reviewer/messages.ts';
@@ -94,7 +95,8 @@ function testerMessage(setting: TesterSetting, concerns: readonly Concern[]): st
       `Its base is commit ${base}. To find out whether that has a fault too, extract it under $TMPDIR with \`git archive\`.`,
     goal.text && asBlock('goal', goal.text),
     asBlock('criteria', listed(goal.criteria)),
-    goal.assumptions.length > 0 && asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`),
+    goal.assumptions.length > 0 &&
+      `${ASSUMPTIONS_NOTICE}\n${asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`)}`,
     concerns.length > 0 &&
       `Authors and reviewers have noticed these problems, and later tasks may have fixed some. Try each. One that breaks a criterion makes it unmet.\n${asBlock('concerns', listed(concerns), { maxChars: MAX_CONCERNS_CHARS })}`,
     defects.length > 0 &&

@@ -113,7 +113,8 @@ test("in a subdirectory, the project's planner plans a long specification, and r
   write(cwd, { 'SPEC.md': `# Roses\n${'More words.\n'.repeat(2_000)}The end.` });
   const context = bench.context({ cwd });
   const { goal: _goal, ...request } = bench.request([PLAN], 'pwd > "$OUT/cwd"');
-  const plan = await draftPlan({ ...request, from: 'SPEC.md', verify: '', setup: 'true' }, context);
+  const plan = await draftPlan({ ...request, from: 'SPEC.md', verify: '', setup: 'true || node' }, context);
+  expect(bench.read('prompt-1')).toMatch(/goal outdates is allowed.*runtimes are installed.*\{"node":"v\d+\./s);
   expect(bench.read('cwd')).toMatch(/\.worktrees\/.*\/web\n$/);
   expect(bench.read('prompt-1')).toMatch(/like a florist.*The end\..*Copy every requirement/s);
   expect(plan.text).toMatch(/^goal: \|-\n {2}# Roses\n.*longer specification.*\ndirectory: web\n/ms);

@@ -24,6 +24,12 @@ import { sessionSettings } from './session-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
 import { isSteeringOn, Steering, withSteering } from './steering.ts';
 
+/**
+ * A reviewer, planner or tester keeps no notes and makes no commits. No setting removes the client's paragraph about the
+ * stash of a worktree. Source: https://code.claude.com/docs/en/env-vars
+ */
+const WITHOUT_ADVICE = { CLAUDE_CODE_DISABLE_AUTO_MEMORY: '1', CLAUDE_CODE_DISABLE_GIT_INSTRUCTIONS: '1' };
+
 /** Anthropic's Claude Code, run as `claude -p`. */
 export const claudeCode: AgentClient = {
   name: 'claude-code',
@@ -74,7 +80,7 @@ export const claudeCode: AgentClient = {
         ...(hardCostMicros === undefined ? [] : ['--include-partial-messages']),
         ...added.args,
       ],
-      environment: { ...added.environment, ...foreground.environment },
+      environment: { ...added.environment, ...foreground.environment, ...(execution.consultation && WITHOUT_ADVICE) },
       notices: [...notices, ...foreground.notices, ...(added.notices ?? [])],
       input: promptOf(execution, session, readerOf(schema)),
       prepare: () => {

@@ -72,6 +72,8 @@ export const codex: AgentClient = {
         '--skip-git-repo-check',
         ...args,
         ...(root !== undefined && args.includes(WORKSPACE_WRITE) ? [`--add-dir=${root}`] : []),
+        // A reviewer, planner or tester keeps no notes.
+        ...(execution.consultation === undefined ? [] : ['--config=features.memories=false']),
         ...(model === undefined ? [] : [`--model=${model}`]),
         ...(schema === undefined ? [] : [`--output-schema=${tempDir}/${SCHEMA_FILE}`]),
         // The flags above take effect only if they precede the subcommand.
