@@ -142,7 +142,8 @@ export function resumePrompt(execution: Execution, reader: Reader): string {
 }
 
 function resumeCause({ answeredFence, fence, followUp, isRepeated }: Execution): string {
-  const check = 'Files may have changed: check what is already done, then continue the task.';
+  const check =
+    'Files may have changed: check what is already done, then continue the task. Your result must describe the whole task, including your earlier work.';
   if (isRepeated || (answeredFence ?? followUp) === undefined) {
     return `You were interrupted. Your most recent actions may be missing from this conversation. ${check}`;
   }

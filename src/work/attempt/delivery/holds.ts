@@ -1,4 +1,5 @@
 /** What an approval accepts, and how holds are described to a user. */
+
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { clip, shortened } from '#base/values/text.ts';
 import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
@@ -9,6 +10,7 @@ import {
   HOLD_KINDS,
   type Hold,
 } from '#consensus/tasks/task/evidence.ts';
+import { latestSummary } from '../summaries.ts';
 
 export function holdOf(kind: Hold['kind'], text: string): Hold {
   return { kind, text: clip(text, MAX_LINE_CHARS) };
@@ -48,7 +50,9 @@ export function holdReason(
 ): string {
   const findings = holds.map(({ text }) => text.replace(/\.$/, '')).join('; ');
   const isAboutTests = holds.some(({ kind }) => kind === 'earlier-tests' || kind === 'test-loss');
-  const words = isAboutTests ? (result?.testChanges ?? result?.summary ?? '').replace(/\s+/g, ' ').trim() : '';
+  const words = isAboutTests
+    ? (result?.testChanges ?? latestSummary(result?.summary ?? '')).replace(/\s+/g, ' ').trim()
+    : '';
   const explanation = words === '' ? '' : `; the agent says: ${shortened(words, MAX_EXPLANATION_CHARS)}`;
   const ending = explanation + (suggestsReviewer ? REVIEWER_HINT : '');
   return shortened(findings, MAX_LINE_CHARS - ending.length) + ending;

@@ -6,8 +6,9 @@ import { keptMessage } from '#definitions/agents/long-message.ts';
 import { FAILED } from '../../executors/failures.ts';
 import { afterSpending } from '../../executors/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
-import { resultWith } from '../delivery/worktree-ending.ts';
+import { resultIn, resultWith } from '../delivery/worktree-ending.ts';
 import { joinedMessage } from '../delivery/worktree-feedback.ts';
+import { joinedSummary } from '../summaries.ts';
 import type { LocalLease } from './local-lease.ts';
 
 interface RoundInputs {
@@ -18,7 +19,7 @@ interface RoundInputs {
 
 /**
  * Calls an executor several times in one attempt, for example when its work did not pass a check. Each call continues the
- * session of the one before; turns, usage, concerns and denied tools add up.
+ * session of the one before; turns, usage, summaries, concerns and denied tools add up.
  */
 export class AgentRounds {
   readonly #executor: Pick<Executor, 'execute'>;
@@ -27,6 +28,7 @@ export class AgentRounds {
   #usage: Usage | undefined;
   readonly #deniedTools = new Set<string>();
   #concerns: readonly string[] | undefined;
+  readonly #summaries: string[] = [];
   #hasRun = false;
   /** The highest turn number saved so far. */
   #turn = 0;
@@ -42,16 +44,27 @@ export class AgentRounds {
    * the total usage of all calls.
    */
   async run(message?: string): Promise<ExecutionResult> {
-    let result = await this.#round(message);
+    let result = this.#withSummaries(await this.#round(message));
     while (result.outcome === 'completed') {
       const comments = await this.#inputs.lease.takeComments();
       if (comments === undefined) break;
-      result = await this.#round(comments);
+      result = this.#withSummaries(await this.#round(comments));
     }
     if (this.#concerns === undefined || result.outcome !== 'completed') return result;
     // Without a worktree, the output of a function states no status.
     const reported = this.#execution.worktree === undefined ? { ...result, output: '' } : result;
     return { ...result, ...present({ result: resultWith(reported, this.#concerns) }) };
+  }
+
+  /** Dependent tasks and the reviewer need to know the whole change, and not only its last correction. */
+  #withSummaries(end: ExecutionResult): ExecutionResult {
+    const { prompt, worktree } = this.#execution;
+    if (end.outcome !== 'completed' || prompt === undefined) return end;
+    const result = worktree === undefined ? end.result : resultIn(end);
+    if (result?.status !== 'done') return end;
+    this.#summaries.push(result.summary);
+    const summary = joinedSummary(this.#summaries.filter(Boolean));
+    return summary === result.summary ? end : { ...end, result: { ...result, summary } };
   }
 
   /** An agent that may be waiting for a user, or may not have finished, is asked for its result, once. */
