@@ -67,7 +67,7 @@ export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[])
     .filter(({ abandoned, role }) => abandoned && role === undefined)
     .map(({ branch, id, reason }) => ({
       label: bareId(id),
-      text: branch === null ? reason : `its work is kept on ${branch}; ${reason}`,
+      text: branch === null ? reason : `its work is kept on ${branch}, or uncommitted in its worktree; ${reason}`,
     }));
   const changes = tasks
     .filter(({ reason, role, state }) => role === 'planner' && state === 'completed' && reason)

@@ -64,7 +64,7 @@ test('a remaining defect leads the report of a run that succeeds, and each probl
   const report = reportOf({ ...GOAL, status: 'met', criteria: [MET], check }, [work, repair]);
   const text = reportLines(report, VIEW).join('\n');
   expect(text).toMatch(/criteria, but with 1 defect\s+remaining defects\s+- +Greets nobody. \[also reported by pack/);
-  expect(text).toContain('fix: its work is kept on kept; broke');
+  expect(text).toContain('fix: its work is kept on kept, or uncommitted in its worktree; broke');
   expect(text).toMatch(/open concerns\s+- +pack \(coder\), confirmed by the tester: Slow.\n\n/);
   expect(reportJson(report)).toMatchObject({ concerns: [{ confirmed: true, duplicates: [{ id: 'pack#3' }] }] });
   expect(hasSucceeded(report)).toBe(true);
