@@ -10,6 +10,7 @@ import type { ClientConnection, ClientHandlers } from '#consensus/transport/clie
 import { openTransportServer } from '#consensus/transport/server.ts';
 import { SharedRunCleaner } from '#runs/machines/cleaner.ts';
 import { keepMemberAwake } from '#runs/machines/member-awake.ts';
+import { Successor } from '#runs/machines/successor.ts';
 import { createCrdtSynchronizer } from '#siblings/crdt-synchronizer/plugin.ts';
 import { createPerformanceBenchmarker } from '#siblings/performance-benchmarker/plugin.ts';
 import { createQuorumManager, refuseQuorumRequests } from '#siblings/quorum-manager/plugin.ts';
@@ -113,7 +114,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     plugins: [
       ...siblingPlugins(roster),
       (host) => new ResultFollower({ ...host, placeOf: (run) => resultPlaceOf(attempts, run) }),
-      ...(cleansClone(options, roster) ? sharedRunPlugins(attempts) : []),
+      ...(actsForClone(options, roster) ? sharedRunPlugins(attempts) : []),
       metrics.plugin,
       ...(tracer === undefined ? [] : [tracer.plugin]),
       security.plugin,
@@ -163,12 +164,16 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
 }
 
 /** One instance for each directory that outlives runs. */
-function cleansClone({ assignment, capacity, id }: ComposeOptions, { nodes }: Roster): boolean {
+function actsForClone({ assignment, capacity, id }: ComposeOptions, { nodes }: Roster): boolean {
   return assignment?.runKey === undefined && capacity !== 0 && nodes[0]?.id === id;
 }
 
 function sharedRunPlugins(attempts: AttemptOptions): readonly PluginFactory[] {
-  return [(host) => new SharedRunCleaner(host, attempts), (host) => keepMemberAwake(host, process.env)];
+  return [
+    (host) => new Successor(host, attempts.workspace),
+    (host) => new SharedRunCleaner(host, attempts),
+    (host) => keepMemberAwake(host, process.env),
+  ];
 }
 
 /** The worker of an instance, with the runner of its attempts and the holder of its merge queues. */

@@ -57,6 +57,12 @@ async function findGithubRepository(gh: Tool): Promise<Repository> {
   }
 }
 
+/** The account with which `gh` would open a pull request, as `USER@HOST`. @throws SwarmError as `runGh` */
+export async function currentLogin(gh: Tool): Promise<string> {
+  const { host } = await findRepository(gh, overridingRepository());
+  return `${await runGh(gh, ['api', 'user', `--hostname=${host}`, '--jq=.login'])}@${host}`;
+}
+
 async function defaultBranch(gh: Tool, path: string): Promise<string> {
   return runGh(gh, ['repo', 'view', path, '--json=defaultBranchRef', '--jq=.defaultBranchRef.name']);
 }

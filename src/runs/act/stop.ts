@@ -19,8 +19,8 @@ export interface Stopped {
 export async function stopRun(run: NamedRun): Promise<Stopped> {
   await stopHost(runFolderOf(run.context.project, run.record.key));
   let record = await run.refresh();
-  if (record.state === 'running' && record.sharing !== undefined) {
-    // Its host, if it has one, and the members that help it follow the log.
+  if (record.endedAt === null && record.sharing !== undefined) {
+    // Its host and the members follow the log. A run that only looks interrupted, because its host is lost, would be taken over.
     await run.execute({ kind: 'stop-run', runId: record.id, fence: record.fence }).catch(ifCode('STALE_FENCE'));
     record = await run.refresh();
   }

@@ -1,7 +1,8 @@
 /** Follows a pull request in a process that outlives its caller. */
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { detach, reportFailure, reportStart } from '../host/detach.ts';
+import { detach, reportFailure, reportStart } from '../host/detached-process.ts';
+import { Catalog } from '../read/catalog.ts';
 import type { NamedRun } from '../run.ts';
 import type { FollowHost, FollowOptions } from './start.ts';
 
@@ -15,7 +16,8 @@ export interface FollowJob {
 export async function detachFollower(run: NamedRun, follow: FollowOptions): Promise<RunJson> {
   const { runToFollow } = await import('./start.ts');
   const { key } = (await runToFollow(run)).record;
-  return detach(key, { key, follow } satisfies FollowJob, run.context);
+  await detach(key, { key, follow } satisfies FollowJob, run.context);
+  return (await new Catalog(run.context).run(key)).run;
 }
 
 /** The detached side of `detachFollower`. */

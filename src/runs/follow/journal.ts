@@ -54,6 +54,8 @@ const schema = z.object({
     hardBudget: z.boolean(),
   }),
   sharesBudget: z.boolean(),
+  /** The machine of the follower, if it stays in the swarm of a shared run. When it leaves, another one follows. */
+  machine: z.exactOptional(z.string()),
   /** Oldest first. */
   rounds: z.readonly(z.array(round)),
   /** The latest outcome of each item, by its key. */
@@ -89,7 +91,7 @@ export function encodeJournal(journal: Journal): string {
 }
 
 /** Undefined if the run was never followed. @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote it. */
-export function journalOf({ follower, id }: RunJson): Journal | undefined {
+export function journalOf({ follower, id }: Pick<RunJson, 'follower' | 'id'>): Journal | undefined {
   if (follower === undefined) return undefined;
   const what = `the record of the pull request of run ${id}`;
   const { data } = schema.safeParse(parseJson(follower.journal, what));

@@ -2,6 +2,7 @@
 
 import { hasCode, ifSwarmError, invariant, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { rmSync } from '#base/shell/files.ts';
+import { machineName } from '#base/shell/machine-name.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
 import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
@@ -11,6 +12,7 @@ import { openGitHub } from '#integrations/github/forge.ts';
 import { pushRemoteOf } from '#integrations/github/pull-request.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
 import { openNotifier } from '#integrations/notifications/notify.ts';
+import { hasLiveNode } from '#swarm/data-dir/discovery.ts';
 import { hostLogOf, removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { checkOutsideRun } from '../act/own-work.ts';
 import { loadProjectFile } from '../config/project-file.ts';
@@ -45,6 +47,8 @@ export interface FollowOptions {
   readonly sharesBudget?: true;
   /** An outage delays the start, instead of failing it. */
   readonly isUnattended?: true;
+  /** Follow only if the record of a lost follower still has this version. */
+  readonly replaces?: number;
 }
 
 /** The program that follows. `signal` stops following, and interrupts a repair run. `onEvent` gets the events of those runs. */
@@ -164,11 +168,18 @@ async function recordStart(run: NamedRun, options: FollowOptions, host: FollowHo
   invariant(settings.worktrees !== undefined && url != null, 'a run with a pull request has worktrees');
   const { pullRequest, repository, root } = settings.worktrees;
   const intervalMs = pollIntervalOf(context.environment);
+  if (options.replaces !== undefined && options.replaces !== record.follower?.version) {
+    throw new SwarmError('STALE_VERSION', 'another process follows the pull request');
+  }
   const earlier = journalOf(record);
   const gh = toolNamed('gh', repository, { onRetry: context.warn, signal });
   const forge = host.forge ?? (await openGitHub(gh, { url, id: earlier?.pullRequestId }));
   const pull = await forge.read();
-  const journal = journalAtStart({ earlier, options, pullRequestId: pull.id, run: record, settings });
+  const isMember = record.sharing !== undefined && hasLiveNode(run.folder);
+  const journal = {
+    ...journalAtStart({ earlier, options, pullRequestId: pull.id, run: record, settings }),
+    ...(isMember && { machine: machineName() }),
+  };
   checkNoToken(await mergedSpecs(run));
   const status: FollowStatus = {
     ...(record.follow ?? observationOf(pull, { ...assess(bareFacts(pull, journal)), comments: [] })),

@@ -1,6 +1,7 @@
 /** The part of a run's host that has the goal checked. The log does the rest: see `tasks/goal/`. */
 import { isDeepStrictEqual } from 'node:util';
 import { ifCode } from '#base/errors/errors.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { dueCheck } from '#consensus/tasks/goal/status.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
@@ -14,6 +15,17 @@ import { planCheck } from './check-task.ts';
 interface Log {
   readonly client: TaskClient;
   readonly store: RunStore;
+}
+
+/** Only the machine that started a run has saved its plan. Other hosts take the checks and restrictions from the log. */
+async function planOf(store: RunStore, saved: readonly TaskSpec[]): Promise<readonly TaskSpec[]> {
+  if (saved.length > 0) return saved;
+  const specs: TaskSpec[] = [];
+  for (const { id, role } of await store.tasks()) {
+    const spec = role === undefined ? await store.spec(id) : null;
+    if (spec !== null) specs.push(spec);
+  }
+  return specs;
 }
 
 /** Adds or repeats the check, if the log would otherwise refuse to close the run. */
@@ -31,7 +43,11 @@ export async function startDueCheck(
     due.kind === 'repeat'
       ? client.execute({ kind: 'retry', taskId: due.taskId }, PATIENT)
       : client.execute(
-          { kind: 'submit', key: `goal/${id}`, tasks: [await planCheck(id, { planned, run, settings })] },
+          {
+            kind: 'submit',
+            key: `goal/${id}`,
+            tasks: [await planCheck(id, { planned: await planOf(store, planned), run, settings })],
+          },
           PATIENT,
         );
   // A user may have been faster, or have cancelled the run.
@@ -52,7 +68,7 @@ export async function renewCheck(
   if (check === undefined || check.state === 'completed' || check.state === 'cancelled') return;
   await updateResult(tasks.filter((other) => other !== check));
   const task = {
-    ...(await planCheck(check.id, { planned, run: await store.run(), settings })),
+    ...(await planCheck(check.id, { planned: await planOf(store, planned), run: await store.run(), settings })),
     dependsOn: check.dependsOn,
   };
   if (isDeepStrictEqual(task, await store.spec(check.id))) return;

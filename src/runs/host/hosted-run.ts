@@ -1,15 +1,7 @@
 /** One start of a run in its swarm: provides the workers, monitors the tasks, and concludes the run. */
 
 import { existsSync } from 'node:fs';
-import {
-  hasCode,
-  hasKind,
-  hasUsageCode,
-  ifCode,
-  ifSwarmError,
-  reworded,
-  type SwarmError,
-} from '#base/errors/errors.ts';
+import { hasCode, hasKind, hasUsageCode, ifCode, ifSwarmError, reworded, SwarmError } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { rmSync } from '#base/shell/files.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
@@ -50,7 +42,8 @@ import type { RunReport } from './report.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
 import { outageLimitOf, worktreesOf } from './settings.ts';
 import { fencedStore, forgetWorkers, isHaltedElsewhere, renewHostLease, replacedError } from './shared-host.ts';
-import { chooseSharing, memberSwarmFor } from './sharing.ts';
+import { chooseSharing, isShared, memberSwarmFor } from './sharing.ts';
+import { standInRefusal } from './stand-in.ts';
 import {
   checkRunLevel,
   PATIENT,
@@ -63,11 +56,20 @@ import {
 } from './start.ts';
 import { recordWaits } from './wait-recorder.ts';
 
-interface Execution extends RunOptions, Omit<RunHost, 'haltSignal'> {
+export interface Execution extends RunOptions, Omit<RunHost, 'haltSignal'> {
   readonly context: RunContext;
   readonly notifier: Notifier | undefined;
   /** Resolves when the workers are to be killed without a grace period. */
   readonly halted: Promise<void>;
+}
+
+/** The end of a host whose shared run may continue elsewhere: it was cut off or replaced, or came too late. */
+export interface LostRun {
+  readonly isLost: true;
+  /** For a caller that does not try to get the run back. */
+  readonly error: unknown;
+  /** The fence that it had, or was to replace. Undefined if a user's resume was refused. */
+  readonly fence: number | undefined;
 }
 
 /** For the last command of a run that has failed, possibly because its swarm is gone. */
@@ -93,13 +95,17 @@ export class HostedRun {
   /** The latest update of the result before the run closes. */
   #preparing: Promise<void> | undefined;
   readonly #stopping = new AbortController();
+  /** Of a stand-in: makes it leave the run to the next one. */
+  readonly #resignation: AbortSignal | undefined;
   readonly #outages: OutageWatch;
   #stopReason: string | undefined;
   #recordWaits: RunListener | undefined;
   /** Present while this process hosts a shared run. */
   #endLease: (() => void) | undefined;
-  /** Set once another machine has resumed the run. */
+  /** Set once another machine has the run, or a stand-in has given it up. */
   #replacement: SwarmError | undefined;
+  /** The instances of this machine have failed, so waiting for the network would not help. */
+  #hasSwarmFailed = false;
   #hasEnded = false;
 
   constructor(run: PlannedRun, execution: Execution) {
@@ -122,18 +128,25 @@ export class HostedRun {
       if (event.type === 'outage' && this.#stopReason === undefined) void this.#recordReason(event.reason ?? '');
       execution.onEvent(event);
     };
-    this.#execution = { ...execution, onEvent, signal: AbortSignal.any([execution.signal, this.#stopping.signal]) };
+    // A signal ends only the process of a stand-in, as when its machine shuts down. Users stop such a run through the log.
+    const signals = this.#isStandIn ? [this.#stopping.signal] : [execution.signal, this.#stopping.signal];
+    this.#resignation = this.#isStandIn ? execution.signal : undefined;
+    this.#execution = { ...execution, onEvent, signal: AbortSignal.any(signals) };
     this.#mayBeInLog = run.resumedIn !== undefined;
   }
 
-  async execute(): Promise<RunReport> {
+  async execute(): Promise<RunReport | LostRun> {
     const { context, onEvent } = this.#execution;
     try {
       const session = await withStartLock(context.project, () => this.#start());
       await this.#work(session);
       return await this.#conclude(session);
     } catch (error) {
-      throw await this.#abandon(error);
+      const fence = this.#parts.held?.fence ?? (this.#run.duty && this.#run.staleFence);
+      const isLost = this.#isLost(error);
+      const reported = await this.#abandon(error);
+      if (isLost) return { isLost, error: reported, fence };
+      throw reported;
     } finally {
       this.#outages.close();
       onEvent({ type: 'stopping' });
@@ -142,7 +155,7 @@ export class HostedRun {
       const swarm = this.#hasEnded ? this.#parts.swarm : undefined;
       await this.#parts.host?.stop(swarm && (() => forgetWorkers(swarm, this.#run.key, context.identity)));
       if (!this.#mayBeInLog) removeRun(this.#folder);
-      onEvent({ type: 'stopped' });
+      this.#recordWaits?.({ type: 'stopped' });
     }
   }
 
@@ -166,9 +179,26 @@ export class HostedRun {
   /** A replaced host must change nothing more. */
   #onReplaced(monitor: RunMonitor): void {
     if (this.#endLease === undefined || this.#parts.held === undefined) return;
-    this.#replacement = replacedError(this.#parts.held);
-    monitor.fail(this.#replacement);
+    this.#leave(monitor, replacedError(this.#parts.held));
+  }
+
+  /** Ends this host, and leaves the run as it is. */
+  #leave(monitor: RunMonitor, error: SwarmError): void {
+    this.#replacement ??= error;
+    monitor.fail(error);
     this.#stopping.abort();
+  }
+
+  get #isStandIn(): boolean {
+    return this.#run.duty === 'stand-in';
+  }
+
+  #isLost(error: unknown): boolean {
+    if (!isShared(this.#run.settings) || this.#stopReason !== undefined || this.#hasSwarmFailed) return false;
+    if (this.#replacement !== undefined) return true;
+    const { duty, resumedIn } = this.#run;
+    if (this.#endLease !== undefined || duty !== undefined) return isRetriable(error) || hasCode(error, 'STALE_FENCE');
+    return resumedIn !== undefined && this.#parts.held === undefined && hasCode(error, 'WRONG_STATE');
   }
 
   /** The reason is only for display, so a failure to record it is ignored. */
@@ -186,7 +216,7 @@ export class HostedRun {
 
   #saveOrder(tasks: RunOrder['tasks']): void {
     const { keep, notify } = this.#execution;
-    saveRunOrder(this.#folder, { tasks, keep, ...present({ notify }) });
+    saveRunOrder(this.#folder, { tasks, keep, ...present({ notify }), ...(this.#isStandIn && { isStandIn: true }) });
     this.#mayBeInLog = true;
   }
 
@@ -194,7 +224,7 @@ export class HostedRun {
     const { budget, context, halted, onEvent } = this.#execution;
     const run = this.#run;
     const { folder: swarm, isCreated } = await placeRun(run, context);
-    const isMember = memberSwarmFor(context.project, run.settings)?.root === swarm.root;
+    const isMember = this.#isStandIn || memberSwarmFor(context.project, run.settings)?.root === swarm.root;
     const startsSwarm = !isMember && supervisorOf(swarm) === undefined;
     const taken = await takenNames(run, swarm.root, context);
     const client: ClusterClient = subscribe({ ...context.identity, folder: swarm }, (change) =>
@@ -215,7 +245,10 @@ export class HostedRun {
       environment: context.environment,
       embedWorkers: context.embedWorkers,
       onEvent: withoutRepeatedWarnings((event) => onEvent({ type: 'supervisor', event })),
-      onFailed: (error) => monitor.fail(error),
+      onFailed: (error) => {
+        this.#hasSwarmFailed = true;
+        monitor.fail(error);
+      },
     }).catch((error: unknown) => {
       // The next start must not be bound to options that cannot work.
       if (isCreated && hasUsageCode(error)) rmSync(swarm.root, { recursive: true, force: true });
@@ -227,15 +260,23 @@ export class HostedRun {
       // A killed sandbox leaves `config.lock`. The next run repeats a repair that fails.
       .then(() => run.settings.worktrees && repairSharedState(run.settings.worktrees.repository).catch(ifSwarmError))
       .then(() => onEvent({ type: 'halted' }));
+    const resign = (): void =>
+      this.#leave(monitor, new SwarmError('STOPPED', `this machine no longer hosts run ${run.name}`));
+    if (this.#resignation !== undefined) void whenAborted(this.#resignation).then(resign);
     onEvent({ type: 'launched' });
     const open = async (): Promise<RunFence> => {
       await client.watch(PATIENT.timeoutMs);
       await checkRunLevel(client, run, { budget, context, startsSwarm, taken });
       const sharing = await chooseSharing(client, { isMember, settings: run.settings, swarm, warn: context.warn });
       // From here on the log may have the run, so its tasks must be on disk. Edits are saved once the log has them.
-      this.#saveOrder(readRunOrder(this.#folder)?.tasks ?? run.tasks);
+      const saveOrder = (): void => this.#saveOrder(readRunOrder(this.#folder)?.tasks ?? run.tasks);
+      if (!this.#isStandIn) saveOrder();
       const held = await recordStart(client, run, { budget, context, sharing, taken });
-      this.#endLease = sharing && renewHostLease(client, held, run.settings.roster);
+      // Another member may win the run, so a stand-in leaves nothing before it has it.
+      if (this.#isStandIn) saveOrder();
+      // A stand-in that cannot reach the log, as after `down`, has been replaced or will be.
+      const onSilence = (): void => void (this.#isStandIn && resign());
+      this.#endLease = sharing && renewHostLease(client, held, { leaseMs: run.settings.roster.leaseMs, onSilence });
       return held;
     };
     const opening = open();
@@ -255,7 +296,7 @@ export class HostedRun {
       await monitor.begin(held);
       this.#lander = await this.#openLander(client, held);
       for (const text of await runBudgetWarnings(this.#run, logStore(client, runId))) context.warn(text);
-      await startResult(this.#run, runId);
+      if (!this.#isStandIn) await startResult(this.#run, runId);
       // Without the user's fix, the agents of parked tasks would be called again on the same failing base.
       if (this.#run.resumedIn !== undefined) await this.#lander?.fixBase(signal);
       await queueTasks(client, this.#run, {
@@ -264,9 +305,10 @@ export class HostedRun {
         wait: hostWaitOptions(this.#execution),
         warn: context.warn,
       });
-      await renewCheck({ client, store: logStore(client, runId) }, this.#run, async (tasks) =>
-        addLandingTask(client, await this.#lander?.update(tasks, signal)),
-      );
+      if (this.#run.duty === undefined)
+        await renewCheck({ client, store: logStore(client, runId) }, this.#run, async (tasks) =>
+          addLandingTask(client, await this.#lander?.update(tasks, signal)),
+        );
       const { changed, name, resumedIn } = this.#run;
       if (whyStartsPaused(this.#run) !== undefined) await client.execute({ kind: 'resume' }, PATIENT);
       if (changed.length > 0 || (resumedIn === undefined && runId !== name))
@@ -276,7 +318,9 @@ export class HostedRun {
     };
     const starting = start();
     await Promise.race([starting, monitor.settled.then(() => starting)]);
-    await Promise.race([monitor.settled, whenAborted(signal).then(() => monitor.drain())]);
+    // Draining pauses the run, which a host that has lost it must not do.
+    const drain = () => (this.#replacement === undefined ? monitor.drain() : undefined);
+    await Promise.race([monitor.settled, whenAborted(signal).then(drain)]);
   }
 
   /** Undefined for a run without worktrees. */
@@ -290,7 +334,10 @@ export class HostedRun {
     // This clone may lack the result, because other machines may have merged all tasks.
     if (this.#run.resumedIn !== undefined)
       await waitOutOutage(() => fetchRunResult(context, run), hostWaitOptions(this.#execution));
-    return worktrees && new Lander({ context, hasEnded: false, onEvent, run, signal, store, worktrees });
+    const standIn = this.#isStandIn
+      ? { refusal: () => standInRefusal(run, this.#run.settings, hostWaitOptions(this.#execution)) }
+      : undefined;
+    return worktrees && new Lander({ context, hasEnded: false, onEvent, run, signal, standIn, store, worktrees });
   }
 
   async #currentLander(client: ClusterClient, held: RunFence): Promise<Lander | undefined> {
@@ -308,7 +355,7 @@ export class HostedRun {
     const { context, onEvent, signal, withPatches } = this.#execution;
     const store = logStore(client, held.runId);
     await this.#preparing;
-    if (this.#replacement !== undefined) throw this.#replacement;
+    this.#checkNotReplaced();
     await this.#recordReason(this.#stopReason);
     const phase = await closeOrStop(client, held);
     const { coordinator = null, elections, term } = monitor.leadership;
@@ -317,6 +364,8 @@ export class HostedRun {
     const stopped = await store.tasks();
     onEvent({ type: 'stopping' });
     const closed = await store.run();
+    if (this.#endLease !== undefined && closed.fence !== held.fence) this.#onReplaced(monitor);
+    this.#checkNotReplaced();
     const lander = await this.#currentLander(client, held);
     // Workers remove their worktrees after they have reported a task.
     if (lander !== undefined) await host.drain();
@@ -326,7 +375,10 @@ export class HostedRun {
       lander,
       stopped,
       patchesIn: withPatches ? worktreesOf(context.project, closed) : undefined,
-      beforeEnd: () => this.#recordReason(this.#stopReason),
+      beforeEnd: () => {
+        this.#checkNotReplaced();
+        return this.#recordReason(this.#stopReason);
+      },
     });
     const stored = await store.run();
     this.#hasEnded = hasEnded(stored.state);
@@ -346,6 +398,10 @@ export class HostedRun {
     return { ...outcome, ...present({ changes, landing }) };
   }
 
+  #checkNotReplaced(): void {
+    if (this.#replacement !== undefined) throw this.#replacement;
+  }
+
   /** Marks the run as interrupted if its swarm still responds. Returns the error for the caller. */
   async #abandon(error: unknown): Promise<unknown> {
     const { client, held } = this.#parts;
@@ -354,8 +410,10 @@ export class HostedRun {
     const isGone = this.#stopIfCheckoutIsGone();
     await this.#recordReason(this.#stopReason);
     // Other machines continue a shared run that has lost its host.
-    const isCutOff = this.#endLease !== undefined && !this.#execution.signal.aborted && isRetriable(error);
-    if (!isCutOff) await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
+    const isCutOff = this.#endLease !== undefined && isRetriable(error);
+    // A failure after a takeover may be that of this machine, so the next member tries.
+    const isLeftToOthers = !this.#execution.signal.aborted && (isCutOff || this.#run.duty !== undefined);
+    if (!isLeftToOthers) await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
     const isStopped = this.#stopReason !== undefined && (hasKind(error, 'unavailable') || hasCode(error, 'STOPPED'));
     if (!isStopped && !hasCode(error, 'NO_QUORUM', 'DISK_FULL') && !(isGone && hasCode(error, 'BAD_INPUT')))
       return error;

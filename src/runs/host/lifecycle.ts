@@ -12,11 +12,12 @@ import { type RunOrder, readRunOrder, runFolderOf } from '#swarm/data-dir/run-fo
 import { refreshSchemaCopy } from '#swarm/data-dir/schema-comment.ts';
 import type { RunContext } from '../context.ts';
 import { releaseRun } from './clean-up.ts';
-import { HostedRun } from './hosted-run.ts';
 import { takeRunLock } from './lock.ts';
 import type { PlannedRun } from './plan.ts';
 import { endOf, type RunReport, saveFailureOutput } from './report.ts';
+import { hostUntilReport } from './return.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
+import { withForgeLogin } from './stand-in.ts';
 import { checkRunBudget } from './start.ts';
 import { stayAwake } from './stay-awake.ts';
 import { watchStopRequest } from './stop-request.ts';
@@ -50,7 +51,7 @@ export async function executeRun(
       notify === undefined
         ? undefined
         : openNotifier(notify, { run: basename(run.file ?? run.name), warn: context.warn });
-    const report = await new HostedRun(run, {
+    const report = await hostUntilReport(await withForgeLogin(run), {
       ...options,
       ...host,
       signal: stop.signal,
@@ -59,18 +60,17 @@ export async function executeRun(
       keep,
       notifier,
       ...present({ notify }),
-    }).execute();
+    }).finally(() => host.onEvent({ type: 'stopped' }));
     saveRunCosts(folder, report.tasks.flatMap(spendingOf));
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
     else saveFailureOutput(folder, report.tasks);
     // A user who interrupts a run needs no notification of its end.
     await notifier?.end(stop.signal.aborted ? undefined : endOf(report));
-    if (!run.settings.follow || report.landing?.pullRequest === undefined || stop.signal.aborted) return report;
-    if (report.run.state === 'finished') return { ...report, toFollow: { isUnattended: true, ...present({ notify }) } };
-    context.warn('the pull request is followed once the run has finished');
-    return report;
+    if (stop.signal.aborted || !isToFollow(run, report, context)) return report;
+    return { ...report, toFollow: { isUnattended: true, ...present({ notify }) } };
   } catch (error) {
-    await notifier?.end({ state: 'failed', summary: messageOf(error) });
+    // When a stand-in fails, or another member is faster, the run continues.
+    await notifier?.end(run.duty === 'stand-in' ? undefined : { state: 'failed', summary: messageOf(error) });
     throw error;
   } finally {
     returned.abort();
@@ -78,4 +78,11 @@ export async function executeRun(
     stop.close();
     unlock();
   }
+}
+
+/** Whether the caller is to follow a pull request that this landing has opened or updated. Warns if that must wait. */
+function isToFollow({ settings }: PlannedRun, { landing, run }: RunReport, { warn }: RunContext): boolean {
+  if (!settings.follow || landing?.record?.pullRequest === undefined) return false;
+  if (run.state !== 'finished') warn('the pull request is followed once the run has finished');
+  return run.state === 'finished';
 }

@@ -2,11 +2,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isCode, SwarmError } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { lockRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { lockRun, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import type { ReadContext } from '../context.ts';
 import { Catalog } from '../read/catalog.ts';
 import { stillRunning } from './resume.ts';
+import { stopHost } from './stop-request.ts';
 
 /** A host that has stopped its run may still be opening a pull request or stopping its workers. */
 const TIMEOUT_MS: Millis = 60_000;
@@ -28,7 +29,9 @@ export async function takeRunLock(context: ReadContext, key: string): Promise<()
       if (!isCode(error, 'DATA_LOCKED', 'ENOENT') || performance.now() > deadline) throw error;
     }
     const { run } = await new Catalog(context).run(key);
-    if (run.state === 'running') throw stillRunning(run);
+    // A stand-in gives way to the user, and leaves the tasks running.
+    if (run.state === 'running' && readRunOrder(folder)?.isStandIn) await stopHost(folder);
+    else if (run.state === 'running') throw stillRunning(run);
     if (run.follow?.state === 'following') {
       const message = `the pull request of run ${run.id} is being followed; to stop that: raft-manager stop ${run.id}`;
       throw new SwarmError('ALREADY_RUNNING', message);

@@ -7,6 +7,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { Succession } from '#consensus/tasks/run/succession.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { admitTasks, type TaskFile } from '#definitions/task-file/admit.ts';
 import { FIXED_KEYS, pickFields, taskDefaults } from '#definitions/task-file/fields.ts';
@@ -50,6 +51,8 @@ export interface PlannedRun {
   readonly resumedIn?: string;
   /** For a resumed run whose host died, and which is therefore still running in the log: the fence of that host. */
   readonly staleFence?: number;
+  /** For a shared run: the host replaces that of `staleFence` without a user's command, or only delivers a finished run. */
+  readonly duty?: Succession['duty'];
   /** The absolute path of the task file. */
   readonly file?: string;
   /** For a run in worktrees: the commit at which its branches start, and the branch to merge the result into. */

@@ -7,7 +7,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { checkSpecOf, overlay, withChecks } from '#definitions/task-file/checks.ts';
@@ -89,12 +89,8 @@ export async function planResume(
     ...present({ goal: run.plannedGoal }),
     ...present({ base: run.base ?? undefined, file, into: run.into ?? undefined, retentionMs }),
   };
-  if (planned.tasks.length === 0 && Object.values(run.counts).every((count) => count === 0)) {
-    throw new SwarmError(
-      'WRONG_STATE',
-      `run ${run.id} stopped before its tasks were submitted; delete it, and start a new run`,
-    );
-  }
+  checkSubmitted(planned, run);
+  if (hasEnded(run.state)) return { ...planned, duty: 'deliver' };
   const resumed = await withOptions(withTester(planned, options), { options, workforce }, context);
   if (workforce !== undefined && options.executor !== undefined) checkAccepted(resumed.tasks, workforce);
   const here = { ...resumed.settings, roster: workersHere(project, resumed.settings) };
@@ -106,6 +102,15 @@ export async function planResume(
   await checkStrict(resumed.tasks, { environment, repository: settings.worktrees?.repository });
   if (workforce === undefined || resumed.goal === undefined) return resumed;
   return { ...resumed, goal: await checkRoles(resumed.goal, here, environment) };
+}
+
+function checkSubmitted(planned: PlannedRun, run: RunJson): void {
+  if (planned.tasks.length === 0 && Object.values(run.counts).every((count) => count === 0)) {
+    throw new SwarmError(
+      'WRONG_STATE',
+      `run ${run.id} stopped before its tasks were submitted; delete it, and start a new run`,
+    );
+  }
 }
 
 async function withOptions(
@@ -213,20 +218,35 @@ export function stillRunning({ id, sharing }: Pick<RunJson, 'id' | 'sharing'>): 
   );
 }
 
+/** Whether the host that a user has started is lost, with or without a stand-in. */
+function lacksOwnHost({ sharing }: RunJson): boolean {
+  return sharing?.isHostLost === true || sharing?.standsInFor !== undefined;
+}
+
+/** Resuming a run that a stand-in has finished lands it, as it would have if the user had come earlier. */
+function isLeftToLand(run: RunJson): boolean {
+  return run.sharing?.standsInFor !== undefined && awaitsLanding(run);
+}
+
 async function findStopped(catalog: Catalog, which: ResumeChoice, context: RunContext): Promise<RunEntry> {
   const entry = which.run === undefined ? await findLatest(catalog, which.file, context) : await catalog.run(which.run);
   const { id, state } = entry.run;
-  if (state === 'running' && entry.run.sharing?.isHostLost !== true) throw stillRunning(entry.run);
-  if (!hasEnded(state)) return entry;
+  if (state === 'running' && !lacksOwnHost(entry.run)) throw stillRunning(entry.run);
+  if (!hasEnded(state) || isLeftToLand(entry.run)) return entry;
   throw new SwarmError('WRONG_STATE', `run ${id} is ${state} and cannot be resumed; start a new run`);
 }
 
 async function findLatest(catalog: Catalog, file: string | undefined, { cwd, project }: RunContext): Promise<RunEntry> {
-  const unfinished = (await catalog.runs()).filter(({ run }) => !hasEnded(run.state));
+  const all = await catalog.runs();
+  const unfinished = all.filter(({ run }) => !hasEnded(run.state));
   const isWanted = ({ run }: RunEntry): boolean =>
     file === undefined || (run.file === null ? file === '-' : isRunOfFile(project, run, resolve(cwd, file)));
   const wanted = unfinished.filter(isWanted);
-  const entry = wanted.find(({ run }) => run.state !== 'running') ?? wanted[0];
+  const entry =
+    wanted.find(({ run }) => run.state !== 'running') ??
+    wanted.find(({ run }) => lacksOwnHost(run)) ??
+    all.find((one) => isWanted(one) && isLeftToLand(one.run)) ??
+    wanted[0];
   if (entry !== undefined) return entry;
   const others = unfinished.length === 0 ? '' : `; unfinished runs: ${runListText(unfinished.map(({ run }) => run))}`;
   const where = file === undefined ? `in ${project.state}` : `of ${file}`;

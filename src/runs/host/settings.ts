@@ -88,6 +88,8 @@ const schema = z.object({
   /** Its pull request is followed once it has finished. */
   follow: z.exactOptional(z.literal(true)),
   followBots: z.exactOptional(z.readonly(z.array(z.string()))),
+  /** Of a shared run with a pull request: the login of `gh` on its starting machine, as `USER@HOST`. */
+  forgeLogin: z.exactOptional(z.string()),
   /** Present if tasks run in git worktrees. */
   worktrees: z.exactOptional(
     z.object({

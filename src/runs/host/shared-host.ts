@@ -16,13 +16,22 @@ import type { RunMonitor } from './monitor.ts';
 const RENEWALS_PER_LEASE = 3;
 
 /**
- * Shows that the host of a shared run is alive. Returns the function that ends it.
- * A failed renewal is ignored: the host learns from the log if it was replaced.
+ * Shows that the host of a shared run is alive. Returns the function that ends it. `onSilence` is called once the renewals of
+ * two leases have failed; the host learns only from the log whether it was replaced.
  */
-export function renewHostLease(client: TaskClient, held: RunFence, plan: { readonly leaseMs: number }): () => void {
-  const timeoutMs = hostLeaseMs(plan) / RENEWALS_PER_LEASE;
-  const renew = (): void => void client.execute({ kind: 'renew-run', ...held }, { timeoutMs }).catch(ifSwarmError);
-  return every(systemClock, timeoutMs, renew);
+export function renewHostLease(
+  client: TaskClient,
+  held: RunFence,
+  { leaseMs, onSilence }: { readonly leaseMs: number; onSilence(): void },
+): () => void {
+  const timeoutMs = hostLeaseMs({ leaseMs }) / RENEWALS_PER_LEASE;
+  let failures = 0;
+  const renew = async (): Promise<void> => {
+    const renewed = await client.execute({ kind: 'renew-run', ...held }, { timeoutMs }).catch(ifSwarmError);
+    failures = renewed === undefined ? failures + 1 : 0;
+    if (failures === 2 * RENEWALS_PER_LEASE) onSilence();
+  };
+  return every(systemClock, timeoutMs, () => void renew());
 }
 
 /** For a host that was cut off for so long that a user has resumed its run on another machine. */

@@ -1,6 +1,6 @@
 /** Records a run and its tasks in the log. */
 
-import { SwarmError } from '#base/errors/errors.ts';
+import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
@@ -91,8 +91,25 @@ function startCommand(run: PlannedRun, { context, sharing, taken }: StartOptions
   return { kind: 'start-run', key, name, taken, plan, adopt };
 }
 
+/** Undefined for a run that a user starts or resumes. */
+function takeCommand(
+  { duty, name, staleFence }: PlannedRun,
+  { sharing }: StartOptions,
+): CommandOf<'take-run'> | undefined {
+  if (duty === undefined) return undefined;
+  invariant(sharing !== undefined && staleFence !== undefined, 'only a shared run that has a host is taken over');
+  return {
+    kind: 'take-run',
+    runId: name,
+    fence: staleFence,
+    ...sharing,
+    ...(duty === 'stand-in' && { isStandIn: true }),
+  };
+}
+
 /** Without a pause, a queued task could start in its old form, and a queued check on the old result. */
-export function whyStartsPaused({ changed, goal, resumedIn }: PlannedRun): string | undefined {
+export function whyStartsPaused({ changed, duty, goal, resumedIn }: PlannedRun): string | undefined {
+  if (duty !== undefined) return undefined;
   if (changed.length > 0) return 'applying the edits to the task file';
   return resumedIn !== undefined && goal?.tester !== undefined ? 'looking for new commits to check' : undefined;
 }
@@ -101,7 +118,8 @@ export function whyStartsPaused({ changed, goal, resumedIn }: PlannedRun): strin
 export async function recordStart(client: ClusterClient, run: PlannedRun, options: StartOptions): Promise<RunFence> {
   const limits = limitsAtStart(run, options.budget);
   const paused = present({ paused: whyStartsPaused(run) });
-  const held = await client.execute({ ...startCommand(run, options), ...limits, ...paused }, PATIENT);
+  const command = takeCommand(run, options) ?? { ...startCommand(run, options), ...limits, ...paused };
+  const held = await client.execute(command, PATIENT);
   upgradeReleasedRun(runFolderOf(options.context.project, run.key));
   client.scopeTo(held.runId);
   return held;
@@ -140,7 +158,7 @@ interface QueueOptions {
 
 /**
  * Submits the tasks, unless the log has them all. Otherwise it applies the edits to the task file, and then `review`, or
- * else retries all failed and parked tasks. `client` is scoped to the run.
+ * else retries all failed and parked tasks. A takeover leaves those to the user. `client` is scoped to the run.
  */
 export async function queueTasks(client: TaskClient, run: PlannedRun, options: QueueOptions): Promise<void> {
   const { review, warn } = options;
@@ -158,6 +176,7 @@ export async function queueTasks(client: TaskClient, run: PlannedRun, options: Q
     await client.execute({ kind: 'revise', task }, PATIENT);
     warn(`${task.id} was updated from the task file`);
   }
+  if (run.duty !== undefined) return;
   if (review === undefined) return retryFailed(client, options);
   await sendDecisions(client, review, PATIENT);
 }

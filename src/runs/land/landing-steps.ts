@@ -13,7 +13,7 @@ import type { RunListener } from '../host/events.ts';
 import { settingsOf } from '../host/settings.ts';
 import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
 import { landCommand, type NamedCommit } from './landing-base.ts';
-import { type Blocker, isMismatch, mismatchText } from './landing-blocker.ts';
+import { type Blocker, isMismatch, mismatchText, type Refusal } from './landing-blocker.ts';
 import { readResultWork } from './result-work.ts';
 import type { RunStore } from './run-store.ts';
 
@@ -25,6 +25,8 @@ export interface LanderOptions {
   readonly store: RunStore;
   /** The run had ended before this landing. */
   readonly hasEnded: boolean;
+  /** Present if no user has asked for the run in this clone. Its branches then say nothing about the run, and none is moved. */
+  readonly standIn?: { refusal(): Promise<Refusal | undefined> } | undefined;
   /** Aborts `verify` and waiting, and prevents a pull request. */
   readonly signal: AbortSignal;
   readonly onEvent: RunListener;

@@ -18,7 +18,7 @@ import { localBranch } from './landing-base.ts';
 import { type Blocker, isMismatch, type Mismatch } from './landing-blocker.ts';
 import { cleanUpAfter } from './landing-clean-up.ts';
 import { type Ending, type Landing, withNotices } from './landing-outcome.ts';
-import { type LanderOptions, LandingSteps } from './landing-steps.ts';
+import { type Failure, type LanderOptions, LandingSteps } from './landing-steps.ts';
 import { isLandingTask, planLandingTask, whyNoMoreTasks } from './landing-task.ts';
 import { neededSetup } from './needed-setup.ts';
 import { propose } from './proposal.ts';
@@ -48,7 +48,8 @@ export class Lander {
 
   /** Lets tasks that are parked on a failing base continue, if the user has committed a fix. */
   async fixBase(signal: AbortSignal): Promise<void> {
-    const fix = signal.aborted ? undefined : await findBaseFix(this.#options.context, this.#options.store);
+    const { context, standIn, store } = this.#options;
+    const fix = signal.aborted || standIn !== undefined ? undefined : await findBaseFix(context, store);
     if (fix !== undefined) await this.#steps.attempt(signal, (result) => adoptBaseFix(result, fix));
   }
 
@@ -64,8 +65,9 @@ export class Lander {
 
   /** Brings the result up to date with a target that has moved, unless one of `tasks` is left. Returns as `prepare`. */
   async update(tasks: readonly TaskJson[], signal: AbortSignal): Promise<TaskSpec | undefined> {
-    const { context, store, worktrees } = this.#options;
-    const { into, pullRequest } = worktrees;
+    const { context, standIn, store, worktrees } = this.#options;
+    const { pullRequest } = worktrees;
+    const into = standIn === undefined ? worktrees.into : undefined;
     if (signal.aborted || !isFinal(tasks) || !tasks.some(({ merged }) => merged)) return undefined;
     // A repair of defects is checked by itself first, so that it can still be removed, and is not blamed for new commits.
     if ((await store.queue())?.fallback !== undefined) return undefined;
@@ -114,7 +116,7 @@ export class Lander {
   }
 
   async #deliver(ending: Ending): Promise<Landing> {
-    const { signal, store, worktrees } = this.#options;
+    const { store, worktrees } = this.#options;
     const { into, pullRequest, run } = worktrees;
     const result = resultBranch(run);
     const tasks = await store.tasks();
@@ -126,11 +128,7 @@ export class Lander {
       return { ...notLanded(), ...proposal, lines: [`${merged} into ${result}`, ...proposal.lines] };
     if (count > 0 && into !== undefined && pullRequest === undefined && ending === 'complete') {
       const previousTip = await tipOf(worktrees, into);
-      const isKnown = this.#known?.commits === (await this.#commits(into));
-      const veto = async () => goalRefusal(await store.run(), this.#steps.retryCommand);
-      this.#steps.failure = isKnown
-        ? this.#known?.blocker
-        : await this.#steps.attempt(signal, (held) => landInto(held, into, veto));
+      this.#steps.failure = await this.#moveTarget(into);
       if (this.#steps.failure === undefined) {
         if (previousTip === undefined) this.#steps.notices.add(`created branch ${into}`);
         const record = { into, ...present({ setup: await this.#neededSetup(into, previousTip).catch(ifSwarmError) }) };
@@ -149,6 +147,15 @@ export class Lander {
       return { ...notLanded(`${merged} into ${result}, but ${error}`, advice), record: { error } };
     }
     return notLanded(...(await this.#undeliveredLines(`${merged} into ${result}`, ending)));
+  }
+
+  /** Returns why the target was not moved. */
+  async #moveTarget(into: string): Promise<Failure | undefined> {
+    const { signal, standIn, store } = this.#options;
+    const veto = async () => goalRefusal(await store.run(), this.#steps.retryCommand);
+    if (standIn !== undefined) return (await veto()) ?? standIn.refusal();
+    if (this.#known?.commits === (await this.#commits(into))) return this.#known.blocker;
+    return this.#steps.attempt(signal, (held) => landInto(held, into, veto));
   }
 
   async #neededSetup(into: string, previousTip: string | undefined): Promise<string | undefined> {

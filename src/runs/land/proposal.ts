@@ -21,14 +21,16 @@ export async function propose(
   tasks: readonly TaskJson[],
   ending: Ending,
 ): Promise<Proposal | undefined> {
-  const { run, signal, store, worktrees } = steps.options;
+  const { run, signal, standIn, store, worktrees } = steps.options;
   const { pullRequest } = worktrees;
   if (pullRequest === undefined || ending === 'halted' || (ending !== 'complete' && signal.aborted)) return undefined;
-  if (pullRequest.branch === undefined) {
-    return tasks.some(({ merged }) => merged) ? open(steps, pullRequest, tasks, ending) : undefined;
-  }
+  const isNew = pullRequest.branch === undefined;
   // A task without changes may have merged the base.
-  return ((await store.queue())?.head ?? run.base) === run.base ? undefined : add(steps);
+  const hasWork = isNew ? tasks.some(({ merged }) => merged) : ((await store.queue())?.head ?? run.base) !== run.base;
+  if (!hasWork) return undefined;
+  const refused = await standIn?.refusal();
+  if (refused !== undefined) return refusal(steps, isNew ? 'open a pull request' : 'update the pull request', refused);
+  return isNew ? open(steps, pullRequest, tasks, ending) : add(steps);
 }
 
 async function open(

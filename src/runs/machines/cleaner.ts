@@ -1,7 +1,4 @@
-/** Removes what shared runs have left in the clone of a member. The host of a run can only clean its own. */
-import { join } from 'node:path';
 import { ifBadInput, isTransient } from '#base/errors/errors.ts';
-import { stateAround } from '#base/state/user-folder.ts';
 import { pause } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -9,13 +6,14 @@ import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { toJson } from '#consensus/tasks/task/task.ts';
-import { clearRun, closeRun, hostOf, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { clearRun, closeRun, hostOf, readRunOrder } from '#swarm/data-dir/run-folder.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
 import type { AttemptOptions } from '#work/attempt/worker/attempt-options.ts';
 import { resultPlaceOf } from '#work/attempt/worker/queue-workspace.ts';
 import { cleanWorktrees, runsWithLeftovers } from '#work/worktree/cleanup/clean-up.ts';
 import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
 import { adoptResult } from '#work/worktree/result/local-result.ts';
+import { runFolderIn, successionIn } from './successor.ts';
 
 const FIRST_PAUSE_MS: Millis = 500;
 const MAX_PAUSE_MS: Millis = 300_000;
@@ -90,13 +88,15 @@ export class SharedRunCleaner implements InstancePlugin {
     this.#working = undefined;
   }
 
-  /** False if it must be repeated, because a process of this machine still uses the run. */
+  /** False if it must be repeated, because a process of this machine still uses the run, or is yet to land it. */
   async #clean(runId: string): Promise<boolean> {
-    const { folder, machine } = this.#host;
+    const { machine } = this.#host;
     const run = machine.runs.get(runId);
     if (run === undefined) return true;
-    const directory = runFolderOf({ runs: join(stateAround(folder.root), 'runs') }, run.key);
-    if (hostOf(directory) !== undefined) return false;
+    const directory = runFolderIn(this.#host, run);
+    // A clone that has just started is not registered yet, and so does not know whether it is to land the run.
+    const isRegistered = machine.instances.has(this.#host.id);
+    if (!isRegistered || hostOf(directory) !== undefined || successionIn(this.#host, run) !== undefined) return false;
     // This machine has hosted the run, and another one has ended it.
     const order = readRunOrder(directory);
     if (order !== undefined) (order.keep === true ? closeRun : clearRun)(directory);

@@ -1,5 +1,6 @@
 /** Which run a command means if the user names none. */
 import { SwarmError } from '#base/errors/errors.ts';
+import { otherMachine } from '#base/shell/machine-name.ts';
 import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { runListText } from '#swarm/client/run-scope.ts';
 
@@ -23,6 +24,11 @@ const CONDITIONS: Readonly<Record<RunPurpose, Condition>> = {
   watch: RUNNING,
 };
 
+/** The result of a shared run is in the clone of one machine, and the others may lack it. */
+function hasLandedElsewhere({ result, state }: RunJson): boolean {
+  return state === 'finished' && otherMachine(result?.machine) !== undefined;
+}
+
 /** The only run that qualifies, or for `follow` the latest. `runs`: newest first. @throws SwarmError UNKNOWN_RUN with the candidates. */
 export function impliedRun<Run extends { readonly record: RunJson }>(runs: readonly Run[], purpose: RunPurpose): Run {
   const { holds, text } = CONDITIONS[purpose];
@@ -32,7 +38,8 @@ export function impliedRun<Run extends { readonly record: RunJson }>(runs: reado
   );
   const matches = runs.filter(({ record }) => holds(record) && !repairs.includes(record.id));
   // A short run may stop between `run --detach` and the command that watches it.
-  const run = matches[0] ?? (purpose === 'watch' ? runs[0] : undefined);
+  const fallback = { watch: runs[0], land: runs.find(({ record }) => hasLandedElsewhere(record)) };
+  const run = matches[0] ?? (purpose === 'watch' || purpose === 'land' ? fallback[purpose] : undefined);
   if (run !== undefined && (matches.length <= 1 || purpose === 'follow')) return run;
   const candidates = (run === undefined ? runs : matches).map(({ record }) => record);
   const problem = run === undefined ? `no run is ${text}; runs:` : `several runs are ${text}; specify one of`;

@@ -1,6 +1,7 @@
 /** Connects a run to this process: its signals, terminal and exit code. */
 
 import { basename, resolve } from 'node:path';
+import { hasCode } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
@@ -82,6 +83,10 @@ async function followAfter(report: RunReport, { context, flags }: Invocation): P
   try {
     const run = await runToFollow(await new Project(context).run(report.run.key));
     follow = await followInTerminal((host) => followPullRequest(run, report.toFollow ?? {}, host), flags);
+  } catch (error) {
+    // A member has replaced this follower while it was cut off. That does not change the outcome of the run.
+    if (report.run.sharing === undefined || !hasCode(error, 'STALE_VERSION')) throw error;
+    warn(error.message);
   } finally {
     const next = [`to follow the pull request: ${ownCommand()} runs follow ${report.run.id}`];
     printResult(flags, reportJson({ ...report, run: { ...report.run, ...present({ follow }) } }), () =>

@@ -52,6 +52,8 @@ export interface RunOrder {
   /** Not in the log, because the URL of a webhook is a secret. */
   readonly notify?: string;
   readonly keep?: boolean;
+  /** This clone has taken the run over from a lost host, and no user has asked for its result here. */
+  readonly isStandIn?: true;
 }
 
 /** `run.json`: an unfinished run of a release before log level 6, which has a private swarm and no record in its log. */

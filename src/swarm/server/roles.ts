@@ -94,6 +94,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'stop-run': 'operate',
   'report-run': 'operate',
   'renew-run': 'operate',
+  'take-run': 'operate',
   'finish-run': 'operate',
   'cancel-run': 'operate',
   'land-run': 'operate',

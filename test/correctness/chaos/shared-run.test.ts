@@ -80,6 +80,10 @@ const show = (clone: Clone) => json<{ run: RunJson; tasks: readonly TaskJson[] }
 const calls = (project: RepositoryProject) => journal(project, 'call').map((call) => call.split(' '));
 const isCompleted = ({ state }: TaskJson): boolean => state === 'completed';
 
+function untilFinished(clone: Clone): Promise<unknown> {
+  return eventually('the run to finish', async () => (await clone.run(['runs'])).stdout.includes('finished'));
+}
+
 function untilClean(clones: readonly Clone[]): Promise<unknown> {
   const leftovers = () =>
     clones.flatMap(({ git }) => [git('branch', '--list', 'raft/*'), ...git('worktree', 'list').split('\n').slice(1)]);
@@ -131,17 +135,19 @@ test('a run outlives a partition and the machine that started it', async () => {
   await eventually('the loss of the majority', async () => (await b.run(['status'])).stdout.includes('NO QUORUM'));
   healAgain();
   await untilTasks(b, ids, isCompleted);
-  await eventually('the host to be missed', async () => (await show(b)).run.sharing?.isHostLost);
-  expect(await ok(b, ['runs'])).toContain('its host on host-11 is gone');
+  await untilFinished(b);
+  expect((await show(b)).run.result?.error).toBe('main was not updated: host-11 lands it when it returns');
   expect(clones.map(({ git }) => git('rev-parse', 'main'))).toEqual([base, base, base]);
 
   await follow(c, RESUME);
+  expect(await ok(b, ['runs'])).toContain('merged into main on host-13');
   await follow(a, RESTART);
+  await eventually('the first machine to land', async () => (await show(b)).run.result?.machine === 'host-11');
   const [view, ...others] = await Promise.all(clones.map(show));
   expect(others.map((other) => other.tasks.map(({ commit, id, machine }) => ({ commit, id, machine })))).toEqual(
     others.map(() => view?.tasks.map(({ commit, id, machine }) => ({ commit, id, machine }))),
   );
-  expect(view?.run).toMatchObject({ state: 'finished', result: { into: 'main' }, sharing: { host: 'host-13' } });
+  expect(view?.run).toMatchObject({ state: 'finished', result: { into: 'main' }, sharing: { standsInFor: 'host-11' } });
   for (const task of view?.tasks ?? []) {
     expect(task).toMatchObject({
       merged: true,
@@ -160,10 +166,9 @@ test('a run outlives a partition and the machine that started it', async () => {
   expectOnlyVerifiedTrees(project, a.git('rev-parse', `${base}^{tree}`));
   expect(journal(project, 'rewound')).toEqual([]);
   for (const id of onB) expect(calls(project).filter(([task]) => task === id)).toHaveLength(1);
-  expect([a, b].map(({ git }) => git('rev-parse', 'HEAD'))).toEqual([base, base]);
+  expect([a, b].map(({ git }) => git('rev-parse', 'HEAD'))).toEqual([c.git('rev-parse', 'HEAD'), base]);
   expect(clones.map(({ git }) => git('status', '--porcelain'))).toEqual(['', '', '']);
   expect(await ok(a, ['task', 'diff', 'last'])).toContain('+last');
-  expect(await ok(a, ['runs'])).toContain('merged into main on host-13');
 
   await untilClean(clones);
   expect(remote.git('branch', '--format=%(refname:short)').split('\n')).toEqual([
@@ -175,6 +180,9 @@ test('a run outlives a partition and the machine that started it', async () => {
   expect(readdirSync(archives).sort()).toEqual(onA.toSorted());
   for (const id of onA) expect(readFileSync(join(archives, id, 'superseded.patch'), 'utf8')).toContain(`+${id}`);
 
+  await ok(b, ['land']);
+  expect(b.git('rev-parse', 'main')).toBe(c.git('rev-parse', 'main'));
+
   for (const clone of [b, c]) crash(clone);
   await eventually('the loss of the others', async () => (await a.run(['status'])).stdout.includes('NO QUORUM'));
   const alone = await a.run([
@@ -184,7 +192,8 @@ test('a run outlives a partition and the machine that started it', async () => {
   expect(alone).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('uses a separate swarm') });
 });
 
-test('a host that was replaced while it was cut off exits, and lands nothing', async () => {
+/** A foreground run with one waiting task, whose machine is cut off and has been replaced by a member. */
+async function cutOffRun() {
   const { clones, project, remote } = await openMachines(() => ({
     review: false,
     tasks: [{ id: 'one', prompt: 'write' }],
@@ -194,17 +203,51 @@ test('a host that was replaced while it was cut off exits, and lands nothing', a
   for (const clone of [b, c]) await follow(clone, JOIN, await follow(a, INVITE));
   const host = a.start(['run', 'plan.yaml', '--remote', 'origin', '--lease', '5s']);
   await eventually('an agent to work', () => journal(project, 'call').length > 0);
-
   const heal = partition(a, [b, c, remote]);
-  for (const number of [11, 12, 13]) project.write(`go-host-${number}`, '');
-  await eventually('the host to be missed', async () => (await b.run(['runs'])).stdout.includes('host-11 is gone'));
-  await follow(b, RESUME);
+  await eventually('a stand-in', async () => (await b.run(['runs', 'show'])).stdout.includes('in place of host-11'));
+  return {
+    ...{ clones, heal, host },
+    finishTask: () => [11, 12, 13].map((number) => project.write(`go-host-${number}`, '')),
+    landed: () => clones.map(({ git }) => Number(git('rev-list', '--count', `${base}..main`))),
+  };
+}
+
+test('a host that was cut off lands the run that a member has finished, and prints its report', async () => {
+  const { clones, finishTask, heal, host, landed } = await cutOffRun();
+  finishTask();
+  await untilFinished(clones[1]);
+  heal();
+  expect(await host.ended).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringContaining('merged 1 of 1 tasks into main'),
+  });
+  expect(landed()).toEqual([1, 0, 0]);
+});
+
+test('a host that was cut off takes its run back from a member', async () => {
+  const { finishTask, heal, host, landed } = await cutOffRun();
+  heal();
+  await eventually('the host to return', () => host.stderr().includes('this process continues run'));
+  finishTask();
+  expect(await host.ended).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringContaining('merged 1 of 1 tasks into main'),
+  });
+  expect(landed()).toEqual([1, 0, 0]);
+});
+
+test('a host that a user has replaced while it was cut off exits, and lands nothing', async () => {
+  const { clones, finishTask, heal, host, landed } = await cutOffRun();
+  const [a, b] = clones;
+  await ok(b, ['runs', 'resume', '--detach']);
+  finishTask();
+  await untilFinished(b);
   heal();
   expect(await host.ended).toMatchObject({
     exitCode: 2,
     stderr: expect.stringContaining('resumed on another machine'),
   });
-  expect([a, b].map(({ git }) => git('rev-list', '--count', `${base}..main`))).toEqual(['0', '1']);
+  expect(landed()).toEqual([0, 1, 0]);
   expect((await show(a)).run).toMatchObject({ state: 'finished', sharing: { host: 'host-12' } });
 });
 

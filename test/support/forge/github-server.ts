@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { schema as published } from '@octokit/graphql-schema';
 import { buildClientSchema, graphql, type IntrospectionQuery } from 'graphql';
-import { GitHubModel } from './github-model.ts';
+import { GitHubModel, VIEWER } from './github-model.ts';
 import { FORBIDDEN, rootOf } from './resolvers.ts';
 
 const schema = buildClientSchema(published.json as unknown as IntrospectionQuery);
@@ -103,6 +103,7 @@ export class GitHubServer {
 
   #rest({ name, path }: Request): Response {
     const { model } = this;
+    if (/^GET (?:\/api\/v3)?\/user$/.test(name)) return ok({ login: VIEWER });
     const [, login] = /^GET \/collaborators\/(.+)\/permission$/.exec(name) ?? [];
     if (login !== undefined) return ok({ permission: model.permissions[login] ?? 'read' });
     const [, kind = '', id, action = ''] = /\/(runs|jobs|blobs)\/(\d+)\/?(.*)$/.exec(name) ?? [];

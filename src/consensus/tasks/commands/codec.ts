@@ -133,7 +133,8 @@ const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), 
 
 const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive), hardBudget: truth };
 const runFence = { runId: text, fence: positive };
-const sharing = record<Sharing>({ host: text, helpers: oneOf('joined', 'all') });
+const hosting = { host: text, helpers: oneOf('joined', 'all') };
+const sharing = record<Sharing>(hosting, { standsInFor: text });
 const runPlan = record<command.RunPlan>(
   { settings: text },
   {
@@ -249,6 +250,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'report-run': [{ ...runFence, reason: text }],
   'renew-run': [runFence],
   'expire-run': [{ ...runFence, renewedAt: positive }],
+  'take-run': [{ ...runFence, ...hosting }, { isStandIn: isTrue }],
   'finish-run': [runFence],
   'cancel-run': [{ runId: text, reason: text }],
   'land-run': [{ runId: text, result: runResult }],

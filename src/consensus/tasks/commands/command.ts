@@ -350,6 +350,8 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
   readonly 'renew-run': RunFence;
   /** Proposed by the coordinator when that host has not renewed in time. The run's tasks continue. */
   readonly 'expire-run': RunFence & { readonly renewedAt: number };
+  /** Replaces the host of a shared run that has this fence, without a user's command. From log level 8. */
+  readonly 'take-run': RunFence & Pick<Sharing, 'helpers' | 'host'> & { readonly isStandIn?: true };
   readonly 'finish-run': RunFence;
   readonly 'cancel-run': { readonly runId: string; readonly reason: string };
   /** Records an attempt to land. */
@@ -461,6 +463,7 @@ export interface ResultValues extends QueueResultValues, ReviewResultValues {
   readonly 'report-run': { readonly runId: string };
   readonly 'renew-run': { readonly runId: string };
   readonly 'expire-run': { readonly runId: string };
+  readonly 'take-run': RunFence;
   readonly 'finish-run': { readonly runId: string };
   readonly 'cancel-run': { readonly runId: string };
   readonly 'land-run': { readonly runId: string };

@@ -7,6 +7,7 @@ import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
 import { QUEUE_LEVEL } from '../queue/queue-record.ts';
 import { RUN_LEVEL } from '../run/run.ts';
+import { SUCCESSION_LEVEL } from '../run/succession.ts';
 import type { AgentResult } from '../task/evidence.ts';
 import { RETRY_PAUSED_LEVEL } from '../task/lifecycle.ts';
 import { STEERING_LEVEL } from '../task/messages.ts';
@@ -47,6 +48,7 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'report-run': UNATTENDED_LEVEL,
   'renew-run': UNATTENDED_LEVEL,
   'expire-run': UNATTENDED_LEVEL,
+  'take-run': SUCCESSION_LEVEL,
   'finish-run': RUN_LEVEL,
   'cancel-run': RUN_LEVEL,
   'land-run': RUN_LEVEL,

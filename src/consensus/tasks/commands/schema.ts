@@ -217,6 +217,8 @@ const budget = {
   hardBudget: z.boolean().exactOptional(),
 };
 const fencedRun = { runId: id, fence: index };
+const sharing = { host: line.min(1), helpers: z.enum(['joined', 'all']) };
+
 const runPlan = z.strictObject({
   file: work.exactOptional(),
   base: commitId.exactOptional(),
@@ -225,7 +227,7 @@ const runPlan = z.strictObject({
   sharesBudget: z.boolean().exactOptional(),
   goal: runGoal.exactOptional(),
   attachments: work.exactOptional(),
-  sharing: z.strictObject({ host: line.min(1), helpers: z.enum(['joined', 'all']) }).exactOptional(),
+  sharing: z.strictObject(sharing).exactOptional(),
   settings: z.string().max(MAX_RUN_SETTINGS_CHARS),
 });
 const runResult = z.strictObject({
@@ -497,6 +499,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('report-run'), ...fencedRun, reason: line }),
   z.strictObject({ kind: z.literal('renew-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('expire-run'), ...fencedRun, renewedAt: index }),
+  z.strictObject({ kind: z.literal('take-run'), ...fencedRun, ...sharing, isStandIn: z.literal(true).exactOptional() }),
   z.strictObject({ kind: z.literal('finish-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
   z.strictObject({ kind: z.literal('land-run'), runId: id, result: runResult }),

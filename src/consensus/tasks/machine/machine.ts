@@ -27,6 +27,7 @@ import {
   stopRun,
 } from '../run/run-lifecycle.ts';
 import type { RunRecord } from '../run/run-record.ts';
+import { takeRun } from '../run/succession.ts';
 import { grant } from '../task/grant.ts';
 import { expire, renew } from '../task/lease.ts';
 import { note, prioritize, progress, release, retry, saveTurn, start } from '../task/lifecycle.ts';
@@ -417,6 +418,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'report-run': reportRun,
   'renew-run': renewRun,
   'expire-run': expireRun,
+  'take-run': takeRun,
   'finish-run': finishRun,
   'cancel-run': cancelRun,
   'land-run': landRun,

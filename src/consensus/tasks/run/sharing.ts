@@ -8,6 +8,13 @@ export interface Sharing {
   readonly host: string;
   /** `joined`: the host has its own workers, so only members in other clones help. `all`: it has none. */
   readonly helpers: 'joined' | 'all';
+  /** Present if the host has replaced a lost one by itself: the machine on which the user runs it. From log level 8. */
+  readonly standsInFor?: string;
+}
+
+/** The machine on which a user last started or resumed the run. */
+export function startingMachineOf({ host, standsInFor = host }: Sharing): string {
+  return standsInFor;
 }
 
 /** What the log knows about a shared run. */

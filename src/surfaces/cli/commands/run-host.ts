@@ -1,8 +1,11 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
+import type { RunContext } from '#runs/context.ts';
 import { detachFollower, type FollowJob, followDetached } from '#runs/follow/detach.ts';
-import { type HostRequest, hostDetached, type RunJob } from '#runs/host/detach.ts';
+import { hostDetached, type RunJob, UNATTENDED } from '#runs/host/detach.ts';
+import { type HostRequest, reportFailure } from '#runs/host/detached-process.ts';
+import { planFollowing, planTakeover, type TakeoverJob } from '#runs/host/takeover.ts';
 import { Project } from '#runs/project.ts';
 import { followInTerminal } from '../follow-in-terminal.ts';
 import { ownCommand } from '../own-package.ts';
@@ -11,25 +14,31 @@ import { runContext } from '../run-context.ts';
 import { hostInTerminal } from '../run-in-terminal.ts';
 import { followEndLines } from '../view/follow.ts';
 
-/** Hosts a detached run, or follows its pull request. Its output goes to `host.log` in the run's directory. */
+/** Hosts a detached run, takes over a shared one, or follows its pull request. Its output goes to `host.log` in the run's directory. */
 export function defineRunHost(command: Command): void {
   command.action(async () => {
     if (process.send === undefined) throw new SwarmError('BAD_INPUT', 'use "raft-manager run --detach" instead');
     // A full disk must not stop the run.
     for (const stream of [process.stdout, process.stderr])
       stream.removeAllListeners('error').on('error', () => undefined);
-    const [request] = (await once(process, 'message')) as [HostRequest<RunJob | FollowJob>];
+    const [request] = (await once(process, 'message')) as [HostRequest<RunJob | FollowJob | TakeoverJob>];
     const context = { ...(await runContext({ dir: request.dir })), cwd: request.cwd };
-    if ('follow' in request) {
-      const run = await new Project(context).run(request.key);
-      const status = await followInTerminal((host) => followDetached(run, request.follow, host), {});
+    const job = 'takeover' in request ? await jobFor(request, context).catch(reportFailure) : request;
+    if ('follow' in job) {
+      const run = await new Project(context).run(job.key);
+      const status = await followInTerminal((host) => followDetached(run, job.follow, host), {});
       for (const line of followEndLines(run.record.id, status, ownCommand())) printLine(line);
       return;
     }
-    const { run, toFollow } = await hostInTerminal(request.run, { context, flags: {} }, (host) =>
-      hostDetached(request, host, context),
+    const { run, toFollow } = await hostInTerminal(job.run, { context, flags: {} }, (host) =>
+      hostDetached(job, host, context),
     );
     // In a new process, because the directory of the run is removed, and with it the file of this one's output.
     if (toFollow !== undefined) await detachFollower(await new Project(context).run(run.key), toFollow);
   });
+}
+
+async function jobFor(request: TakeoverJob, context: RunContext): Promise<RunJob | FollowJob> {
+  if (request.takeover.duty === 'follow') return planFollowing(request, context);
+  return { run: await planTakeover(request, context), options: UNATTENDED };
 }

@@ -103,7 +103,9 @@ export function historyLines({ run, tasks, timing }: RunHistory, options: RunVie
 }
 
 function hostText({ sharing }: RunJson): string | null {
-  return sharing === undefined ? null : `${sharing.host}${sharing.isHostLost ? ' (not responding)' : ''}`;
+  if (sharing === undefined) return null;
+  const role = sharing.standsInFor === undefined ? '' : `, in place of ${sharing.standsInFor}`;
+  return `${sharing.host}${role}${sharing.isHostLost ? ' (not responding)' : ''}`;
 }
 
 function factsOf(run: RunJson, now: number): readonly (readonly [string, string | null])[] {

@@ -7,6 +7,8 @@ import { present } from '#base/values/present.ts';
 import type { RunFence, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { toJson } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
@@ -16,6 +18,7 @@ import { writeArchive } from '#runs/host/clean-up.ts';
 import { closeOrStop, endingOf, landAndEnd } from '#runs/host/conclusion.ts';
 import type { RunEvent } from '#runs/host/events.ts';
 import { encodeSettings, type RunSettings, worktreesOf } from '#runs/host/settings.ts';
+import { standInRefusal } from '#runs/host/stand-in.ts';
 import { type LandOptions, landEndedRun } from '#runs/land/land-ended.ts';
 import { Lander } from '#runs/land/landing.ts';
 import type { Landing } from '#runs/land/landing-outcome.ts';
@@ -25,7 +28,7 @@ import { liveLog } from '#runs/read/run-log.ts';
 import { Run } from '#runs/run.ts';
 import { type Hosting, openHosting } from '#surfaces/api/run-hosting.ts';
 import type { Work } from '#surfaces/api/work.ts';
-import type { TaskClient } from '#swarm/client/run-view.ts';
+import { clientOfRun, type TaskClient } from '#swarm/client/run-view.ts';
 import { runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { openProject, prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
@@ -57,6 +60,7 @@ export interface Plan {
   readonly verify?: string;
   /** Default: `main`. Null: the run has no target. */
   readonly into?: string | null;
+  readonly goal?: RunGoal;
   /** Of the workers in the settings. Default: one that takes prompts. */
   readonly executor?: 'command';
   /** What the user does before the run starts at HEAD. May return further settings. */
@@ -126,11 +130,16 @@ export class MergedRun {
     swarm.log.ok({ kind: 'start-queue', queue: 'r1', head: this.base });
   }
 
+  /** Sees only the run, as the client of its host does. */
+  get client(): TaskClient {
+    return clientOfRun(this.#connect(), 'r1');
+  }
+
   /** Gives the run a new host. */
   resume(): RunFence {
-    const { into = 'main' } = this.#plan;
+    const { goal, into = 'main' } = this.#plan;
     const settings = encodeSettings(this.context.project, 'r1', this.#settings);
-    const plan = { settings, base: this.base, ...present({ into: into ?? undefined }) };
+    const plan = { settings, base: this.base, ...present({ goal, into: into ?? undefined }) };
     this.#held = this.swarm.log.ok({ kind: 'start-run', key: 'r1', name: 'r1', plan });
     return this.#held;
   }
@@ -175,13 +184,15 @@ export class MergedRun {
     await this.swarm.work({ [spec.id]: script }, { [spec.id]: { ...spec, id: `r1/${spec.id}`, prompt: spec.prompt } });
   }
 
-  async lander({ crashAfter, signal = new AbortController().signal }: HostOptions = {}): Promise<Lander> {
+  async lander({ crashAfter, isStandIn, signal = new AbortController().signal }: HostOptions = {}): Promise<Lander> {
     const { context } = this;
     const run = await this.store.run();
     const worktrees = worktreesOf(context.project, run);
     if (worktrees === undefined) throw new Error('the run has no worktrees');
     const store = logStore(this.#connect(crashAfter), 'r1');
-    return new Lander({ context, hasEnded: false, onEvent: this.onEvent, run, signal, store, worktrees });
+    const shared = { ...run, sharing: { host: 'beta', standsInFor: 'alpha' } } as RunJson;
+    const standIn = isStandIn && { refusal: () => standInRefusal(shared, this.#settings, { show: () => undefined }) };
+    return new Lander({ context, hasEnded: false, onEvent: this.onEvent, run, signal, standIn, store, worktrees });
   }
 
   /** Does what a host does once its tasks have settled. */
@@ -296,6 +307,8 @@ interface HostOptions {
   /** Does the tasks that landing asks for. */
   readonly agent?: Script;
   readonly signal?: AbortSignal;
+  /** The host is `beta`, in place of `alpha`. */
+  readonly isStandIn?: true;
   /** The host throws once the log has this command, and reaches the log no more. */
   readonly crashAfter?: TaskCommand['kind'];
 }

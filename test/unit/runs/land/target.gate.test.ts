@@ -167,3 +167,16 @@ describe('a target whose linked worktree', () => {
     expect(read(path, 'b.txt')).toBe('b\n');
   });
 });
+
+test('a stand-in neither moves the branch of its clone nor takes commits from it, and the user can land there', async () => {
+  const run = await mergedRun();
+  const own = run.commit({ 'own.txt': '' });
+  const { lines } = await run.host({ isStandIn: true });
+  expect(lines).toEqual([
+    `merged 2 of 2 tasks into ${RESULT}, but main was not updated: alpha lands it when it returns`,
+    'to land it now from any clone: raft-manager land r1',
+  ]);
+  expect([run.git('rev-parse', 'main'), run.files(RESULT)]).toEqual([own, ['a.txt', 'b.txt', 'base.txt']]);
+  await run.land();
+  expect(run.history()).toEqual(['user', 'a', 'b']);
+});

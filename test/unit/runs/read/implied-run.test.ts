@@ -10,6 +10,7 @@ const RUNS: Readonly<Record<string, Partial<RunJson>>> = {
   cancelled: { state: 'cancelled' },
   ready: {},
   landed: { result: { into: 'main', pullRequest: null, error: null } },
+  elsewhere: { result: { into: 'main', pullRequest: null, error: null, machine: 'another machine' } },
   proposed: { result: { into: null, pullRequest: 'https://example.com/pull/7', error: null } },
   refused: { result: { into: null, pullRequest: null, error: 'main has diverged' } },
   unchanged: { queue: { head: 'base' } as QueueJson },
@@ -23,6 +24,8 @@ function choose(purpose: RunPurpose, ids: string): string {
 
 test.each<[RunPurpose, string, string]>([
   ['land', 'running stopped cancelled landed proposed unchanged shared ready', 'ready'],
+  ['land', 'elsewhere ready', 'ready'],
+  ['land', 'landed elsewhere', 'elsewhere'],
   ['stop', 'stopped running ready', 'running'],
   ['cancel', 'ready stopped cancelled', 'stopped'],
   ['watch', 'ready running', 'running'],

@@ -85,6 +85,7 @@ const COMMANDS = [
   { kind: 'stop-run', runId: 'r', fence: 2 },
   { kind: 'report-run', runId: 'r', fence: 2, reason: 'outage' },
   { kind: 'renew-run', runId: 'r', fence: 2 },
+  { kind: 'take-run', runId: 'r', fence: 2, host: 'beta', helpers: 'all', isStandIn: true },
   { kind: 'expire-run', runId: 'r', fence: 2, renewedAt: 3 },
   { kind: 'start-run', key: 'k', name: 'r', plan: { settings: '{}', sharing: { host: 'alpha', helpers: 'all' } } },
   {

@@ -1,0 +1,111 @@
+/**
+ * What replaces the lost host of a shared run. The *starting machine* is the one on which a user last started or resumed the
+ * run. A *stand-in* is a host on another machine, which no user has asked for.
+ */
+
+import type { Millis } from '#base/values/ids.ts';
+import { present } from '#base/values/present.ts';
+import type { CommandOf, TaskResult } from '../commands/command.ts';
+import { accept, type Change, putRun, refuse, unknownRun } from '../machine/change.ts';
+import type { Instance } from '../machine/state.ts';
+import type { RunRecord } from './run-record.ts';
+import { helps, hostLeaseMs, startingMachineOf } from './sharing.ts';
+
+/** First level with `take-run`. */
+export const SUCCESSION_LEVEL = 8;
+
+/** Between the turns of two machines. It only saves processes: the log admits one successor in any case. */
+const TURN_MS: Millis = 3_000;
+
+/** A clone whose instance could start a host. */
+export interface Candidate {
+  readonly instanceId: string;
+  /** The clone has the files of a run that a user started or resumed in it. */
+  readonly hasStarted: boolean;
+  /** The member machine that follows the pull request of the run, if one does. */
+  readonly follower?: string | undefined;
+}
+
+/** What a clone is to do for a run, after `delayMs` and only while the run has this `fence`. */
+export interface Succession {
+  /** `stand-in` and `host`: take the run over. `deliver`: land what a stand-in has finished. `follow`: replace its follower. */
+  readonly duty: 'stand-in' | 'host' | 'deliver' | 'follow';
+  /** For `follow`: the version of the follower's record. */
+  readonly fence: number;
+  readonly delayMs: Millis;
+}
+
+interface Swarm {
+  readonly instances: ReadonlyMap<string, Instance>;
+  readonly level: number;
+}
+
+/** Undefined if the candidate has nothing to do for the run. The starting machine has the first turn. */
+export function successionOf(swarm: Swarm, run: RunRecord, candidate: Candidate): Succession | undefined {
+  const { fence, phase, plan } = run;
+  const self = swarm.instances.get(candidate.instanceId);
+  if (swarm.level < SUCCESSION_LEVEL || plan.sharing === undefined || self === undefined) return undefined;
+  const isStarter = candidate.hasStarted && self.machine === startingMachineOf(plan.sharing);
+  const isReturning = isStarter && plan.sharing.standsInFor !== undefined;
+  if (phase === 'finished') {
+    return isReturning ? { duty: 'deliver', fence, delayMs: 0 } : followingOf(swarm, run, { ...candidate, self });
+  }
+  if (!isUnderway(run) || (run.renewedAt !== undefined && !isReturning)) return undefined;
+  const helpers = machinesOf(swarm, (one) => one.capacity > 0 && helps(one, run));
+  // A run that no member works for has stopped with its host, as a local run does.
+  if (isStarter) return helpers.length === 0 ? undefined : { duty: 'host', fence, delayMs: 0 };
+  const turn = helpers.indexOf(self.machine);
+  return turn === -1 ? undefined : { duty: 'stand-in', fence, delayMs: (turn + 1) * TURN_MS };
+}
+
+/** A follower has no lease. It counts as lost once its machine has left the swarm for as long as a host may be silent. */
+function followingOf(
+  swarm: Swarm,
+  { follow, plan }: RunRecord,
+  { follower, self }: Candidate & { readonly self: Instance },
+): Succession | undefined {
+  const machines = machinesOf(swarm, ({ runKey }) => runKey === undefined);
+  if (follow?.status.state !== 'following' || follower === undefined || machines.includes(follower)) return undefined;
+  return {
+    duty: 'follow',
+    fence: follow.version,
+    delayMs: hostLeaseMs(plan) + machines.indexOf(self.machine) * TURN_MS,
+  };
+}
+
+/** An interrupt pauses the run first, so a paused run may be one whose host the user has killed with a second Ctrl-C. */
+function isUnderway({ paused, phase }: RunRecord): boolean {
+  return (phase === 'running' || phase === 'landing') && paused === undefined;
+}
+
+function machinesOf({ instances }: Swarm, counts: (one: Instance) => boolean): readonly (string | undefined)[] {
+  return [...new Set([...instances.values()].filter(counts).map(({ machine }) => machine))].sort();
+}
+
+/**
+ * Replaces the host that has `fence`. Unlike `start-run`, it never continues a stopped run, and leaves the plan, the budget and
+ * the holds on accounts as they are. The starting machine need not wait for the lease of the host.
+ */
+export function takeRun(change: Change, command: CommandOf<'take-run'>): TaskResult<'take-run'> {
+  const { fence, helpers, host, isStandIn, runId } = command;
+  const known = change.state.runs.get(runId);
+  if (known === undefined) return unknownRun(runId);
+  const { reason: _ofFormerHost, ...run } = known;
+  const { sharing } = run.plan;
+  if (sharing === undefined || run.fence !== fence || (run.phase !== 'running' && run.phase !== 'landing')) {
+    return refuse('STALE_FENCE', `cannot take over run ${runId}: it is ${run.phase} under fence ${run.fence}`);
+  }
+  if (isStandIn && (run.renewedAt !== undefined || !isUnderway(run))) {
+    return refuse('STALE_FENCE', `cannot take over run ${runId}: it is paused, or its host has responded`);
+  }
+  // Only its host can submit them, and a run without tasks would finish at once.
+  if (isStandIn && change.state.index.ofRun(runId).ids.size === 0) {
+    return refuse('WRONG_STATE', `cannot take over run ${runId}: its tasks were not submitted`);
+  }
+  const standsInFor = isStandIn && startingMachineOf(sharing);
+  const plan = { ...run.plan, sharing: { host, helpers, ...present({ standsInFor }) } };
+  const { at: changedAt, index } = change;
+  const taken = { plan, phase: 'running', fence: index, renewedAt: index, changedIndex: index, changedAt } as const;
+  putRun(change, { ...run, ...taken }, 'running');
+  return accept({ runId, fence: index });
+}

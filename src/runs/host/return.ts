@@ -1,0 +1,124 @@
+/** Brings a run to its report on the machine of its user, also if a stand-in has hosted it meanwhile. */
+
+import { messageOf } from '#base/errors/errors.ts';
+import { machineName } from '#base/shell/machine-name.ts';
+import { waitOutOutage } from '#base/time/outage-wait.ts';
+import { isRetriable } from '#base/time/request-retry.ts';
+import { present } from '#base/values/present.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
+import { resultBranch } from '#work/git/place.ts';
+import { landOnce } from '../land/land-once.ts';
+import type { Landing } from '../land/landing-outcome.ts';
+import { logStore, type RunStore } from '../land/run-store.ts';
+import { Catalog } from '../read/catalog.ts';
+import { withRunClient } from './connect.ts';
+import { hostWaitOptions } from './host-wait.ts';
+import { type Execution, HostedRun, type LostRun } from './hosted-run.ts';
+import type { PlannedRun } from './plan.ts';
+import { type RunReport, readPatches } from './report.ts';
+import { outageLimitOf, worktreesOf } from './settings.ts';
+import { replacedError } from './shared-host.ts';
+
+/**
+ * Hosts the run. If it loses the run to a stand-in or a partition, it takes the run back once the log responds, or else lands
+ * what the stand-in has finished.
+ *
+ * @throws SwarmError as `HostedRun.execute`; ALREADY_RUNNING if a user has resumed the run on another machine.
+ */
+export async function hostUntilReport(planned: PlannedRun, execution: Execution): Promise<RunReport> {
+  const startedAt = Date.now();
+  for (let run = planned; ; ) {
+    const outcome = run.duty === 'deliver' ? undefined : await new HostedRun(run, execution).execute();
+    if (outcome !== undefined && !('isLost' in outcome)) return { ...outcome, durationMs: Date.now() - startedAt };
+    const key = run.key;
+    const current = await (outcome === undefined ? readRun(key, execution) : readAfterLoss(run, outcome, execution));
+    if (current.endedAt !== null) {
+      const report = await withLog(key, execution, (client) => reportOf(run, logStore(client, current.id), execution));
+      return { ...report, durationMs: Date.now() - startedAt };
+    }
+    execution.context.warn(`connected to the swarm again; this process continues run ${current.id}`);
+    const resumedIn = (await new Catalog(execution.context).run(key)).log.folder.root;
+    run = { ...run, changed: [], duty: 'host', name: current.id, resumedIn, staleFence: current.fence };
+  }
+}
+
+async function withLog<T>(key: string, { context }: Execution, use: (client: TaskClient) => Promise<T>): Promise<T> {
+  return withRunClient(context, await new Catalog(context).run(key), use);
+}
+
+/** From the swarm, because the files of a stopped one may be behind the other machines. */
+function readRun(key: string, execution: Execution): Promise<RunJson & { readonly level: number }> {
+  return withLog(key, execution, async (client) => {
+    const { level } = await client.query({ kind: 'overview' });
+    const { id } = (await new Catalog(execution.context).run(key)).run;
+    return { ...(await logStore(client, id).run()), level };
+  });
+}
+
+/** Waits for the log up to the outage limit. @throws SwarmError unless the run still belongs to the user of this machine. */
+async function readAfterLoss(run: PlannedRun, { error, fence }: LostRun, execution: Execution): Promise<RunJson> {
+  if (run.duty === 'stand-in' || execution.signal.aborted) throw error;
+  const current = await waitOutOutage(
+    () => readRun(run.key, execution),
+    { ...hostWaitOptions(execution), limitMs: outageLimitOf(run.settings) },
+    (failure) => (isRetriable(failure) ? { cause: 'network', detail: messageOf(failure) } : undefined),
+  ).catch((failure: unknown) => Promise.reject(isRetriable(failure) ? error : failure));
+  const standsInFor = current.sharing?.standsInFor;
+  // Without a fence, the run has ended just before a user could resume it.
+  if (fence === undefined ? standsInFor === undefined : current.level < SUCCESSION_LEVEL) throw error;
+  if (fence === undefined || current.fence === fence || standsInFor === machineName()) return current;
+  throw replacedError({ runId: current.id, fence });
+}
+
+/** For a run that has stopped or ended under another host. */
+async function reportOf(
+  planned: PlannedRun,
+  store: RunStore,
+  execution: Execution,
+): Promise<Omit<RunReport, 'durationMs'>> {
+  const { context, onEvent, withPatches } = execution;
+  const before = await store.run();
+  onEvent({ type: 'started', runId: before.id, folder: (await new Catalog(context).run(before.key)).log.folder });
+  const landing = isDue(planned, before) ? await deliver(planned, store, execution) : recordedLanding(before);
+  const [run, tasks] = [await store.run(), await store.tasks()];
+  const worktrees = withPatches ? worktreesOf(context.project, run) : undefined;
+  const changes = worktrees && (await readPatches(worktrees, tasks));
+  const swarm = { swarm: run.key, coordinator: null, term: 0, elections: 0 };
+  return { run, tasks, ...swarm, exhausted: run.budget.exhausted, landing, ...present({ changes }) };
+}
+
+/** Whether the result is to be delivered from this clone, by the rules of a host. */
+function isDue({ settings }: PlannedRun, { goal, into, result, state }: RunJson): boolean {
+  if (state !== 'finished' || result?.pullRequest != null) return false;
+  if (settings.worktrees?.pullRequest !== undefined) return result?.into == null;
+  return into !== null && (result?.into ?? into) === into && !isGoalOpen(goal);
+}
+
+async function deliver({ settings }: PlannedRun, store: RunStore, execution: Execution): Promise<Landing> {
+  const { context, onEvent, signal } = execution;
+  const run = await store.run();
+  const { prePush, pullRequest } = settings.worktrees ?? {};
+  const isAsStored = (pullRequest === undefined) === (worktreesOf(context.project, run)?.pullRequest === undefined);
+  const pr = isAsStored ? undefined : pullRequest !== undefined;
+  const { landing, mismatch } = await landOnce(context, store, { onEvent, pr, prePush, signal });
+  if (mismatch === undefined) return landing;
+  return { ...landing, lines: [...landing.lines, `to let an agent fix this: raft-manager land ${run.id}`] };
+}
+
+function recordedLanding({ follow, id, result, state }: RunJson): Landing {
+  const { error, into, machine, pullRequest } = result ?? {};
+  const branch = resultBranch(id);
+  const landing = { result: branch, into: null, ...present({ pullRequest: pullRequest ?? undefined }) };
+  if (pullRequest != null) {
+    // With a `record`, the caller follows the pull request, which must not displace the follower of a stand-in.
+    const record = follow === undefined ? { pullRequest } : undefined;
+    return { ...landing, lines: [`opened pull request ${pullRequest}`], ...present({ record }) };
+  }
+  if (into != null) return { ...landing, lines: [`merged into ${into} on ${machine}`] };
+  const advice = state === 'finished' || state === 'cancelled' ? [`to land it as it is: raft-manager land ${id}`] : [];
+  const lines = [error ?? `the merged work is on ${branch}`, ...advice];
+  return { ...landing, lines, ...(error != null && { record: { error } }) };
+}
