@@ -3,7 +3,7 @@
  * See docs/reference/git.md.
  */
 import { existsSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { lockOneOf } from '../../git/locks.ts';
@@ -11,6 +11,7 @@ import { gitFolder, idOf, type RunPlace, taskBranch, type Worktree } from '../..
 import { grantTopAccess } from '../open/access.ts';
 import { areHooksIntact, restoreBaseline } from './baseline.ts';
 import { addFindings, takeFindings } from './findings.ts';
+import { adoptFormerStore, formerPathOf, ownerOf } from './former-store.ts';
 import { installGitWrapper } from './git-wrapper.ts';
 import { headLog, moveStashEntries, restoreBranches } from './refs.ts';
 import { hooksStamp, realPath } from './snapshot.ts';
@@ -85,7 +86,7 @@ export async function takeSharedStateNotes({ repository, run }: RunPlace): Promi
 
 /** Repairs the shared state after the processes of a run were killed. */
 export async function repairSharedState(repository: string): Promise<void> {
-  if (existsSync(new SharedStore(gitFolder(repository)).folder)) await check(repository, {});
+  if (hasStore(repository)) await check(repository, {});
 }
 
 /** Repairs the shared state when a run stops. Returns all that was found since its last report. */
@@ -94,7 +95,7 @@ export async function reportSharedState({
   run,
 }: Pick<RunPlace, 'repository' | 'run'>): Promise<readonly string[]> {
   const store = new SharedStore(gitFolder(repository));
-  if (!existsSync(store.folder)) return [];
+  if (!hasStore(repository)) return [];
   await check(repository, { run });
   return withLock(store, async () => takeFindings(store, run, 'report'));
 }
@@ -108,6 +109,11 @@ export function listActivities(
     const isBusy = activity.kind === 'claim' || (activity.kind !== 'idle' && isRunning(record, activity));
     return { ...activity, record, isBusy };
   });
+}
+
+function hasStore(repository: string): boolean {
+  const common = gitFolder(repository);
+  return existsSync(new SharedStore(common).folder) || formerPathOf(common) !== undefined;
 }
 
 function activityOf({ path, place }: Worktree, kind: Activity['kind']): Activity {
@@ -142,6 +148,7 @@ async function checkOnce(
 ): Promise<boolean> {
   const { isLast, next, record = '', repair } = options;
   const common = gitFolder(repository);
+  if (!existsSync(join(store.folder, 'baseline.json'))) await adoptFormerStore(common);
   const all = new Map(Object.entries(store.read('activity')?.worktrees ?? {}));
   const own = all.get(record);
   const run = options.run ?? (next ?? own)?.run;
@@ -168,7 +175,7 @@ async function checkOnce(
     endActivities(all, (key, { kind }) => !running.has(key) && (kind !== 'claim' || key === record));
   }
   if (next !== undefined) all.set(record, next);
-  store.write('activity', { worktrees: Object.fromEntries(all) });
+  store.write('activity', { worktrees: Object.fromEntries(all), owner: ownerOf(common) });
   return true;
 }
 

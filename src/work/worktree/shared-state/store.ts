@@ -59,10 +59,15 @@ const findingSchema = z.object({
 /** Something that the user must be told. */
 export type Finding = Pick<z.infer<typeof findingSchema>, 'key' | 'text'>;
 
+const ownerSchema = z.object({ path: z.string(), id: z.string() });
+
+/** The git directory to which a store belongs. */
+export type Owner = z.infer<typeof ownerSchema>;
+
 const documents = {
   baseline: baselineSchema,
-  /** By the directory of the worktree's record. */
-  activity: z.object({ worktrees: z.record(z.string(), activitySchema) }),
+  /** `worktrees`: by the directory of the worktree's record. */
+  activity: z.object({ worktrees: z.record(z.string(), activitySchema), owner: ownerSchema.optional() }),
   findings: z.object({ findings: z.array(findingSchema) }),
 };
 
@@ -83,7 +88,12 @@ export class SharedStore {
 
   /** Undefined if it is missing or corrupt. @throws SwarmError DATA_FOREIGN when a later release wrote it. */
   read<N extends Name>(name: N): Document<N> | undefined {
-    const path = join(this.folder, `${name}.json`);
+    return SharedStore.readIn(this.folder, name);
+  }
+
+  /** As `read`, for the store in `folder`. */
+  static readIn<N extends Name>(folder: string, name: N): Document<N> | undefined {
+    const path = join(folder, `${name}.json`);
     return documents[name].safeParse(parseJson(readText(path) ?? '', path)).data as Document<N> | undefined;
   }
 

@@ -1,9 +1,25 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readlinkSync, statSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readlinkSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
-import { guardCommit, guardSharedState, takeSharedStateNotes, watchClaim } from '#work/worktree/shared-state/guard.ts';
+import {
+  guardCommit,
+  guardSharedState,
+  reportSharedState,
+  takeSharedStateNotes,
+  watchClaim,
+} from '#work/worktree/shared-state/guard.ts';
 import { commitWork, read, write } from '../../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../../attempt/worktree-swarm.ts';
 import { guarded, guardedRun, shell } from './guarded-run.ts';
@@ -123,6 +139,20 @@ describe('a hook that points into a worktree', () => {
     expect([signal, String(stderr), read(hook)]).toEqual(['SIGKILL', '', worktree.path]);
     expect(await report()).toEqual([expect.stringContaining('Your version was restored')]);
     expect(read(hook)).toBe(MINE);
+  });
+
+  test('is restored after the repository has moved, and not in a copy', async () => {
+    const { common, repository, worktree } = await guardedRun();
+    writeHook(common);
+    await watchClaim(worktree);
+    shell(worktree, INSTALL);
+    const [copy, moved] = [`${repository.top}-copy`, `${repository.top}-moved`];
+    cpSync(repository.top, copy, { recursive: true });
+    renameSync(repository.top, moved);
+    const reportIn = (top: string) => reportSharedState({ ...repository.place, repository: top });
+    expect(await reportIn(copy)).toEqual([]);
+    expect(await reportIn(moved)).toEqual([expect.stringContaining('Your version was restored')]);
+    expect(read(moved, '.git/hooks/pre-commit')).toBe(MINE);
   });
 
   test("is restored before a claimant's worktree is removed", async () => {
