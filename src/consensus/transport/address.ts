@@ -10,7 +10,7 @@ export interface Address {
 }
 
 /** Means "listen on every address of this machine"; other machines cannot dial it. */
-export const WILDCARDS: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
+const WILDCARDS: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
 
 /**
  * All addresses under which a server that listens on `host` can be dialled; the first one is told to peers.

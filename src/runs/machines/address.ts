@@ -1,7 +1,7 @@
 /** Chooses where the instances of this machine listen for other machines. */
 import { isCode, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { ownAddresses, tryToListen } from '#swarm/data-dir/own-address.ts';
+import { isWildcard, ownAddresses, tryToListen } from '#swarm/data-dir/own-address.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
 import { advertisedAt } from '#swarm/hosting/plan-swarm.ts';
 
@@ -30,7 +30,7 @@ export async function chooseAddress(
 ): Promise<Address> {
   const { advertise, port: given } = options;
   const host = options.host ?? onlyAddress(await ownAddresses(peer));
-  if (advertise === undefined && ['0.0.0.0', '::'].includes(host)) {
+  if (advertise === undefined && isWildcard(host)) {
     throw new SwarmError('BAD_INPUT', `other machines cannot connect to --host ${host}; add --advertise HOST`);
   }
   for (let port = given ?? FIRST_PORT; port <= (given ?? LAST_PORT); port += 1) {

@@ -33,6 +33,11 @@ export function hostOfUrl(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, '');
 }
 
+/** Whether `host` stands for every address of this machine, so that others need an advertised one. */
+export function isWildcard(host: string): boolean {
+  return ['', '0.0.0.0', '::'].includes(host);
+}
+
 /** Why nothing can listen there; undefined if it can. Takes the port for a moment. */
 export function tryToListen(host: string, port: number): Promise<Error | undefined> {
   return new Promise((resolve) => {

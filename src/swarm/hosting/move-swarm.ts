@@ -1,9 +1,8 @@
 /** Gives the instances of this machine another address. Their members learn it when they are dialled from there. */
 import { existsSync } from 'node:fs';
 import { SwarmError } from '#base/errors/errors.ts';
-import { WILDCARDS } from '#consensus/transport/address.ts';
 import { isJoined, runFolders, standingSwarm } from '../data-dir/discovery.ts';
-import { tryToListen } from '../data-dir/own-address.ts';
+import { isWildcard, tryToListen } from '../data-dir/own-address.ts';
 import { loadRoster } from '../data-dir/roster.ts';
 import { hostOf } from '../data-dir/run-folder.ts';
 import { isSecured } from '../data-dir/security-folder.ts';
@@ -20,7 +19,7 @@ export function newHostOf(project: ProjectFolder, { host }: GivenOptions): strin
 /** @throws SwarmError BAD_INPUT for an unusable address; ALREADY_RUNNING while the workers of a run listen on the old one. */
 export async function checkCanMove(project: ProjectFolder, host: string): Promise<void> {
   const roster = loadRoster(standingSwarm(project));
-  if (WILDCARDS.has(host) && roster.nodes.some(({ advertised }) => advertised === undefined)) {
+  if (isWildcard(host) && roster.nodes.some(({ advertised }) => advertised === undefined)) {
     const remedy = `specify an address of this machine, or run "raft-manager invite --host ${host} --advertise HOST"`;
     throw new SwarmError('BAD_INPUT', `other machines cannot connect to --host ${host}; ${remedy}`);
   }
