@@ -162,7 +162,8 @@ export async function openReviewQueue(project: Project, runName: string | undefi
   const running = runs.filter(({ record }) => record.state === 'running');
   if (runName !== undefined) return new ReviewQueue(project, [...running, ...stopped], null);
   const defaultRuns = project.defaultRuns().filter(({ folder }) => isUp(folder));
-  const current = running.length > 0 ? await project.current().catch(ifCode('NOT_RUNNING')) : undefined;
+  const unanswered = ifCode('NOT_RUNNING', 'NO_QUORUM', 'OUTCOME_UNKNOWN');
+  const current = running.length > 0 ? await project.current().catch(unanswered) : undefined;
   return new ReviewQueue(project, [...defaultRuns, ...running, ...stopped], current?.run.id ?? null);
 }
 

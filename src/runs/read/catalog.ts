@@ -32,6 +32,7 @@ export class Catalog {
   readonly #reported = new WeakSet<SwarmLog>();
 
   readonly #coverage: Coverage;
+  #cutOff: SwarmLog | undefined;
 
   constructor(context: ReadContext, coverage: Coverage = 'complete') {
     this.#context = context;
@@ -43,6 +44,11 @@ export class Catalog {
     const logOf = (folder: SwarmFolder): SwarmLog => this.#logs.get(folder.root) ?? new SwarmLog(this.#context, folder);
     this.#logs = new Map(foldersOf(this.#context.project).map((folder) => [folder.root, logOf(folder)]));
     return [...this.#logs.values()];
+  }
+
+  /** Whether the latest read has skipped `log`, because its swarm lacks its other machines. */
+  isCutOff(log: SwarmLog): boolean {
+    return log === this.#cutOff;
   }
 
   /** Newest first. */
@@ -90,6 +96,7 @@ export class Catalog {
         else throw error;
       }
     }
+    this.#cutOff = cutOff?.log;
     if (cutOff === undefined) return results;
     if (results.length === 0) throw cutOff.error;
     this.#reportSkipped(cutOff.log, cutOff.error);
