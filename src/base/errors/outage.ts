@@ -19,8 +19,11 @@ import { hasKind, isCode, isTransient, messageOf } from './errors.ts';
 import { retryDelayMs } from './retry.ts';
 
 export interface Outage {
-  /** `network`: a registry or a git remote. `setup`: it fails on inputs with which it has passed. */
-  readonly cause: 'model API' | 'network' | 'setup' | 'disk' | 'lock' | 'port' | 'git';
+  /**
+   * `network`: a registry or a git remote. `setup`: it fails on inputs with which it has passed. `machine`: the base fails
+   * here, and the machine that can tell why is not available.
+   */
+  readonly cause: 'model API' | 'network' | 'setup' | 'disk' | 'lock' | 'port' | 'git' | 'machine';
   /** The error, for the user. It must never reach an agent. */
   readonly detail: string;
 }

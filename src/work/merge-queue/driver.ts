@@ -12,6 +12,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import { MACHINE_CHECKS_LEVEL } from '#consensus/tasks/queue/machines.ts';
 import {
   type Batch,
   type Failure,
@@ -191,22 +192,30 @@ class Driver {
     }
   }
 
-  async #conclude(build: Build, view: QueueView): Promise<undefined> {
+  async #conclude(build: Build, view: QueueView): Promise<'stop' | undefined> {
     const { batch, end, stacked } = build;
     if (end?.kind === 'error') return this.#returnLostWork(build, end.error, view);
     await this.#reportEnd(build, view);
     const failed = end?.kind === 'failed' ? end : undefined;
     const failure = failed?.failure;
-    if (batch.requests.length === 0) {
-      const base = { commit: view.head, ...present({ failure: failure?.reason }) };
-      const isOfHead = batch.onto === undefined && batch.task.worktree.verify !== undefined;
-      if (isOfHead && (failure === undefined || this.#policy.hasBaseFailed(batch))) await this.#hold.report({ base });
-      this.#policy.onBase(batch, failure);
-    } else if (end?.kind === 'passed') await this.#decide(build, end, view);
+    if (batch.requests.length === 0) await this.#concludeBase(batch, failure, view);
+    else if (end?.kind === 'passed') await this.#decide(build, end, view);
     else this.#policy.onFailed(batch, stacked, failure ?? conflictIn([]), failed);
     this.#builds = this.#builds.slice(1);
     if (failure !== undefined) await this.#abortFrom(0);
+    const detail = failure !== undefined && batch.requests.length === 0 ? view.recheck?.outage : undefined;
+    if (detail !== undefined) return (await this.#outage.pause({ cause: 'machine', detail })) ? undefined : 'stop';
     if (end?.kind !== 'passed' || stacked.length === 0) await this.#recover(view);
+    return undefined;
+  }
+
+  /** Only a second failure is reported, because the first may be flaky. The log may then end the lease. */
+  async #concludeBase(batch: Batch, failure: Failure | undefined, { head, level = 0 }: QueueView): Promise<void> {
+    const taskId = level < MACHINE_CHECKS_LEVEL ? undefined : batch.task.taskId;
+    const base = { commit: head, ...present({ failure: failure?.reason, taskId }) };
+    const isOfHead = batch.onto === undefined && batch.task.worktree.verify !== undefined;
+    if (isOfHead && (failure === undefined || this.#policy.hasBaseFailed(batch))) await this.#hold.report({ base });
+    this.#policy.onBase(batch, failure);
   }
 
   /** Work that the remote lacks would block the queue. Its attempt pushes it again, or another one repeats it. @throws `error` */

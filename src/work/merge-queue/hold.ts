@@ -13,6 +13,8 @@ import type { QueueLog } from './port.ts';
 export interface HoldOptions {
   /** An instance, or a name that no other process uses. */
   readonly holder: string;
+  /** See `take-queue`. */
+  readonly isLastResort?: true | undefined;
   readonly signal: AbortSignal;
   /** Default: that of the process. */
   readonly clock?: Clock | undefined;
@@ -39,15 +41,16 @@ const RELEASE_TIMEOUT_MS: Millis = 2_000;
 /**
  * Takes a queue, and renews the lease until `use` ends.
  *
- * @throws SwarmError RESERVED if it has another holder; WRONG_STATE if it does not exist; what `use` throws.
+ * @throws SwarmError RESERVED if it has another holder or is left to other machines; WRONG_STATE if it does not exist; what `use` throws.
  */
 export async function withQueue<T>(
   log: QueueLog,
   options: HoldOptions,
   use: (hold: QueueHold) => Promise<T>,
 ): Promise<T> {
-  const { clock = systemClock, holder, signal } = options;
-  const { leaseMs, ...fence } = await log.execute({ kind: 'take-queue', queue: log.name, holder });
+  const { clock = systemClock, holder, isLastResort, signal } = options;
+  const take = { kind: 'take-queue', queue: log.name, holder, ...present({ isLastResort }) } as const;
+  const { leaseMs, ...fence } = await log.execute(take);
   const lost = new AbortController();
   const pending = new PendingOutput();
   let renewedAt = clock.now();

@@ -39,10 +39,16 @@ interface KeeperOptions extends MergeSettings {
 
 /** Before a queue is taken again after an error, so that another worker gets it first. */
 const PAUSE_MS: Millis = 500;
+/** How long a worker leaves a queue to other machines that make no progress with it, for example for lack of a sandbox. */
+const LAST_RESORT_MS: Millis = 30_000;
+
+type Turn = 'now' | 'last-resort';
 
 export class QueueKeeper {
   readonly #options: KeeperOptions;
   readonly #held = new Map<string, { readonly ended: Promise<void>; readonly leaving: AbortController }>();
+  /** The queues that this machine leaves to others, while those make no progress. */
+  readonly #stalls = new Map<string, { isOverdue: boolean }>();
   readonly #stopping = new AbortController();
 
   constructor(options: KeeperOptions) {
@@ -52,6 +58,7 @@ export class QueueKeeper {
   /** Takes the queues that have work of this worker's run and no holder. Must be called when a queue may have changed. */
   look(): void {
     const { instanceId, isWorking, machine } = this.#options;
+    this.#endStalls();
     for (const [name, { leaving }] of this.#held) if (this.#isDismissed(name)) leaving.abort();
     if (machine.queues.size === 0 || !isWorking() || this.#stopping.signal.aborted) return;
     const own = [...machine.heldBy(instanceId)].flatMap((id) => machine.tasks.get(id)?.spec.worktree?.run ?? []);
@@ -61,15 +68,40 @@ export class QueueKeeper {
       if (holder !== instanceId || this.#held.has(name) || this.#isDismissed(name)) continue;
       const workspace = this.#options.openWorkspace(name);
       if (!this.#isNeeded(name, { workspace, hasAttempt: own.includes(name) })) continue;
+      const turn = this.#turnAt(name);
+      if (turn === 'later') continue;
       const leaving = new AbortController();
-      const ended = this.#hold(name, workspace, AbortSignal.any([this.#stopping.signal, leaving.signal])).finally(
-        () => {
-          this.#held.delete(name);
-          this.look();
-        },
-      );
+      const signal = AbortSignal.any([this.#stopping.signal, leaving.signal]);
+      const ended = this.#hold(name, { signal, turn, workspace }).finally(() => {
+        this.#held.delete(name);
+        this.look();
+      });
       this.#held.set(name, { ended, leaving });
     }
+  }
+
+  #endStalls(): void {
+    const { queues } = this.#options;
+    for (const name of this.#stalls.keys()) if (!isStalled(queues.read(name).view)) this.#stalls.delete(name);
+  }
+
+  /** Whether this worker may take a queue that needs a holder. If the queue stalls, it looks again by itself. */
+  #turnAt(name: string): Turn | 'later' {
+    const { clock = systemClock, instanceId, machine, queues } = this.#options;
+    const { view } = queues.read(name);
+    if (!view?.avoided?.includes(machine.instances.get(instanceId)?.machine ?? '')) return 'now';
+    if (this.#stalls.get(name)?.isOverdue) {
+      this.#stalls.delete(name);
+      return 'last-resort';
+    }
+    if (this.#stalls.has(name) || !isStalled(view)) return 'later';
+    const stall = { isOverdue: false };
+    this.#stalls.set(name, stall);
+    void pause(clock, LAST_RESORT_MS, this.#stopping.signal).then(() => {
+      stall.isOverdue = true;
+      this.look();
+    });
+    return 'later';
   }
 
   /** A worker that only helps a run is not stopped by its host. */
@@ -97,13 +129,17 @@ export class QueueKeeper {
     return waiting === undefined || view.waitsFor === undefined || workspace.whyUnable(waiting) === undefined;
   }
 
-  async #hold(name: string, workspace: MergeWorkspace, signal: AbortSignal): Promise<void> {
+  async #hold(
+    name: string,
+    { signal, turn, workspace }: { signal: AbortSignal; turn: Turn; workspace: MergeWorkspace },
+  ): Promise<void> {
     const { clock = systemClock, instanceId: holder, jobs, onTrouble, queues } = this.#options;
     try {
       // Commands must not be proposed while an entry is being applied.
       await pause(clock, 0, signal);
       if (signal.aborted) return;
-      await withQueue(queues.logOf(name), { clock, holder, signal }, (hold) =>
+      const isLastResort = turn === 'last-resort' || undefined;
+      await withQueue(queues.logOf(name), { clock, holder, isLastResort, signal }, (hold) =>
         driveQueue(hold, { clock, isDone: isIdle, jobs, workspace }),
       );
       if (queues.read(name).view?.waitsFor === undefined) return;
@@ -122,4 +158,9 @@ export class QueueKeeper {
 
 function isIdle({ active, requests }: QueueView): boolean {
   return active === undefined && !requests.some(isInQueue);
+}
+
+/** True if work waits, and the queue has no holder or a delay. */
+function isStalled(view: QueueView | undefined): boolean {
+  return view?.requests.some(isInQueue) === true && (view.lease === undefined || view.waitsFor !== undefined);
 }

@@ -24,7 +24,14 @@ export function remoteQueueLog(swarm: QueueClient, name: string): QueueLog {
   };
 }
 
-const QUEUE_EVENTS: ReadonlySet<TaskEvent['type']> = new Set(['task', 'phase', 'queue', 'reservation']);
+const QUEUE_EVENTS: ReadonlySet<TaskEvent['type']> = new Set([
+  'task',
+  'phase',
+  'queue',
+  'reservation',
+  'instance',
+  'run',
+]);
 
 /** True if one of the events may have changed a queue. */
 export function concernsQueues(events: readonly TaskEvent[]): boolean {

@@ -80,7 +80,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'standby-is-never-woken',
     bug: 'work that was parked on a failing base stays parked when the base passes',
-    file: 'consensus/tasks/queue/merge-decision.ts',
+    file: 'consensus/tasks/queue/queue-lease.ts',
     find: "if (record.merge.status !== 'standby') continue;",
     replace: 'if (record.merge !== null) continue;',
     killedBy: 'unit/consensus/tasks/queue/merge-standby.test.ts',

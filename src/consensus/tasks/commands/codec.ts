@@ -9,7 +9,14 @@ import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
 import { agentResult, checks, review, reviewSpec, runGoal, taskRole, testCounts } from './evidence-codec.ts';
 import { followRecord } from './follow-codec.ts';
-import { REJECTION_CODES, type Rejection, type RequestedWork, type Rewrite, type VerifyTime } from './queue-command.ts';
+import {
+  type BaseOutcome,
+  REJECTION_CODES,
+  type Rejection,
+  type RequestedWork,
+  type Rewrite,
+  type VerifyTime,
+} from './queue-command.ts';
 import {
   binary,
   type FieldShapes,
@@ -169,7 +176,7 @@ const rejection = record<Rejection>(
   { ignored: texts, isBaseRed: (value) => value === true, isUnchecked: (value) => value === true },
 );
 const verifyTime = record<VerifyTime>({ taskId: text, durationMs: natural });
-const base = record<{ commit: string; failure?: string }>({ commit: text }, { failure: text });
+const base = record<BaseOutcome>({ commit: text }, { failure: text, taskId: text });
 
 /** The required and the optional fields of each kind of command; the compiler checks that none is missing. */
 const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<command.CommandFields[Kind]> } = {
@@ -269,7 +276,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   ],
   withdraw: [fenced],
   'start-queue': [{ queue: text, head: text }, { task: taskFence }],
-  'take-queue': [{ queue: text, holder: text }],
+  'take-queue': [{ queue: text, holder: text }, { isLastResort: isTrue }],
   'report-queue': [queueFence, { verifying: texts, waitsFor: text, base, verifyTime, output: text }],
   'release-queue': [queueFence],
   'expire-queue': [{ ...queueFence, renewedAt: positive }],

@@ -120,6 +120,10 @@ function usesLevel8Fields(command: TaskCommand): boolean {
       return 'executor' in command || 'clone' in command;
     case 'revise':
       return 'agentName' in command.task;
+    case 'take-queue':
+      return 'isLastResort' in command;
+    case 'report-queue':
+      return command.base?.taskId !== undefined;
     default:
       return false;
   }

@@ -86,6 +86,14 @@ export interface VerifyTime {
   readonly durationMs: number;
 }
 
+/** The outcome of verifying the head alone. */
+export interface BaseOutcome {
+  readonly commit: string;
+  readonly failure?: string;
+  /** The task whose commands have run. From level 8. */
+  readonly taskId?: string;
+}
+
 /** A commit and the commit that replaces it. */
 export interface Rewrite {
   readonly from: string;
@@ -100,16 +108,20 @@ export interface QueueCommandFields {
     readonly head: string;
     readonly task?: { readonly taskId: string; readonly fence: number };
   };
-  /** Rejected with RESERVED while the queue has another holder. */
-  readonly 'take-queue': { readonly queue: string; readonly holder: string };
+  /** Rejected with RESERVED while the queue has another holder, or is left to other machines. */
+  readonly 'take-queue': {
+    readonly queue: string;
+    readonly holder: string;
+    /** The machines to which the queue is left have not made progress with it. From level 8. */
+    readonly isLastResort?: true;
+  };
   /** Renews the holder's lease. Absent fields do not change. */
   readonly 'report-queue': QueueFence & {
     /** The tasks whose work is being verified. */
     readonly verifying?: readonly string[];
     /** Why the queue cannot progress; empty if it can. */
     readonly waitsFor?: string;
-    /** The outcome of verifying the head alone. */
-    readonly base?: { readonly commit: string; readonly failure?: string };
+    readonly base?: BaseOutcome;
     readonly verifyTime?: VerifyTime;
     /** Output of `setup` and `verify`, for watchers; not stored. */
     readonly output?: string;
@@ -142,6 +154,7 @@ export interface QueueCommandFields {
     };
   /** The branches have followed the decision for `head`. `notice`: why the result branch could not simply follow. */
   readonly 'record-merge': QueueFence & { readonly head: string; readonly notice?: string };
+  /** From level 8, the work may instead stay in the queue for another machine, which ends the lease of the holder. */
   readonly 'reject-merge': QueueFence & RequestId & { readonly rejection: Rejection };
   /** The commit point of a landing: `into` may move to `to`, which must be the head. */
   readonly 'decide-landing': QueueFence & { readonly into: string; readonly to: string };

@@ -293,14 +293,21 @@ const queueCommands = [
     head: commitId,
     task: z.strictObject(fenced).exactOptional(),
   }),
-  z.strictObject({ kind: z.literal('take-queue'), queue: id, holder: key }),
+  z.strictObject({
+    kind: z.literal('take-queue'),
+    queue: id,
+    holder: key,
+    isLastResort: z.literal(true).exactOptional(),
+  }),
   z.strictObject({
     kind: z.literal('report-queue'),
     ...fencedQueue,
     verifying: z.array(taskId).max(MAX_LIVE_TASKS).exactOptional(),
     waitsFor: line.exactOptional(),
     verifyTime: z.strictObject({ taskId, durationMs: z.int().min(0) }).exactOptional(),
-    base: z.strictObject({ commit: commitId, failure: line.exactOptional() }).exactOptional(),
+    base: z
+      .strictObject({ commit: commitId, failure: line.exactOptional(), taskId: taskId.exactOptional() })
+      .exactOptional(),
     output: z.string().min(1).max(MAX_PROGRESS_CHARS).exactOptional(),
   }),
   z.strictObject({ kind: z.literal('release-queue'), ...fencedQueue }),

@@ -12,8 +12,9 @@ import type { Verification } from '../task/evidence.ts';
 import { completeMerged } from '../task/lease.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
+import { afterMerge, afterRejection } from './machines.ts';
 import { returnWork } from './merge-request.ts';
-import { fenceOf, findQueue, type HeldQueue, type Requester, requestersOf } from './queue-lease.ts';
+import { fenceOf, findQueue, type HeldQueue, type Requester, vacate, wakeStandby } from './queue-lease.ts';
 import { isMergeable, type MergeDecision, type QueueRecord } from './queue-record.ts';
 
 type Decide = CommandOf<'decide-merge'>;
@@ -40,7 +41,8 @@ export function decideMerge(change: Change, command: Decide): TaskResult<'decide
   const health = { verified, ...present({ failure: verified ? undefined : failure, replaced }) };
   const remotes = moved.flatMap(({ taskId }) => state.tasks.get(taskId)?.spec.worktree?.remote ?? []);
   const decision = { from, to, tasks: moved, ...present({ remote: remotes[0] }) };
-  putQueue(change, { ...queue, ...health, head: to, decision }, present({ notice }));
+  const machines = afterMerge(state, held, { verified, verifiedFor: tasks[0]?.taskId });
+  putQueue(change, { ...queue, ...health, ...machines, head: to, decision }, present({ notice }));
   if (verified || to !== from) wakeStandby(change, held.name);
   return accept(fenceOf(command));
 }
@@ -140,15 +142,6 @@ function withWork(record: TaskRecord, work: Requester['merge']['result']['work']
   return { ...record, last: last && { ...last, work } };
 }
 
-/** The head may pass now, so work that was parked because it failed gets another try, without its agent. */
-function wakeStandby(change: Change, name: string): void {
-  for (const record of requestersOf(change.state, name)) {
-    if (record.merge.status !== 'standby') continue;
-    const merge = { ...record.merge, status: 'waiting' } as const;
-    putTask(change, { ...record, merge, phase: { state: 'queued', notBefore: 0 }, reason: '' });
-  }
-}
-
 export function recordMerge(change: Change, command: CommandOf<'record-merge'>): TaskResult<'record-merge'> {
   const held = findQueue(change.state, command);
   if ('ok' in held) return held;
@@ -177,7 +170,10 @@ export function rejectMerge(change: Change, command: CommandOf<'reject-merge'>):
   if ('ok' in held) return held;
   const record = whyNotAtHead(held, command.rejection.head) ?? findRequester(change.state, held.name, command);
   if ('ok' in record) return record;
-  if (record.merge.status !== 'standby') returnWork(change, record, command.rejection);
+  if (record.merge.status === 'standby') return accept(fenceOf(command));
+  const referred = afterRejection(change.state, held, command);
+  if (referred === undefined) returnWork(change, record, command.rejection);
+  else vacate(change, referred.queue, referred.notice);
   return accept(fenceOf(command));
 }
 

@@ -41,6 +41,14 @@ interface Trial {
   readonly isSetupReused?: boolean;
 }
 
+interface Situation {
+  readonly queue: QueueView;
+  readonly running: readonly Batch[];
+  /** The requests that wait, and are in none of the running batches. */
+  readonly waiting: readonly RequestView[];
+  readonly now: Millis;
+}
+
 const FIRST_WINDOW = 32;
 const GROWTH = 1.5;
 /** The share of the duration of `verify` for which a batch may wait for more work. */
@@ -95,19 +103,26 @@ export class MergePolicy {
     const taken = new Set(running.flatMap(({ requests }) => requests.map(({ index }) => index)));
     const waiting = waitingIn(queue).filter(({ index }) => !taken.has(index));
     if (!this.#suspects.every((one) => queue.requests.some((other) => isSame(one, other)))) this.#suspects = [];
+    if (queue.recheck !== undefined) return running.length === 0 ? this.#verifyBase(queue.recheck.task) : WAIT;
     const unchecked = waiting.find((request) => this.#needsOwnCheck(request));
     if (unchecked !== undefined)
       return { kind: 'reject', request: unchecked, rejection: { ...UNCHECKED, head: queue.head } };
     const first = this.#suspects[0] ?? waiting[0];
     if (first === undefined) return running.length === 0 ? this.#firstCheck(queue) : WAIT;
+    return this.#stepFor(first, { now, queue, running, waiting });
+  }
+
+  #stepFor(first: RequestView, { now, queue, running, waiting }: Situation): PolicyStep {
     const base = this.#bases.get(groupOf(first));
     const isRed = base !== undefined && base !== 'passed';
     const hasFailed = this.#suspects.length > 0;
     // A batch on top of one that is likely to fail is wasted.
     if (running.length > 0 && (hasFailed || isRed)) return WAIT;
+    // No work is tried on a base that may fail only on this machine.
+    if (isRed && base.count < 2 && queue.hasOtherMachine) return withFreshSetup(verifyBaseOf(first));
     if (isRed) return withFreshSetup(this.#onRedBase(queue, { base, first }));
     if (!hasFailed) return this.#gather(queue, waiting, this.#readyFor(first, now));
-    return base === undefined ? { kind: 'verify', batch: batchOf(first, []) } : this.#split(queue, first);
+    return base === undefined ? verifyBaseOf(first) : this.#split(queue, first);
   }
 
   /** Time behind another batch does not count: a task that misses this one by a moment costs a whole run. */
@@ -153,15 +168,21 @@ export class MergePolicy {
   /** The base is verified while the first agents work, so that a failure is known before it is blamed on them. */
   #firstCheck({ active, verified }: QueueView): PolicyStep {
     if (this.#hasCheckedBase || verified || active?.worktree.verify === undefined || isPerTask(active)) return WAIT;
-    const step = { kind: 'verify', batch: { task: active, requests: [] } } as const;
+    return this.#verifyBase(active);
+  }
+
+  #verifyBase(task: CheckedTask): PolicyStep {
+    const step = { kind: 'verify', batch: { task, requests: [] } } as const;
     return this.hasBaseFailed(step.batch) ? withFreshSetup(step) : step;
   }
 
-  #split({ head }: QueueView, first: RequestView): PolicyStep {
+  #split({ hasOtherMachine, head }: QueueView, first: RequestView): PolicyStep {
     const suspects = this.#suspects;
     if (suspects.length > 1) return verify(suspects.slice(0, Math.floor(suspects.length / 2)));
     const trial = this.#trials.get(keyOf(suspects));
     if (trial === undefined || trial.count < 2) return withFreshSetup(verify(suspects));
+    // The machine may have broken since the base passed.
+    if (hasOtherMachine && !this.#recentBases.has(groupOf(first))) return verifyBaseOf(first);
     return { kind: 'reject', request: first, rejection: { ...trial.failure, head } };
   }
 
@@ -190,7 +211,7 @@ export class MergePolicy {
     const alone = aloneOf(first);
     if (untried !== undefined || alone === undefined) return verify(untried ?? [first]);
     // So may the failure of the base, or its cause may be gone by now.
-    if (base.count < 2 || !this.#recentBases.has(group)) return { kind: 'verify', batch: batchOf(first, []) };
+    if (base.count < 2 || !this.#recentBases.has(group)) return verifyBaseOf(first);
     // It makes the base pass, so other work cannot help it.
     if (isLoss(alone)) return { kind: 'reject', request: first, rejection: { ...alone.failure, head: queue.head } };
     const code = isAlike(alone) ? 'BASE_FAILING' : alone.failure.code;
@@ -301,6 +322,10 @@ function withinLimit(requests: readonly RequestView[]): readonly RequestView[] {
 
 function verify(requests: readonly RequestView[]): PolicyStep {
   return requests[0] === undefined ? WAIT : { kind: 'verify', batch: batchOf(requests[0], requests) };
+}
+
+function verifyBaseOf(request: RequestView): PolicyStep {
+  return { kind: 'verify', batch: batchOf(request, []) };
 }
 
 function withFreshSetup(step: PolicyStep): PolicyStep {

@@ -1,12 +1,14 @@
 /** The commands that create a merge queue and give it a holder. */
+import { isOutageReason } from '#base/errors/reasons.ts';
 import { MAX_PROGRESS_CHARS, MAX_QUEUE_LEASE_MS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
-import type { QueueFence } from '../commands/queue-command.ts';
+import type { BaseOutcome, QueueFence } from '../commands/queue-command.ts';
 import { accept, type Change, findHeld, putQueue, putTask, refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
+import { afterBaseFailure, afterBasePass, machineOfHolder, mustHandOver, preferredTo } from './machines.ts';
 import { BASE_FAILS, isInQueue, type MergeRequest, type QueueRecord } from './queue-record.ts';
 
 export type HeldQueue = QueueRecord & Required<Pick<QueueRecord, 'lease'>>;
@@ -24,16 +26,24 @@ export function startQueue(change: Change, { head, queue, task }: CommandOf<'sta
   return accept({ head });
 }
 
-export function takeQueue(change: Change, { holder, queue: name }: CommandOf<'take-queue'>): TaskResult<'take-queue'> {
+export function takeQueue(change: Change, command: CommandOf<'take-queue'>): TaskResult<'take-queue'> {
+  const { holder, isLastResort, queue: name } = command;
   const { index: fence, state } = change;
   const queue = state.queues.get(name);
   if (queue === undefined) return unknownQueue(name);
   if (queue.lease !== undefined && queue.lease.holder !== holder) {
     return refuse('RESERVED', `the merge queue of ${name} is held by ${queue.lease.holder}`);
   }
+  const { lease: _earlier, ...vacant } = queue;
+  const preferred = preferredTo(state, vacant, machineOfHolder(state, queue, holder));
+  if (preferred.length > 0 && !isLastResort) {
+    return refuse('RESERVED', `the merge queue of ${name} is left to ${preferred.join(', ')}`);
+  }
+  // After an outage they may still verify what fails here.
+  const skipped = preferred.length > 0 && !isOutageReason(queue.waitsFor) && { skipped: preferred };
   const leaseMs = Math.min(MAX_QUEUE_LEASE_MS, state.runs.get(name)?.plan.leaseMs ?? state.settings.leaseMs);
   markVerifying(change, name, []);
-  putQueue(change, { ...queue, lease: { holder, fence, renewedAt: fence, durationMs: leaseMs } }, {});
+  putQueue(change, { ...queue, lease: { holder, fence, renewedAt: fence, durationMs: leaseMs, ...skipped } }, {});
   return accept({ queue: name, fence, leaseMs });
 }
 
@@ -48,17 +58,45 @@ export function reportQueue(change: Change, command: CommandOf<'report-queue'>):
   const { waitsFor: _replaced, ...rest } = held;
   const queue = { ...rest, ...present({ verifyTime, waitsFor: waitsFor || undefined }) };
   const renewed = { ...queue, lease: { ...held.lease, renewedAt: change.index } };
-  if (base?.commit === held.head) putBase(change, renewed, base.failure);
+  if (base?.commit === held.head) reportBase(change, renewed, base);
   else putQueue(change, renewed, isDelayNew ? {} : undefined);
   return accept(fenceOf(command));
 }
 
-function putBase(change: Change, { failure: known, ...queue }: QueueRecord, failure: string | undefined): void {
+function reportBase(change: Change, held: QueueRecord, { failure: reason, taskId }: BaseOutcome): void {
+  const { state } = change;
+  if (reason === undefined) {
+    const { notice, queue } = afterBasePass(state, held, taskId);
+    putBase(change, queue, { notice });
+    // Work that was parked for the fault of a machine needs no new head.
+    if (notice !== undefined) wakeStandby(change, held.name);
+    return;
+  }
+  const { failure, notice, queue } = afterBaseFailure(state, held, { reason, taskId });
+  if (failure === undefined) putQueue(change, queue, present({ notice }));
+  else putBase(change, queue, { failure });
+  if (mustHandOver(state, queue)) vacate(change, state.queues.get(held.name) ?? queue);
+}
+
+function putBase(
+  change: Change,
+  { failure: known, ...queue }: QueueRecord,
+  { failure, notice: other }: { readonly failure?: string; readonly notice?: string | undefined },
+): void {
   const isNew = failure !== undefined && failure !== known;
   const notice = `${BASE_FAILS}: ${failure}. Only work that makes it pass is merged`;
   // Tasks can have different commands, so a head that has passed one may fail another.
   const verified = queue.verified || failure === undefined;
-  putQueue(change, { ...queue, verified, ...present({ failure }) }, isNew ? { notice } : {});
+  putQueue(change, { ...queue, verified, ...present({ failure }) }, isNew ? { notice } : present({ notice: other }));
+}
+
+/** The head may pass now, so work that was parked because it failed gets another try, without its agent. */
+export function wakeStandby(change: Change, name: string): void {
+  for (const record of requestersOf(change.state, name)) {
+    if (record.merge.status !== 'standby') continue;
+    const merge = { ...record.merge, status: 'waiting' } as const;
+    putTask(change, { ...record, merge, phase: { state: 'queued', notBefore: 0 }, reason: '' });
+  }
 }
 
 function markVerifying(change: Change, name: string, taskIds: readonly string[]): void {
@@ -116,7 +154,15 @@ export function releaseQueueOfRun(change: Change, runId: string): void {
   if (queue?.lease !== undefined) vacate(change, queue);
 }
 
-function vacate(change: Change, { lease: _ended, ...queue }: QueueRecord, notice?: string): void {
+/** A user who resumes a run may have repaired a machine, or may do without the one on which the head has passed. */
+export function forgetMachines(change: Change, runId: string): void {
+  const known = change.state.queues.get(runId);
+  if (known?.machines === undefined) return;
+  const { machines: _outdated, ...queue } = known;
+  putQueue(change, queue, {});
+}
+
+export function vacate(change: Change, { lease: _ended, ...queue }: QueueRecord, notice?: string): void {
   markVerifying(change, queue.name, []);
   putQueue(change, queue, present({ notice }));
 }

@@ -17,6 +17,24 @@ export interface MergeDecision extends Rewrite {
   readonly remote?: string;
 }
 
+/** How `setup` or `verify` has failed on a machine, without any new work. */
+export interface MachineFailure {
+  readonly machine: string;
+  readonly reason: string;
+}
+
+/** Where the checks of a shared run have passed and failed since the user last resumed it. From level 8. */
+export interface MachineChecks {
+  /** Where the head has last passed, and with the commands of which task. */
+  readonly passed?: { readonly machine: string; readonly taskId: string };
+  /** Where the head has failed the commands of this task, which have passed nowhere since. */
+  readonly failing?: { readonly taskId: string; readonly machines: readonly MachineFailure[] };
+  /** A head that failed there has then passed on another machine. */
+  readonly faulty?: readonly MachineFailure[];
+  /** The machines on which work has failed, and that have left the verdict to another. */
+  readonly rejecting?: readonly string[];
+}
+
 /** The queue of one result branch. Records are replaced, never changed in place. */
 export interface QueueRecord {
   /** `WorktreeSpec.run` of its tasks. It belongs to the run with this id, if there is one. */
@@ -27,6 +45,7 @@ export interface QueueRecord {
   readonly verified: boolean;
   /** How `head` fails `verify`. */
   readonly failure?: string;
+  readonly machines?: MachineChecks;
   readonly verifyTime?: VerifyTime;
   /** The head before the latest restack, or before the return to `fallback`. */
   readonly replaced?: string;
@@ -41,6 +60,8 @@ export interface QueueRecord {
     readonly fence: number;
     readonly renewedAt: number;
     readonly durationMs: number;
+    /** The machines that were preferred to the holder's, and did not take the queue. */
+    readonly skipped?: readonly string[];
   };
   readonly decision?: MergeDecision;
   /** Why the queue cannot progress. */

@@ -9,6 +9,7 @@ import type { MachineState } from '../machine/state.ts';
 import { type SandboxSpec, sandboxSpecOf } from '../task/sandbox.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
 import type { WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
+import { viewOfMachines } from './machines.ts';
 import { requestersOf } from './queue-lease.ts';
 import { type MergeRequest, type QueueRecord, type RequestStatus, validNotices } from './queue-record.ts';
 
@@ -45,6 +46,15 @@ export interface QueueView extends QueueRecord {
   readonly awaitingAgent?: readonly string[];
   /** The task of `verifyTime`. */
   readonly timed?: CheckedTask;
+  /** The machines that leave the queue to others. From level 8, as are the following. */
+  readonly avoided?: readonly string[];
+  /** What fails on the holder's machine could be tried on another. */
+  readonly hasOtherMachine?: true;
+  /**
+   * The head has failed the commands of `task` on some machine, and the holder must run them before anything else.
+   * `outage`: why the queue waits, if they have failed on the holder's machine too.
+   */
+  readonly recheck?: { readonly task: CheckedTask; readonly outage?: string };
 }
 
 /** A queue as printed by `--json`. */
@@ -91,8 +101,10 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
   const lock = [...state.reservations.values()].find(({ paths }) => paths.includes(MERGE))?.holder;
   const isOwn = !state.instances.get(lock ?? '')?.capacity && requests.some(({ lease }) => lease?.holder === lock);
   const [active] = checkedTask(leased[0]);
-  const optional = present({ active, timed, reservedBy: isOwn ? undefined : lock });
-  return { ...queue, level: state.level, awaitingAgent, checking, requests, ...optional };
+  const { outage, recheckFor = '', ...machines } = viewOfMachines(state, queue);
+  const [recheck] = checkedTask(state.tasks.get(recheckFor)).map((task) => ({ task, ...present({ outage }) }));
+  const optional = present({ active, recheck, timed, reservedBy: isOwn ? undefined : lock });
+  return { ...queue, level: state.level, awaitingAgent, checking, requests, ...machines, ...optional };
 }
 
 /** A claimant reports only its review. */

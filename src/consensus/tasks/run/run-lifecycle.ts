@@ -9,7 +9,7 @@ import { accept, type Change, dropQueue, forgetTask, putRun, putTask, refuse, un
 import { endHolds, limitsAfter } from '../machine/controls.ts';
 import type { MachineState } from '../machine/state.ts';
 import { markMerged } from '../queue/merge-decision.ts';
-import { releaseQueueOfRun } from '../queue/queue-lease.ts';
+import { forgetMachines, releaseQueueOfRun } from '../queue/queue-lease.ts';
 import { isDecided } from '../queue/queue-record.ts';
 import { returnLease } from '../task/lease.ts';
 import { cancel } from '../task/lifecycle.ts';
@@ -36,6 +36,7 @@ export function startRun(change: Change, command: CommandOf<'start-run'>): TaskR
   enter(change, { ...run, plan, fence: change.index, budget, ...present({ paused, renewedAt }) }, 'running');
   if (known === undefined && command.adopt === true) adoptTasks(change, run.id);
   releaseQueueOfRun(change, run.id);
+  forgetMachines(change, run.id);
   endHolds(change);
   return accept({ runId: run.id, fence: change.index });
 }

@@ -1,0 +1,266 @@
+import { describe, expect, test } from 'vitest';
+import { outageReason } from '#base/errors/reasons.ts';
+import { present } from '#base/values/present.ts';
+import { MACHINE_CHECKS_LEVEL } from '#consensus/tasks/queue/machines.ts';
+import { type Batch, MergePolicy } from '#consensus/tasks/queue/merge-policy.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { failsAlike } from '#work/checks/failure-signature.ts';
+import { MergeLog } from '../../../../support/tasks/merge-log.ts';
+import { PLAN } from '../../../../support/tasks/run-log.ts';
+
+/** Whether `verify` fails on a machine with the work of these tasks. */
+type Fails = (machine: string, work: readonly string[]) => boolean;
+
+/** A shared run whose host is on `host`. Each machine has one worker, which has its name. */
+class SharedQueue extends MergeLog {
+  readonly #level: number;
+  readonly #merged: string[] = [];
+
+  constructor(machines: readonly string[], level = MACHINE_CHECKS_LEVEL) {
+    super();
+    this.#level = level;
+    this.ok({ kind: 'raise-level', level });
+    this.resume();
+    for (const machine of machines) this.join(machine);
+  }
+
+  resume(host = 'host'): void {
+    this.start('r', { plan: { ...PLAN, sharing: { host, helpers: 'joined' } } });
+  }
+
+  join(machine: string): void {
+    const role = machine === 'host' ? { runKey: 'key-r' } : { isJoined: true };
+    this.register(machine, { capabilities: [PROMPT_WORK, WORKTREE_WORK], capacity: 1, machine, ...role });
+  }
+
+  lose(machine: string): void {
+    const { fence, renewedAt } = this.machine.runs.get('r') ?? {};
+    this.ok({ kind: 'unregister', instanceId: machine, life: 'first', cause: 'lost' });
+    if (machine === 'host') this.ok({ kind: 'expire-run', runId: 'r', fence, renewedAt });
+  }
+
+  submitWork(name: string, worktree = {}): void {
+    this.add(name, worktree);
+    this.enqueue(name);
+  }
+
+  /** Offers the queue to the machines in this order until no work waits or an outage begins, and returns what they did. */
+  drain(order: readonly string[], fails: Fails): string {
+    const story: string[] = [];
+    while (this.view.requests.some(({ status }) => status === 'waiting') && !story.at(-1)?.endsWith('waits')) {
+      const machine = order.find((one) => !this.view.avoided?.includes(one)) ?? '';
+      this.holder = this.take(machine);
+      story.push(`${machine}: ${this.#hold(machine, fails).join(', ')}`);
+      if (this.view.lease !== undefined && !story.at(-1)?.endsWith('waits'))
+        this.ok({ kind: 'release-queue', ...this.holder });
+    }
+    return story.join('; ');
+  }
+
+  #hold(machine: string, fails: Fails): readonly string[] {
+    const [policy, steps] = [new MergePolicy(failsAlike), [] as string[]];
+    while (this.view.lease !== undefined) {
+      if (this.view.recheck?.outage !== undefined && steps.length > 0) return [...steps, 'waits'];
+      const step = policy.next(this.view, [], 0);
+      if (step.kind === 'wait' || !this.view.requests.some(({ status }) => status === 'waiting')) break;
+      if (step.kind === 'verify') steps.push(this.#verify(policy, step.batch, machine, fails));
+      else {
+        const name = bareId(step.request.taskId);
+        this.reject(name, step.rejection);
+        if (this.status(name) !== 'waiting') steps.push(`returns ${name}`);
+      }
+    }
+    return steps;
+  }
+
+  #verify(policy: MergePolicy, batch: Batch, machine: string, fails: Fails): string {
+    const names = batch.requests.map(({ taskId }) => bareId(taskId));
+    const failure = fails(machine, [...this.#merged, ...names])
+      ? ({ code: 'VERIFY_FAILED', reason: `error of ${machine}`, output: '' } as const)
+      : undefined;
+    if (names.length === 0) {
+      const taskId = this.#level < MACHINE_CHECKS_LEVEL ? undefined : batch.task.taskId;
+      const base = { commit: this.view.head, ...present({ failure: failure?.reason, taskId }) };
+      if (failure === undefined || policy.hasBaseFailed(batch)) this.ok({ kind: 'report-queue', ...this.holder, base });
+      policy.onBase(batch, failure);
+    } else if (failure === undefined) {
+      this.merge(...names);
+      for (const name of names) this.ok({ kind: 'complete', ...this.held(name) });
+      this.#merged.push(...names);
+      policy.onMerged(batch.requests, this.view.head);
+    } else policy.onFailed(batch, batch.requests, failure);
+    return `${failure === undefined ? '+' : '-'}${names.join('') || 'base'}`;
+  }
+}
+
+const on =
+  (...machines: readonly string[]): Fails =>
+  (machine) =>
+    machines.includes(machine);
+
+describe('a failure on one machine', () => {
+  test.each<{ why: string; order: string; fails: Fails; story: string; failure?: string; level?: number }>([
+    {
+      why: 'a member on which the base fails leaves the queue to the host',
+      order: 'm host',
+      fails: on('m'),
+      story: 'm: -a, -base, -base; host: +base, +a',
+    },
+    {
+      why: 'so does the host',
+      order: 'host m',
+      fails: on('host'),
+      story: 'host: -a, -base, -base; m: +base, +a',
+    },
+    {
+      why: 'one healthy machine is enough',
+      order: 'm host n',
+      fails: on('m', 'host'),
+      story: 'm: -a, -base, -base; host: -base, -base; n: +base, +a',
+    },
+    {
+      why: 'work that fails only on a member is merged',
+      order: 'm host',
+      fails: (machine, work) => machine === 'm' && work.includes('a'),
+      story: 'm: -a, +base, -a, +base; host: +a',
+    },
+    {
+      why: 'work that fails everywhere is returned by the host',
+      order: 'm host',
+      fails: (_, work) => work.includes('a'),
+      story: 'm: -a, +base, -a, +base; host: -a, +base, -a, +base, returns a',
+    },
+    {
+      why: 'a base that fails everywhere is reported, with the failure of the host',
+      order: 'host m',
+      fails: () => true,
+      story: 'host: -a, -base, -base; m: -base, -base; host: -a, -base, -base, returns a',
+      failure: 'error of host',
+    },
+    {
+      why: 'a fix of the base is judged by the host, because the member may have a fault of its own',
+      order: 'm host',
+      fails: (machine, work) => machine === 'm' || !work.includes('a'),
+      story: 'm: -a, -base, -base; host: -base, -base, +a',
+    },
+    {
+      why: 'one machine alone runs no further check',
+      order: 'host',
+      fails: (_, work) => work.includes('a'),
+      story: 'host: -a, +base, -a, returns a',
+    },
+    {
+      why: 'below level 8, the first holder decides',
+      order: 'm host',
+      fails: on('m'),
+      story: 'm: -a, -base, -base, returns a',
+      failure: 'error of m',
+      level: MACHINE_CHECKS_LEVEL - 1,
+    },
+  ])('$why', ({ fails, failure, level, order, story }) => {
+    const log = new SharedQueue(order.split(' '), level);
+    log.submitWork('a');
+    expect(log.drain(order.split(' '), fails)).toBe(story);
+    expect(log.view.failure).toBe(failure);
+  });
+
+  test('is reported with the name of the machine, which then leaves the queue to others', () => {
+    const log = new SharedQueue(['host', 'm']);
+    log.submitWork('a');
+    log.drain(['m', 'host'], on('m'));
+    expect(log.view.notices).toEqual([
+      'on m, the base fails: error of m. It is tried on another machine',
+      'on host, the base passes, so the run leaves out m while other machines can work',
+    ]);
+    expect(log.code({ kind: 'take-queue', queue: 'r', holder: 'm' })).toBe('RESERVED');
+  });
+
+  test('is left to a host whose workers have yet to register', () => {
+    const log = new SharedQueue(['m']);
+    log.submitWork('a');
+    log.holder = log.take('m');
+    log.ok({ kind: 'report-queue', ...log.holder, base: { commit: log.view.head, failure: 'no', taskId: 'r/a' } });
+    expect([log.view.failure, log.view.lease, log.view.avoided]).toEqual([undefined, undefined, ['m']]);
+  });
+
+  test('returns the queue to a repaired machine when the other one breaks', () => {
+    const log = new SharedQueue(['host', 'm']);
+    log.submitWork('a');
+    log.drain(['m', 'host'], on('m'));
+    log.submitWork('b');
+    expect(log.drain(['m', 'host'], on('host'))).toBe('host: -b, -base, -base; m: +base, +b');
+  });
+
+  test('lets each machine verify the commands that pass only there', () => {
+    const log = new SharedQueue(['host', 'm']);
+    log.submitWork('a', { verify: 'lint' });
+    log.drain(['m', 'host'], on('m'));
+    log.submitWork('b', { verify: 'build' });
+    log.holder = log.take('host');
+    const report = (base: object) => log.ok({ kind: 'report-queue', ...log.holder, base });
+    report({ commit: log.view.head, failure: 'no', taskId: 'r/b' });
+    log.holder = log.take('m');
+    report({ commit: log.view.head, taskId: 'r/a' });
+    expect(log.view.recheck?.task.taskId).toBe('r/b');
+  });
+});
+
+describe('the other machine is lost', () => {
+  function afterLoss(): SharedQueue {
+    const log = new SharedQueue(['host', 'm']);
+    log.submitWork('a');
+    log.drain(['host'], on('m'));
+    log.lose('host');
+    log.submitWork('b');
+    return log;
+  }
+
+  test('work waits if the head has passed there', () => {
+    const log = afterLoss();
+    expect(log.drain(['m'], on('m'))).toBe('m: -b, -base, -base, waits');
+    expect(log.view.failure).toBeUndefined();
+    expect(log.view.recheck?.outage).toBe('the base fails on m, and waits for host or a fix on m: error of m');
+  });
+
+  test('a repair ends the wait', () => {
+    const log = afterLoss();
+    log.drain(['m'], on('m'));
+    expect(log.drain(['m'], on())).toBe('m: +base, +b');
+  });
+
+  test('the base is reported after the user has resumed the run', () => {
+    const log = afterLoss();
+    log.drain(['m'], on('m'));
+    log.resume('m');
+    expect(log.drain(['m'], on('m'))).toBe('m: -b, -base, -base, returns b');
+  });
+
+  test('a base that has passed nowhere is reported, until a machine on which it passes returns', () => {
+    const log = new SharedQueue(['host', 'm']);
+    log.lose('host');
+    log.submitWork('a');
+    expect(log.drain(['m'], on('m'))).toBe('m: -a, -base, -base, returns a');
+    log.park('a');
+    log.join('host');
+    log.holder = log.take('host');
+    log.ok({ kind: 'report-queue', ...log.holder, base: { commit: log.view.head, taskId: 'r/a' } });
+    expect([log.view.failure, log.status('a')]).toEqual([undefined, 'waiting']);
+  });
+});
+
+test.each([
+  { why: 'the others cannot verify the work', waitsFor: 'TOKEN is not set', failure: 'no' },
+  { why: 'the others wait for the network', waitsFor: outageReason({ cause: 'network', detail: 'down' }) },
+])('the verdict of a machine that takes the queue as a last resort, when $why', ({ failure, waitsFor }) => {
+  const log = new SharedQueue(['host', 'm']);
+  log.submitWork('a');
+  const base = { commit: log.view.head, failure: 'no', taskId: 'r/a' };
+  log.ok({ kind: 'report-queue', ...log.take('m'), base });
+  log.holder = log.take('host');
+  log.ok({ kind: 'report-queue', ...log.holder, waitsFor });
+  log.ok({ kind: 'release-queue', ...log.holder });
+  const { fence } = log.ok({ kind: 'take-queue', queue: 'r', holder: 'm', isLastResort: true });
+  log.ok({ kind: 'report-queue', queue: 'r', fence, base });
+  expect(log.view.failure).toBe(failure);
+});
