@@ -6,6 +6,7 @@ import { isKnownAt, raiseLevel } from '../commands/level.ts';
 import { approve, cancel, complete, fail, revise, startRun } from '../goal/commands.ts';
 import { endFinishedRepairs } from '../goal/repair.ts';
 import { grantCapacity, reportCapacity } from '../queue/capacity.ts';
+import { awaitedMachine } from '../queue/machines.ts';
 import { decideLanding, decideMerge, recordMerge, rejectMerge } from '../queue/merge-decision.ts';
 import { enqueue, reportPhase, withdraw } from '../queue/merge-request.ts';
 import { endIdleDelays, expireQueue, releaseQueue, reportQueue, startQueue, takeQueue } from '../queue/queue-lease.ts';
@@ -55,7 +56,7 @@ import {
   type Settings,
   type StoredRecord,
 } from './state.ts';
-import { takersElsewhere } from './takers.ts';
+import { hasUntriedMachine, takersElsewhere } from './takers.ts';
 
 export interface ApplyResult {
   readonly result: TaskResult;
@@ -280,6 +281,17 @@ export class TaskMachine {
   takersElsewhere(instanceId: string, record: TaskRecord): readonly Instance[] {
     const instance = this.#state.instances.get(instanceId);
     return instance === undefined ? [] : takersElsewhere(this.#state, instance, record);
+  }
+
+  /** Whether the task would go to a machine that has yet to try it, if this instance declined it at wall clock `at`. */
+  hasUntriedMachine(instanceId: string, taskId: string, at: number): boolean {
+    const [instance, record] = [this.#state.instances.get(instanceId), this.#state.tasks.get(taskId)];
+    return instance !== undefined && record !== undefined && hasUntriedMachine(this.#state, instance, record, at);
+  }
+
+  /** The machine on which `commit` has passed the commands of the task, if it is the head and that machine is down. */
+  awaitedMachine(taskId: string, commit: string): string | undefined {
+    return awaitedMachine(this.#state, { taskId, commit });
   }
 
   /** The assignments that the coordinator should propose at wall clock `at`. */

@@ -1,7 +1,7 @@
 import { MAX_INSTANCES } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, TaskResult } from '../commands/command.ts';
-import { releaseQueuesOf } from '../queue/queue-lease.ts';
+import { forgetFaults, releaseQueuesOf } from '../queue/queue-lease.ts';
 import { loseLease, returnLease } from '../task/lease.ts';
 import { leaseOf } from '../task/task.ts';
 import { accept, type Change, dropInstance, type Held, putInstance, refuse } from './change.ts';
@@ -68,7 +68,10 @@ export function register(change: Change, command: CommandOf<'register'>): TaskRe
   const optional = present({ account, runKey, steering, machine, isJoined, declined, executor, clone, failed });
   putInstance(change, { ...instance, ...optional });
   // A user who has repaired a machine restarts its workers.
-  if (registeredIndex === index) for (const site of sitesOf({ ...instance, ...optional })) clearSite(change, site);
+  if (registeredIndex === index) {
+    for (const site of sitesOf({ ...instance, ...optional })) clearSite(change, site);
+    if (capacity > 0) forgetFaults(change, machine);
+  }
   return accept({ instanceId, returned });
 }
 

@@ -36,12 +36,27 @@ const RANK = { none: 0, failed: 1, standsAside: 2, failedAtOnce: 3, declined: 4 
 
 function rankOf(state: MachineState, instance: Instance, record: TaskRecord, at: number): number {
   const { declinedBy, failedOn, failures } = record;
-  if ((declinedBy ?? failedOn) === undefined && failures === 0 && state.holds.size === 0) return RANK.none;
+  const ofMachine = rankOfMachine(state, instance, record);
+  if ((declinedBy ?? failedOn) === undefined && failures === 0 && state.holds.size === 0) return ofMachine;
   const site = siteOf(instance, record);
   if (declinedBy?.includes(site)) return RANK.declined;
   if (failedOn?.includes(site)) return RANK.failedAtOnce;
   if (standsAside(state, site, at)) return RANK.standsAside;
-  return failedSites(state, record).includes(site) ? RANK.failed : RANK.none;
+  return Math.max(ofMachine, failedSites(state, record).includes(site) ? RANK.failed : RANK.none);
+}
+
+/** By what the merge queue has found out about the machine. */
+function rankOfMachine(
+  { queues }: MachineState,
+  { machine }: Instance,
+  { last, runId = '', spec }: TaskRecord,
+): number {
+  const { faulty, passed } = queues.get(runId)?.machines ?? {};
+  // Its worktree may have work that was never pushed.
+  const isAtHome = spec.role === undefined && last?.machine === machine;
+  if (!isAtHome && faulty?.some((one) => one.machine === machine)) return RANK.standsAside;
+  // A tester would blame the work for a program that its machine lacks.
+  return spec.role?.name === 'tester' && passed !== undefined && passed.machine !== machine ? RANK.failed : RANK.none;
 }
 
 /** The sites of the failures that count against the task's attempts, if their workers are still registered. */
@@ -62,6 +77,15 @@ export function leavesToOthers(state: MachineState, instance: Instance, record: 
   };
   const isBetter = (other: Instance): boolean => rankOf(state, other, record, at) < rank && isWorthWaiting(other);
   return takersOf(state, record).some(isBetter) || isHostStarting(state, record);
+}
+
+/** Whether the task would go to a machine that has yet to try it, if `instance` declined it. */
+export function hasUntriedMachine(state: MachineState, instance: Instance, record: TaskRecord, at: number): boolean {
+  const declined = { ...record, failedOn: [...(record.failedOn ?? []), siteOf(instance, record)] };
+  const isUntried = (other: Instance): boolean =>
+    other.machine !== instance.machine && rankOf(state, other, declined, at) < RANK.standsAside;
+  const hasOther = takersOf(state, record).some(isUntried) || isHostStarting(state, record);
+  return hasOther && leavesToOthers(state, instance, declined, at);
 }
 
 /** The workers of a host register after it has started or resumed a shared run. */

@@ -171,6 +171,18 @@ export function afterMerge(
   return queue.machines === undefined ? {} : { machines: { ...checks, ...(verified && present({ passed })) } };
 }
 
+/** The machine on which `commit` has passed the commands of the task, if it is the head and that machine is down. */
+export function awaitedMachine(
+  state: MachineState,
+  { commit, taskId }: { readonly commit: string; readonly taskId: string },
+): string | undefined {
+  const queue = state.queues.get(state.tasks.get(taskId)?.runId ?? '');
+  const passed = queue?.machines?.passed;
+  if (queue?.head !== commit || passed === undefined) return undefined;
+  const isDown = ![...state.instances.values()].some(({ machine }) => machine === passed.machine);
+  return isDown && checkKeyOf(state, taskId) === checkKeyOf(state, passed.taskId) ? passed.machine : undefined;
+}
+
 /** The part of a `QueueView` about machines. `recheckFor` is the id of the task of its `recheck`. */
 export function viewOfMachines(
   state: MachineState,

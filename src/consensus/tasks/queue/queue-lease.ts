@@ -162,6 +162,15 @@ export function forgetMachines(change: Change, runId: string): void {
   putQueue(change, queue, {});
 }
 
+/** Gives a machine that was found at fault another try. */
+export function forgetFaults(change: Change, machine: string | undefined): void {
+  for (const queue of [...change.state.queues.values()]) {
+    const faulty = queue.machines?.faulty?.filter((one) => one.machine !== machine);
+    if (faulty === undefined || faulty.length === queue.machines?.faulty?.length) continue;
+    putQueue(change, { ...queue, machines: { ...queue.machines, faulty } }, {});
+  }
+}
+
 export function vacate(change: Change, { lease: _ended, ...queue }: QueueRecord, notice?: string): void {
   markVerifying(change, queue.name, []);
   putQueue(change, queue, present({ notice }));
