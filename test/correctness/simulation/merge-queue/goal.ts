@@ -3,7 +3,7 @@
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
-import { MAX_AGENT_MS } from './attempt-steps.ts';
+import { MAX_AGENT_MS } from './outage-steps.ts';
 import type { PlannedTask } from './plan.ts';
 import type { Host, World } from './world.ts';
 

@@ -27,6 +27,8 @@ export class QueueLedger {
   /** Log indexes of the latest comment and the latest revision of each task. */
   readonly #commentedAt = new Map<string, number>();
   readonly #revisedAt = new Map<string, number>();
+  /** The names of the changes that a user or a reviewer has approved. */
+  readonly #approved = new Set<string>();
   readonly #heads = new Set<string>();
   readonly #outdated = new Set<string>();
   #head: string;
@@ -49,6 +51,20 @@ export class QueueLedger {
   onAgent(task: TaskFence, fields: Omit<Round, keyof TaskFence>): () => void {
     const round = { ...task, ...fields };
     this.#rounds.set(round.name, round);
+    if (this.#submitted.has(task.taskId) && leaseOf(this.#task(task.taskId))?.fence === task.fence) {
+      this.#world.fail(
+        new Violation('Submitted work is not redone', `${round.name} repeats work that nobody has returned`),
+      );
+    }
+    return this.#useCapacity(round);
+  }
+
+  /** As `onAgent`. */
+  onReviewer(task: TaskFence): () => void {
+    return this.#useCapacity({ ...task, name: `review of ${task.taskId}`, commentsUpTo: 0 });
+  }
+
+  #useCapacity(round: Round): () => void {
     this.#working.add(round);
     const working = [...this.#working].filter(({ fence, taskId }) => {
       const lease = leaseOf(this.#task(taskId));
@@ -69,10 +85,12 @@ export class QueueLedger {
     if (command.kind === 'take-queue') this.#fence = index;
     if (command.kind === 'expire-queue' || command.kind === 'release-queue') this.#fence = undefined;
     if (command.kind === 'enqueue') this.#onEnqueue(command);
-    if (command.kind === 'comment') this.#commentedAt.set(command.taskId, index);
+    if (command.kind === 'comment' || (command.kind === 'retry' && command.answer))
+      this.#commentedAt.set(command.taskId, index);
     if (command.kind === 'revise') this.#revisedAt.set(command.task.id, index);
     if (command.kind === 'decide-merge') this.#checkDecision(command);
     if (command.kind === 'reject-merge') this.#checkBlame(command);
+    this.#noteApproval(command);
     const recalled = recalledBy(command);
     if (recalled !== undefined) this.#submitted.delete(recalled);
     if (events.length === 0) return;
@@ -104,6 +122,26 @@ export class QueueLedger {
     if (commentsUpTo >= (this.#commentedAt.get(taskId) ?? 0)) this.#submitted.set(taskId, this.#task(taskId));
   }
 
+  #noteApproval(command: TaskCommand): void {
+    const reviewed = command.kind === 'record-review' && command.review?.verdict === 'approve' ? command.review : undefined;
+    const commit = command.kind === 'approve' ? this.#task(command.taskId).approvedCommit : reviewed?.commit;
+    if (commit !== undefined) this.#approved.add(this.#world.repository.changeOf(commit).name);
+  }
+
+  /** What lands is all that the agent has written, and has passed the gate. */
+  #checkWork(change: Change): void {
+    const { repository } = this.#world;
+    const { earlierTests, isPartial, name, taskId = '', weakens } = change;
+    const { draft, tip = '' } = repository.worktrees.get(taskId) ?? {};
+    const latest = draft?.change ?? repository.changeOf(tip);
+    if (latest !== change) throw new Violation('No work is destroyed', `${name} lands instead of ${latest.name}`);
+    if (isPartial) throw new Violation('Only finished work lands', `the agent was interrupted during ${name}`);
+    const needsApproval = weakens || earlierTests === 'fail' || this.#task(taskId).spec.worktree?.review !== undefined;
+    if (needsApproval && !this.#approved.has(name)) {
+      throw new Violation('What lands is what was verified', `nobody has approved ${name}`);
+    }
+  }
+
   #checkHolder(command: TaskCommand): void {
     if (!('queue' in command && 'fence' in command) || command.fence === this.#fence) return;
     throw new Violation('Only the holder decides', `"${command.kind}" has the stale fence ${command.fence}`);
@@ -119,6 +157,7 @@ export class QueueLedger {
       throw new Violation('Completed means merged', `the decision does not name ${added.map(({ name }) => name)}`);
     }
     checkTests(added);
+    for (const change of added) this.#checkWork(change);
     for (const { name, taskId = '', verify } of added) {
       if (verify !== undefined && !repository.hasPassed(verify, to)) {
         throw new Violation('What lands is what was verified', `${name} landed in ${to} without passing ${verify}`);

@@ -22,6 +22,8 @@ export interface Effect {
   readonly waiver?: RequestedWork['tests'];
   /** It adds lines to a test file, whose earlier version then passes or fails. */
   readonly earlierTests?: 'pass' | 'fail';
+  /** It weakens a check, so a user or a reviewer must accept it. */
+  readonly weakens?: true;
 }
 
 export interface PlannedTask {
@@ -35,6 +37,9 @@ export interface PlannedTask {
   readonly isStubborn: boolean;
   /** It is added after the user has committed, and starts from that commit. */
   readonly isLate: boolean;
+  readonly hasReviewer?: boolean;
+  /** Its agent may stop once with a question, and leave partial work. */
+  readonly asks?: boolean;
 }
 
 export interface QueuePlan {
@@ -124,6 +129,19 @@ export function withAddedTests(plan: QueuePlan, chance: Chance): QueuePlan {
     return { ...task, effect: { ...task.effect, earlierTests: chance.happens(0.25) ? 'fail' : 'pass' } } as const;
   });
   return { ...plan, hasRepairTurns: true, tasks };
+}
+
+/** In half of the plans, work passes checks, reviewers and users on its way to the queue. */
+export function withDecisions(drawn: QueuePlan, chance: Chance): QueuePlan {
+  if (chance.happens(0.5)) return drawn;
+  const plan = chance.happens(0.5) ? withAddedTests(drawn, chance) : drawn;
+  const tasks = plan.tasks.map((task) => ({
+    ...task,
+    effect: chance.happens(0.25) ? { ...task.effect, weakens: true as const } : task.effect,
+    hasReviewer: chance.happens(0.3),
+    asks: chance.happens(0.2),
+  }));
+  return { ...plan, hasChecks: true, hasRepairTurns: true, tasks };
 }
 
 const PLAIN = { verify: MAIN_VERIFY, dependsOn: [], effect: {}, isStubborn: false, isLate: false } as const;

@@ -9,6 +9,29 @@ export interface Change extends Effect {
   readonly taskId?: string;
   /** The command whose tests it affects. */
   readonly verify?: string | undefined;
+  /** Its agent has not finished it. */
+  readonly isPartial?: true;
+}
+
+/** The files, the branch and the record of a task's worktree. They survive its attempts and their processes. */
+export interface ModelWorktree {
+  /** Of the latest attempt that has opened it. */
+  readonly fence: number;
+  /** What the agent's latest finished version does. */
+  effect: Effect;
+  /** The files that are not committed, and the commit on which they were written. */
+  draft?: { readonly start: string; readonly change: Change } | undefined;
+  tip?: string;
+  /** The parent of `tip`. */
+  start?: string;
+  isUnfinished?: boolean;
+  /** The commit that the merge queue has rejected with TESTS_LOST. */
+  lostTests?: string | undefined;
+  wasAskedAboutLoss?: boolean;
+  /** The agent has asked its question. */
+  hasAsked?: boolean;
+  /** The step that the attempt is about to execute. */
+  pausedAt?: string | undefined;
 }
 
 interface Commit {
@@ -30,6 +53,8 @@ export class Repository {
   pinnedHead: string;
   /** Candidates by fence. */
   readonly staging = new Map<number, string>();
+  /** By task id. */
+  readonly worktrees = new Map<string, ModelWorktree>();
   readonly #failing: readonly string[];
   readonly #commits = new Map<string, Commit>();
   readonly #passed = new Set<string>();

@@ -9,7 +9,7 @@ import type { SimulationReport } from '../simulation.ts';
 import { EventHash, Trace } from '../trace.ts';
 import { Violation } from '../violation.ts';
 import { checkOutcome } from './outcome.ts';
-import { planOf, type QueuePlan, withOutages } from './plan.ts';
+import { planOf, type QueuePlan, withDecisions, withOutages } from './plan.ts';
 import { Repository } from './repository.ts';
 import { MAX_FAULT_MS, QueueSwarm } from './swarm.ts';
 import type { World } from './world.ts';
@@ -55,7 +55,7 @@ class QueueRun {
 
   constructor({ hasOutages, plan: replaced, print, seed }: QueueSimulationOptions) {
     const chance = new Chance(seed);
-    const drawn = planOf(chance.stream('plan'));
+    const drawn = withDecisions(planOf(chance.stream('plan')), chance.stream('decisions'));
     const plan = { ...(hasOutages ? withOutages(drawn, chance.stream('outages')) : drawn), ...replaced };
     const time = new VirtualTime();
     this.#seed = seed;

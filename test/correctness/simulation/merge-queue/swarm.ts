@@ -14,6 +14,7 @@ import type { World } from './world.ts';
 
 /** Longer than a lease, and than the time for which a command is repeated. */
 export const MAX_FAULT_MS: Millis = 3 * LEASE_MS;
+const MAX_DECISION_MS: Millis = 2_000;
 
 export class QueueSwarm {
   readonly log: SharedLog;
@@ -24,6 +25,7 @@ export class QueueSwarm {
   #gitDownUntil: Millis = 0;
   #userCommit: string;
   #edits = 0;
+  #openDecisions = 0;
 
   constructor(world: World) {
     const { chance, plan, time } = world;
@@ -37,6 +39,7 @@ export class QueueSwarm {
     this.log = new SharedLog(world, {
       onAppended: (events) => {
         this.#host.onApplied(events);
+        for (const event of events) if (event.type === 'task' && event.to === 'parked') this.#decideLater(event.taskId);
         for (const process of this.processes) process.onAppended();
       },
       silences: () => this.processes.map((process) => ({ id: process.id, silentMs: process.silentMs() })),
@@ -79,11 +82,11 @@ export class QueueSwarm {
   #submit(tasks: readonly PlannedTask[], base: string): void {
     const { batch, hasRun, remote } = this.#world.plan;
     const idOf = (id: string): string => (hasRun ? qualifiedId(QUEUE, id) : id);
-    const specs = tasks.map(({ dependsOn, id, verify }) => ({
+    const specs = tasks.map(({ dependsOn, hasReviewer, id, verify }) => ({
       id: idOf(id),
       prompt: 'work',
       dependsOn: dependsOn.map(idOf),
-      worktree: { run: QUEUE, base, ...present({ batch, remote, verify }) },
+      worktree: { run: QUEUE, base, ...present({ batch, remote, verify }), ...(hasReviewer && { review: {} }) },
       ...(verify === SECRET_VERIFY ? { envFrom: ['TOKEN'] } : {}),
     }));
     this.log.execute({ kind: 'submit', key: `key-${tasks[0]?.id}`, tasks: specs });
@@ -159,6 +162,18 @@ export class QueueSwarm {
     ])();
   }
 
+  /** The user approves every commit that is held, and answers every question. */
+  #decideLater(taskId: string): void {
+    this.#openDecisions += 1;
+    this.#after(this.#world.chance.integer(1, MAX_DECISION_MS), () => {
+      this.#openDecisions -= 1;
+      const { last, phase } = this.log.machine.tasks.get(taskId) ?? {};
+      const code = phase?.state === 'parked' && phase.cause === 'asked' ? last?.code : undefined;
+      if (code === 'NEEDS_APPROVAL') this.log.execute({ kind: 'approve', taskId, by: 'user' });
+      if (code === 'QUESTION') this.log.execute({ kind: 'retry', taskId, answer: { by: 'user', text: 'this one' } });
+    });
+  }
+
   /** Rarely, unless a merge is decided and not yet recorded. */
   #mayCancelRun(): boolean {
     const { chance, plan } = this.#world;
@@ -176,7 +191,7 @@ export class QueueSwarm {
   get isBusy(): boolean {
     const { hasWork, instances, queues, runs } = this.log.machine;
     const run = runs.get(QUEUE);
-    if (run?.plan.goal !== undefined && !hasEnded(run.phase)) return true;
+    if (this.#openDecisions > 0 || (run?.plan.goal !== undefined && !hasEnded(run.phase))) return true;
     const isRestarting = run?.phase === 'stopped' || this.processes.some(({ isAlive }) => !isAlive);
     return hasWork || isRestarting || instances.size < this.processes.length || queues.get(QUEUE)?.lease !== undefined;
   }

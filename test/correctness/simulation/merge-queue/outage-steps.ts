@@ -29,16 +29,16 @@ export const MAX_AGENT_MS: Millis = 3_000;
 
 const level = async (): Promise<number> => LATEST_LEVEL;
 
-export class AttemptSteps {
+export class OutageSteps {
+  readonly merger: Merger;
   readonly #options: StepOptions;
-  readonly #merger: Merger;
   readonly #waiter: Waiter = { role: 'attempt', jobs: 1 };
   readonly #random = (): number => this.#options.world.chance.fraction();
 
   constructor(options: StepOptions) {
     const { claim, host, log, signal, world } = options;
     this.#options = options;
-    this.#merger = new Merger({
+    this.merger = new Merger({
       claim,
       level,
       log,
@@ -53,7 +53,7 @@ export class AttemptSteps {
 
   async run(step: 'git' | 'setup'): Promise<void> {
     const { claim, delays, signal, world } = this.#options;
-    await this.#merger.patiently(async () => world.outages.tryStep(step, this.#waiter));
+    await this.merger.patiently(async () => world.outages.tryStep(step, this.#waiter));
     if (!signal.aborted) delays?.onStepDone(claim);
   }
 

@@ -1,0 +1,56 @@
+/** A model of an agent behind the real `AgentRounds`. It learns what to fix only from the text of its feedback. */
+
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
+import type { Execution, ExecutionResult } from '#work/executors/port.ts';
+import type { Effect } from './plan.ts';
+import type { SimulatedLease } from './simulated-lease.ts';
+
+const DONE = { outcome: 'completed', exitCode: 0, reason: undefined, output: '', durationMs: 0 } as const;
+
+export function modelAgent(lease: SimulatedLease): (message: string | undefined) => Promise<ExecutionResult> {
+  const { inbox, signal } = lease;
+  let calls = 0;
+  const rounds = new AgentRounds(
+    { execute: ({ followUp }) => work(lease, `${lease.planned.id}@${lease.claim.fence}.${calls++}`, followUp) },
+    // The model of the agent reads nothing else.
+    { signal, budget: { spent: NO_USAGE } } as Execution,
+    { lease: { inbox, takeComments: async () => inbox.take() }, isSteerable: () => false },
+  );
+  return async (message) => {
+    await lease.pause('runAgent');
+    return rounds.run(message);
+  };
+}
+
+/** One call of the agent. It works on the current head, and its files are incomplete until it has finished. */
+async function work(lease: SimulatedLease, name: string, feedback: string | undefined): Promise<ExecutionResult> {
+  const { claim, inbox, planned, setting, signal, spec } = lease;
+  const { chance, repository } = setting.world;
+  const start = repository.merge(await lease.head(), spec.base);
+  const effect = revised(lease.worktree.effect, planned.isStubborn ? '' : (feedback ?? ''));
+  const changesNothing = planned.isStubborn && isOwnFailure(feedback ?? '');
+  const change = { ...effect, name, taskId: claim.taskId, verify: planned.verify };
+  if (!changesNothing) lease.worktree.draft = { start, change: { ...change, isPartial: true } };
+  const end = setting.ledger.onAgent(claim, { name, commentsUpTo: inbox.upTo });
+  await lease.outages.callAgent(feedback).finally(end);
+  signal.throwIfAborted();
+  const { worktree } = lease;
+  if (planned.asks && !worktree.hasAsked && chance.happens(0.5)) {
+    worktree.hasAsked = true;
+    return { ...DONE, result: { status: 'question', summary: 'which one?' } };
+  }
+  if (!changesNothing) Object.assign(worktree, { effect, draft: { start, change } });
+  return DONE;
+}
+
+function isOwnFailure(feedback: string): boolean {
+  return feedback.includes('verification failed') && !feedback.includes('in the same way without your changes');
+}
+
+function revised(effect: Effect, feedback: string): Effect {
+  const { breaks: _fixed, clashes: _resolved, ...harmless } = effect;
+  const { alters: _restored, ...lossless } = effect;
+  if (isOwnFailure(feedback)) return harmless;
+  return feedback.includes('does not prove your work') ? lossless : effect;
+}

@@ -1,0 +1,200 @@
+/** The steps of an attempt on the model of git. They decide nothing: the real state machine does. */
+
+import { present } from '#base/values/present.ts';
+import type { Hold } from '#consensus/tasks/task/evidence.ts';
+import { isStop } from '#definitions/agents/final-message.ts';
+import type { ReviewOutcome } from '#work/attempt/reviewer/port.ts';
+import type { Effect, Findings, Steps } from '#work/attempt/steps.ts';
+import { MAX_AGENT_MS } from './outage-steps.ts';
+import type { SimulatedLease } from './simulated-lease.ts';
+
+export class ModelSteps implements Steps {
+  readonly #lease: SimulatedLease;
+
+  constructor(lease: SimulatedLease) {
+    this.#lease = lease;
+  }
+
+  get #world() {
+    return this.#lease.setting.world;
+  }
+
+  async locateApproval() {
+    return undefined;
+  }
+
+  async open() {
+    return { conflicts: [], missing: undefined };
+  }
+
+  async prepare() {
+    await this.#lease.outages.run('setup');
+    await this.#lease.outages.merger.report('working');
+    return undefined;
+  }
+
+  async recordRound({ round: { result } }: Effect<'recordRound'>) {
+    this.#lease.worktree.isUnfinished = isStop(result);
+    return { result, isDeclared: !isStop(result) };
+  }
+
+  async commit() {
+    const { capacity, outages } = this.#lease;
+    await capacity.beginChecks();
+    capacity.releaseAfter(this.#world.chance.pick([0, MAX_AGENT_MS / 2]));
+    await outages.run('git');
+    const { worktree } = this.#lease;
+    const { draft } = worktree;
+    if (draft !== undefined) this.#commit(draft);
+    return { commit: worktree.tip };
+  }
+
+  #commit({ change, start }: NonNullable<SimulatedLease['worktree']['draft']>): void {
+    Object.assign(this.#lease.worktree, { start, tip: this.#world.repository.commit(start, change), draft: undefined });
+  }
+
+  async listIgnored() {
+    return [];
+  }
+
+  async emptyRequest(): Promise<undefined> {
+    throw new Error('the model of the agent always has a change');
+  }
+
+  async screen({ tip: commit }: Effect<'screen'>) {
+    const { chance, plan } = this.#world;
+    await this.#lease.capacity.beginChecks();
+    const warning =
+      plan.hasChecks && chance.happens(0.1) ? { reason: 'a large file', message: 'delete it' } : undefined;
+    return { commit, start: this.#lease.worktree.start ?? commit, ...present({ warning }) };
+  }
+
+  async publish({ commit, remote, start }: Effect<'publish'>) {
+    const { capacity, claim, outages, spec } = this.#lease;
+    if (spec.review === undefined) await capacity.release();
+    if (remote !== undefined) await outages.run('git');
+    return { commit, start, work: { branch: claim.taskId, commit, merged: false, verified: false } };
+  }
+
+  async inspect({ change: { commit }, mayDefer }: Effect<'inspect'>): Promise<Findings> {
+    const { setting, signal } = this.#lease;
+    if (this.#world.plan.hasChecks) await setting.host.step(MAX_AGENT_MS, signal);
+    const { earlierTests, weakens } = this.#world.repository.changeOf(commit);
+    const isLoss = this.#lease.worktree.lostTests === commit;
+    if (earlierTests && mayDefer && !weakens && !isLoss) return { holds: [], details: '', addedTests: ['a.test.js'] };
+    const kinds = [isLoss && 'test-loss', earlierTests === 'fail' && 'earlier-tests', weakens && 'weakened'] as const;
+    return { holds: kinds.flatMap((kind): Hold[] => (kind ? [{ kind, text: kind }] : [])), details: '' };
+  }
+
+  async review({ change: { commit, start }, findings: { holds } }: Effect<'review'>): Promise<ReviewOutcome> {
+    const lease = this.#lease;
+    const { capacity, claim, inbox, log, setting, signal } = lease;
+    const pending = { commit, output: '', commentsUpTo: inbox.upTo };
+    await lease.persist(() => log.execute({ kind: 'start-review', ...claim, ...pending }));
+    await capacity.acquire('checks');
+    const end = setting.ledger.onReviewer(claim);
+    await setting.host.step(MAX_AGENT_MS, signal).finally(end);
+    const verdict = this.#world.chance.pick(['approve', 'approve', 'approve', 'request-changes', 'escalate'] as const);
+    const diff = commit.padStart(64, '0');
+    const review = {
+      diff,
+      start,
+      commit,
+      verdict,
+      holds,
+      summary: 'seen',
+      comments: [],
+      agent: 'r',
+      executor: 'model',
+    };
+    await lease.persist(() => log.execute({ kind: 'record-review', ...claim, call: commit, review }));
+    if (verdict === 'approve') return { kind: 'approved', review: { ...review, index: 0 } };
+    return verdict === 'escalate'
+      ? { kind: 'escalated', reason: 'unsure' }
+      : { kind: 'changes', reason: 'a comment', message: 'rename it' };
+  }
+
+  async forgetLoss() {
+    this.#lease.worktree.lostTests = undefined;
+  }
+
+  async clear({ requested: { commit } }: Effect<'clear'>) {
+    const { capacity, inbox, spec } = this.#lease;
+    const { repository } = this.#world;
+    await capacity.release();
+    const comments = inbox.take();
+    if (comments !== undefined) return { comments };
+    const isBaseNew = !repository.contains(await this.#lease.head(), spec.base);
+    return isBaseNew && repository.contains(commit, spec.base) ? { onto: spec.base } : {};
+  }
+
+  async enqueue({ requested: given, work }: Effect<'enqueue'>) {
+    const lease = this.#lease;
+    const { capacity, claim, inbox, log, signal } = lease;
+    const { file = claim.taskId, waiver: tests } = this.#world.repository.changeOf(given.commit);
+    const requested = { ...present({ files: this.#world.plan.hasRepairTurns && [file], tests }), ...given };
+    const fields = { ...claim, output: '', hooks: [], work, requested, commentsUpTo: inbox.upTo };
+    await capacity.endChecks();
+    const { index } = await lease.persist(() => log.execute({ kind: 'enqueue', ...fields }));
+    for (;;) {
+      signal.throwIfAborted();
+      const { changed, view } = await log.read();
+      const verdict = lease.verdictIn(view, index);
+      if (verdict !== undefined) return verdict;
+      await changed(signal);
+    }
+  }
+
+  async recall({ verdict }: Effect<'recall'>) {
+    return verdict;
+  }
+
+  async archive({ work }: Effect<'archive'>) {
+    return work;
+  }
+
+  async compare({ rejection: { head }, work: { commit = head } }: Effect<'compare'>) {
+    return !this.#world.repository.contains(commit, head);
+  }
+
+  async recordLoss({ commit }: Effect<'recordLoss'>) {
+    const { worktree } = this.#lease;
+    worktree.lostTests = commit;
+    const onTold = async () => {
+      worktree.wasAskedAboutLoss = true;
+    };
+    return { wasAsked: worktree.wasAskedAboutLoss === true, onTold };
+  }
+
+  awaitTurn() {
+    return this.#lease.outages.merger.untilResumed(undefined as never);
+  }
+
+  async takeComments() {
+    return this.#lease.inbox.take();
+  }
+
+  /** Git resolves some conflicts by itself, as it does those in lock files. */
+  async catchUp() {
+    const { chance, repository } = this.#world;
+    await this.#lease.outages.run('git');
+    const start = repository.merge(await this.#lease.head(), this.#lease.spec.base);
+    const { tip } = this.#lease.worktree;
+    if (tip === undefined || !this.#world.plan.hasChecks || chance.happens(0.7)) return false;
+    this.#commit({ start, change: repository.changeOf(tip) });
+    return true;
+  }
+
+  async feedback({ cause }: Effect<'feedback'>) {
+    const { capacity, outages } = this.#lease;
+    if (cause.kind === 'retry' && cause.rejection !== undefined) await this.awaitTurn();
+    await capacity.acquire('round');
+    await outages.run('git');
+    await outages.run('setup');
+    return cause.message;
+  }
+
+  async beginAgain() {
+    throw new Error('the work of an agent must not be discarded');
+  }
+}
