@@ -95,6 +95,8 @@ const recordSchema = z.object({
       fence: z.number(),
       /** Log index up to which the claimant has received the comments of users. */
       commentsUpTo: z.number(),
+      /** See `AttemptState.missingProgram`. */
+      missingProgram: z.string().optional(),
     })
     .optional(),
 });

@@ -16,7 +16,7 @@ import { setUpWorktree } from '../delivery/worktree-setup.ts';
 import { endSetupDaemons, WorktreeSteps } from '../delivery/worktree-steps.ts';
 import { advance } from '../loop.ts';
 import { resume } from '../machine/resume.ts';
-import type { AgentStep, Entry } from '../machine/state.ts';
+import type { AgentStep, AttemptState, Entry } from '../machine/state.ts';
 import type { Attempt } from '../open-attempt.ts';
 import type { CheckFailure, Completed, Failed } from '../outcome.ts';
 import type { Retry } from '../policy.ts';
@@ -36,12 +36,12 @@ async function enter(attempt: Attempt, entry: Entry): ReturnType<typeof advance>
 export async function startClaim(
   attempt: Attempt,
 ): Promise<(Failed & CheckFailure) | { readonly kind: 'ready'; readonly message?: string }> {
-  const { step } = await enter(attempt, { kind: 'open-claim' });
+  const { state, step } = await enter(attempt, { kind: 'open-claim' });
   if (step.kind === 'end') {
     invariant(step.outcome.kind === 'failed', 'a claim is not completed by opening it');
     return step.outcome;
   }
-  await save(attempt);
+  await save(attempt, state);
   return { kind: 'ready', ...present({ message: await firstFollowUp(attempt, step.message) }) };
 }
 
@@ -65,7 +65,7 @@ export async function submitClaim(
   attempt: Attempt,
   report: ClaimResult,
 ): Promise<Completed | (Failed & CheckFailure) | Pick<Retry, 'code' | 'kind' | 'message'>> {
-  const { step } = await enter(attempt, { kind: 'complete-claim', report });
+  const { state, step } = await enter(attempt, { kind: 'complete-claim', report });
   if (step.kind === 'end') {
     if (step.outcome.kind === 'failed') await endSetupDaemons(attempt);
     return step.outcome;
@@ -73,7 +73,7 @@ export async function submitClaim(
   // The commit has ended the daemons of `setup`, and the claimant may need them again.
   const { needsDaemons, prepared } = (await readRecord(attempt.worktree.record)) ?? {};
   if (needsDaemons && prepared !== undefined) await setUpWorktree(attempt, 'used');
-  await save(attempt);
+  await save(attempt, state);
   if (step.cause?.kind === 'retry') await step.cause.onTold?.();
   return { kind: 'retry', ...requestOf(step) };
 }
@@ -88,8 +88,9 @@ function requestOf({ cause, message = '' }: AgentStep): Pick<Retry, 'code' | 'me
 }
 
 /** Stores what later processes of this claim need. */
-async function save({ lease, worktree }: Attempt): Promise<void> {
-  await changeRecord(worktree.record, { claim: { fence: lease.claim.fence, commentsUpTo: lease.commentsUpTo } });
+async function save({ lease, worktree }: Attempt, { missingProgram }: AttemptState): Promise<void> {
+  const claim = { fence: lease.claim.fence, commentsUpTo: lease.commentsUpTo, missingProgram };
+  await changeRecord(worktree.record, { claim });
   await watchClaim(worktree);
 }
 

@@ -14,7 +14,10 @@ export function resume(facts: Facts): Transition {
   const state: AttemptState = { facts, round, phase: { kind: 'resuming' }, revisions: NO_REVISIONS, mayDefer: true };
   const starting: AttemptState = { ...state, phase: { kind: 'starting', conflicts: [] } };
   if (entry.kind === 'open-claim') return { state: starting, step: { kind: 'open' } };
-  if (entry.kind === 'complete-claim') return recall(state) ?? { state, step: { kind: 'takeComments' } };
+  if (entry.kind === 'complete-claim') {
+    const continued = { ...state, missingProgram: facts.record.claim?.missingProgram };
+    return recall(continued) ?? { state: continued, step: { kind: 'takeComments' } };
+  }
   if (tip !== undefined && merged !== undefined) {
     const step = { kind: 'enqueue', requested: { commit: tip, start: tip }, round, work: merged } as const;
     return { state: { ...state, phase: { kind: 'recovering' } }, step };

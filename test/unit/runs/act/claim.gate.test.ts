@@ -1,4 +1,4 @@
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
@@ -64,6 +64,17 @@ describe('a claimed task in a worktree', () => {
     write(claim.path, { 'a.txt': 'b\n' });
     await client.complete(claim, { output: 'CONCERN: racy' });
     expect(await client.task('t')).toMatchObject({ merged: true, result: { concerns: ['slow', 'racy'] } });
+  });
+
+  test('is parked when a git hook lacks the same program twice', async () => {
+    const { client, repository, start } = await openProject({ setup: 'true' });
+    const hook = '#!/bin/sh\necho "sh: eslint: not found"; exit 1\n';
+    mkdirSync(join(repository.top, '.git/hooks'), { recursive: true });
+    writeFileSync(join(repository.top, '.git/hooks/pre-commit'), hook, { mode: 0o755 });
+    const claim = await start('t');
+    write(claim.path, { 'a.txt': 'b\n' });
+    await expect(client.complete(claim)).rejects.toMatchObject(rejection('COMMIT_REFUSED', 'stays claimed'));
+    await expect(client.complete(claim)).rejects.toMatchObject(rejection('COMMIT_REFUSED', 'is parked'));
   });
 
   test('is completed only when its reviewer approves', async () => {
