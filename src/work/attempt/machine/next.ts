@@ -19,6 +19,7 @@ import {
 } from '../delivery/worktree-ending.ts';
 import {
   conflictText,
+  joinedMessage,
   lostTestsText,
   missingProgramReason,
   noChanges,
@@ -132,16 +133,21 @@ function firstRound(state: AttemptState, message: string | undefined): Transitio
 
 /** `message`: what a claimant is told unless `verdict` asks for a revision. */
 function onRecalled(state: AttemptState, verdict: Verdict, message: string | undefined): Transition {
+  // Forming the verdict has taken these comments, so the log counts them as delivered.
+  const comments = verdict.kind === 'commented' ? verdict.message : undefined;
   switch (state.facts.entry.kind) {
     case 'run':
       return { state: { ...state, phase: { kind: 'resuming', verdict } }, step: { kind: 'prepare' } };
     case 'open-claim':
       return {
         state: { ...state, phase: { kind: 'working' } },
-        step: verdict.kind === 'retry' ? { kind: 'feedback', cause: verdict } : { kind: 'runAgent', message },
+        step:
+          verdict.kind === 'retry'
+            ? { kind: 'feedback', cause: verdict }
+            : { kind: 'runAgent', message: joinedMessage(message, comments) },
       };
     case 'complete-claim':
-      if (verdict.kind === 'completed') return conclude(state, verdict);
+      if (verdict.kind === 'completed' || comments !== undefined) return conclude(state, verdict);
       return { state: { ...state, earlier: verdict, phase: { kind: 'resuming' } }, step: { kind: 'takeComments' } };
   }
 }

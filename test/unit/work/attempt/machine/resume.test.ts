@@ -138,4 +138,9 @@ describe('a claimant', () => {
   ])('$why', ({ facts, kinds, script }) => {
     expect(play(facts, script).kinds).toBe(kinds);
   });
+
+  test.each([open, COMPLETE_CLAIM])('gets a further comment after one has recalled its work: $kind', (entry) => {
+    const { last } = play({ entry, earlier: rejected('NEW_COMMENTS') }, { takeComments: ['shorter', undefined] });
+    expect(last).toMatchObject({ kind: 'runAgent', message: 'shorter' });
+  });
 });
