@@ -27,6 +27,8 @@ export interface Retry extends CheckFailure {
   readonly message: string;
   /** Present if the merge queue has returned it. */
   readonly rejection?: Rejection;
+  /** The agent has handed in the same work again, so this is the earlier verdict. */
+  readonly isRepeated?: true;
   /** Must be called when the agent has received `message`. Until then, a later attempt sends it again. */
   onTold?(): Promise<void>;
 }
@@ -40,6 +42,15 @@ export function subjectOfRejection({
   if (code === 'MERGE_CONFLICT') return 'conflict';
   if (code === 'BASE_FAILING') return 'base';
   return hasOtherWork && isBaseRed === undefined ? 'combination' : 'check';
+}
+
+/**
+ * Whether the same files on `head` would fail again. The checks have repeated the failure once to rule out a flaky test.
+ * On a failing base, the outcome also depends on the other work in the queue.
+ */
+export function isConclusive({ code, rejection }: Retry, head: string): boolean {
+  if (code !== 'VERIFY_FAILED' && code !== 'SETUP_FAILED') return false;
+  return rejection === undefined || (rejection.head === head && !rejection.isBaseRed && !rejection.isUnchecked);
 }
 
 /** The verdict on work that must pass the gate again. It reaches an agent only if an attempt has ended meanwhile. */

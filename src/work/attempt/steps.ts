@@ -41,6 +41,15 @@ export interface Findings extends Pick<ReviewOrder, 'checked'> {
   readonly reviews?: readonly Review[] | undefined;
 }
 
+/** All that a failure of `verify` depends on and that can change during an attempt. */
+export interface Fingerprint {
+  /** The files at the tip of the task's branch. */
+  readonly tree: string;
+  readonly head: string;
+  /** A comment may report a change outside the repository, such as a database that now runs. */
+  readonly commentsUpTo: number;
+}
+
 /** A step waits out outages by itself. Any other error ends the attempt, and the process may die during any step. */
 export interface Steps {
   /** Returns why the commit that a user has approved cannot be delivered from this machine. */
@@ -69,6 +78,8 @@ export interface Steps {
   }): Promise<Omit<Change, 'work'> & { readonly warning?: Pick<Retry, 'message' | 'onTold' | 'reason'> }>;
   /** Describes the change, and pushes it if there is a `remote`. */
   publish(order: Omit<Change, 'work'> & { readonly remote: string | undefined }): Promise<Change>;
+  /** Returns the fingerprint of the change; undefined while a comment waits for the agent. */
+  fingerprint(order: { readonly change: Change }): Promise<Fingerprint | undefined>;
   /** Runs the checks. `mayDefer`: the merge queue may run the earlier tests. `review`: the outcome, if it is known. */
   inspect(order: { change: Change; mayDefer: boolean; review?: ReviewOutcome }): Promise<Findings>;
   review(order: { change: Change; findings: Findings; round: Round }): Promise<ReviewOutcome>;
@@ -100,8 +111,11 @@ export interface Steps {
   takeComments(): Promise<string | undefined>;
   /** Merges the head into the worktree. Returns false if that leaves `conflict` to the agent. */
   catchUp(order: { readonly conflict: Retry }): Promise<boolean>;
-  /** Shows `notice`, waits for a free agent, and brings the worktree up to date. Returns the message for the agent. */
-  feedback(order: { readonly cause: Exclude<Verdict, Ending>; readonly notice?: string }): Promise<string | undefined>;
+  /** Shows `notice`, waits for a free agent, and brings the worktree up to date. A conflict leaves no `fingerprint`. */
+  feedback(order: {
+    readonly cause: Exclude<Verdict, Ending>;
+    readonly notice?: string;
+  }): Promise<{ readonly message: string | undefined; readonly fingerprint?: Fingerprint | undefined }>;
   /** Shows `notice`, waits for free capacity, and discards a command's work so that it can run on the merged files. */
   beginAgain(order: { readonly notice: string }): Promise<void>;
 }

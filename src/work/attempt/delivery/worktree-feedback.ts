@@ -92,6 +92,15 @@ function whatFailed({ code, hasOtherWork, isBaseRed }: Described): string {
   return `${failed}${base} ${rule} That checkout contains only committed files, files listed in .worktreeinclude and the output of setup.`;
 }
 
+/** For an agent that hands in failing work again. `feedback`: what it was told about the failure. */
+export function unchangedText(feedback: string): string {
+  return [
+    'Nothing has changed: your files are exactly those that have failed, so they were not verified again.',
+    'Fix the failure below, or report that you are blocked, and why. If you hand in the same files once more, your attempt ends.',
+    feedback,
+  ].join('\n');
+}
+
 /** For an agent whose commit passes `verify` with fewer tests, or with none. */
 export function lostTestsText(rejection: Pick<Rejection, 'output' | 'reason'>): string {
   return [

@@ -10,7 +10,7 @@ import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
-import { isMergedInto } from '../../git/place.ts';
+import { gitIn, isMergedInto } from '../../git/place.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
 import { changedPaths, commitTask } from '../../worktree/commit/commit.ts';
@@ -204,6 +204,14 @@ export class WorktreeSteps implements Steps {
     return { start, commit, held, work };
   }
 
+  async fingerprint() {
+    const { lease, signal, worktree } = this.#attempt;
+    const { head } = worktree.place;
+    if (head === undefined || (await lease.hasComments())) return undefined;
+    const tree = (await gitIn(worktree, ['rev-parse', 'HEAD^{tree}'], { signal })).stdout.trim();
+    return { tree, head, commentsUpTo: lease.commentsUpTo };
+  }
+
   async inspect(order: Effect<'inspect'>) {
     const { lease, spec } = this.#attempt;
     const findings = await runChecks(this.#attempt, order);
@@ -302,7 +310,11 @@ export class WorktreeSteps implements Steps {
     const texts = conflicts.length > 0 ? [conflictText(conflicts)] : [cause.message, failure && setupText(failure)];
     const correction = this.#correction;
     this.#correction = undefined;
-    return joinedMessage(correction, ...texts);
+    const hasCommit = cause.kind === 'retry' && cause.work?.commit !== undefined && conflicts.length === 0;
+    return {
+      message: joinedMessage(correction, ...texts),
+      fingerprint: hasCommit ? await this.fingerprint() : undefined,
+    };
   }
 
   async beginAgain({ notice }: Effect<'beginAgain'>) {

@@ -17,9 +17,10 @@ export function conclude(state: AttemptState, verdict: Verdict): Transition {
   const revisions = countRevision(state.revisions, verdict, isCommand ? 'command' : 'agent');
   if (revisions === undefined) return end(state, outcomeOf(state, parked(verdict)));
   const reason = shortened(verdict.reason.replace(/\.$/, ''), MAX_LINE_CHARS);
+  const unchanged = verdict.isRepeated ? '; nothing has changed since, so it was not run again' : '';
   const step: Step = isCommand
     ? { kind: 'beginAgain', notice: `${reason}; rerunning the command on the merged files\n` }
-    : { kind: 'feedback', cause: verdict, notice: `${reason}; sending feedback to the agent\n` };
+    : { kind: 'feedback', cause: verdict, notice: `${reason}${unchanged}; sending feedback to the agent\n` };
   return { state: { ...working, revisions }, step };
 }
 

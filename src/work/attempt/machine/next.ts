@@ -27,9 +27,10 @@ import {
   rejectionReason,
   rejectionText,
   setupText,
+  unchangedText,
 } from '../delivery/worktree-feedback.ts';
 import { parked } from '../outcome.ts';
-import { type Retry, subjectOfRejection, uncheckedVerdict, type Verdict } from '../policy.ts';
+import { isConclusive, type Retry, subjectOfRejection, uncheckedVerdict, type Verdict } from '../policy.ts';
 import type { Change, Done } from '../steps.ts';
 import { conclude, end, reported } from './conclude.ts';
 import { approvalOf, decideGate, type Inspected } from './gate.ts';
@@ -63,6 +64,8 @@ export function next(state: AttemptState, event: AttemptEvent): Transition {
       return onScreened(state, event);
     case 'publish':
       return onPublished(state, event.value);
+    case 'fingerprint':
+      return onFingerprint(state, event);
     case 'inspect':
       return atGate(state, { ...event, findings: event.value });
     case 'review':
@@ -87,7 +90,7 @@ export function next(state: AttemptState, event: AttemptEvent): Transition {
     case 'catchUp':
       return onCaughtUp(state, event);
     case 'feedback':
-      return { state, step: { kind: 'runAgent', message: event.value, cause: event.cause } };
+      return onFeedback(state, event);
     case 'beginAgain':
       return { state, step: { kind: 'runAgent' } };
   }
@@ -228,7 +231,10 @@ function submission({ phase }: AttemptState): Submitting {
 }
 
 function submit(state: AttemptState, phase: Submitting): Transition {
-  return { state: { ...state, phase }, step: { kind: 'screen', tip: phase.tip, round: state.round } };
+  return {
+    state: { ...state, phase, hasSubmitted: true },
+    step: { kind: 'screen', tip: phase.tip, round: state.round },
+  };
 }
 
 function resubmit(state: AttemptState, repeats: 'unchecked' | 'loss'): Transition {
@@ -245,6 +251,25 @@ function onScreened(state: AttemptState, { value: { warning, ...change } }: Done
 function onPublished(state: AttemptState, change: Change): Transition {
   const { pass } = submission(state);
   if (pass !== undefined && change.held === undefined) return onPassed(state, change, pass);
+  const mayBeRepeated = state.failure !== undefined && change.held === undefined;
+  return mayBeRepeated ? { state, step: { kind: 'fingerprint', change } } : inspect(state, change);
+}
+
+/** Work that has failed is not verified again. Its agent is told so once, and then the planner or a user decides. */
+function onFingerprint(state: AttemptState, { change, value }: Done<'fingerprint'>): Transition {
+  const { failure } = state;
+  const keys = ['tree', 'head', 'commentsUpTo'] as const;
+  if (failure === undefined || keys.some((key) => value?.[key] !== failure.fingerprint[key])) {
+    return inspect({ ...state, failure: undefined }, change);
+  }
+  const { verdict } = failure;
+  // A user approves the tip of the branch, which a merge of the head or a new message may have moved.
+  const work = { ...verdict.work, ...change.work };
+  if (verdict.isRepeated) return conclude(state, parked({ ...verdict, work }));
+  return conclude(state, { ...verdict, work, isRepeated: true, message: unchangedText(verdict.message) });
+}
+
+function inspect(state: AttemptState, change: Change): Transition {
   // A user who decides on a commit must see the result of its earlier tests.
   const mayDefer = state.mayDefer && (approvalOf(state) ?? change.held) === undefined;
   return { state, step: { kind: 'inspect', change, mayDefer } };
@@ -341,6 +366,13 @@ function onCaughtUp(state: AttemptState, { conflict, value: isResolved }: Done<'
   if (!isResolved) return conclude(state, conflict);
   const { merges, pass } = submission(state);
   return commit(state, { kind: 'committing', isDeclared: true, merges: merges + 1, pass });
+}
+
+function onFeedback(state: AttemptState, { cause, value: { fingerprint, message } }: Done<'feedback'>): Transition {
+  // A retry or a resume verifies again, because the cause may be gone. A verdict that it recalls is therefore not kept.
+  const isKept = cause.kind === 'retry' && fingerprint && state.hasSubmitted && isConclusive(cause, fingerprint.head);
+  const failure = isKept ? { verdict: cause, fingerprint } : undefined;
+  return { state: { ...state, failure }, step: { kind: 'runAgent', message, cause } };
 }
 
 /** Routes a verdict that may be about earlier work. */

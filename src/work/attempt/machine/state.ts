@@ -10,8 +10,8 @@ import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import type { Conflict } from '../../worktree/conflicts/catch-up.ts';
 import type { WorktreeRecord } from '../../worktree/record.ts';
 import type { Completed } from '../outcome.ts';
-import type { Ending, Revisions, Verdict } from '../policy.ts';
-import type { Done, Effect, Round } from '../steps.ts';
+import type { Ending, Retry, Revisions, Verdict } from '../policy.ts';
+import type { Done, Effect, Fingerprint, Round } from '../steps.ts';
 
 /** How the attempt is entered. A claimant works between two calls, each of which may run in a new process. */
 export type Entry =
@@ -94,6 +94,10 @@ export interface AttemptState {
   /** The verdict on what a claimant has submitted with its previous call. */
   readonly earlier?: Verdict;
   readonly revisions: Revisions;
+  /** A commit has reached the gate since the attempt was entered. */
+  readonly hasSubmitted?: true;
+  /** The failure that the agent was last told about, and the files that it was left with. */
+  readonly failure?: { readonly verdict: Retry; readonly fingerprint: Fingerprint } | undefined;
   /** False once the merge queue has returned work whose earlier tests were left to it. */
   readonly mayDefer: boolean;
   /** The line in which the latest git hook that refused a commit has reported a missing program. */

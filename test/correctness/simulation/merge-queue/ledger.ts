@@ -123,7 +123,8 @@ export class QueueLedger {
   }
 
   #noteApproval(command: TaskCommand): void {
-    const reviewed = command.kind === 'record-review' && command.review?.verdict === 'approve' ? command.review : undefined;
+    const reviewed =
+      command.kind === 'record-review' && command.review?.verdict === 'approve' ? command.review : undefined;
     const commit = command.kind === 'approve' ? this.#task(command.taskId).approvedCommit : reviewed?.commit;
     if (commit !== undefined) this.#approved.add(this.#world.repository.changeOf(commit).name);
   }

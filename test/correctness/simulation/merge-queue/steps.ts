@@ -76,6 +76,13 @@ export class ModelSteps implements Steps {
     return { commit, start, work: { branch: claim.taskId, commit, merged: false, verified: false } };
   }
 
+  async fingerprint() {
+    const { inbox, worktree } = this.#lease;
+    if (worktree.tip === undefined || inbox.hasMessages) return undefined;
+    const tree = this.#world.repository.changeOf(worktree.tip).name;
+    return { tree, head: await this.#lease.head(), commentsUpTo: inbox.upTo };
+  }
+
   async inspect({ change: { commit }, mayDefer }: Effect<'inspect'>): Promise<Findings> {
     const { setting, signal } = this.#lease;
     if (this.#world.plan.hasChecks) await setting.host.step(MAX_AGENT_MS, signal);
@@ -191,7 +198,7 @@ export class ModelSteps implements Steps {
     await capacity.acquire('round');
     await outages.run('git');
     await outages.run('setup');
-    return cause.message;
+    return { message: cause.message, fingerprint: await this.fingerprint() };
   }
 
   async beginAgain() {

@@ -50,13 +50,20 @@ describe('verify', () => {
     expect(swarm.told.get('fix')).toEqual([undefined, expect.stringContaining('a.txt is bad'), expect.any(String)]);
   });
 
-  test('that fails after three more rounds leaves the decision to a person, with the commit', async () => {
+  test('is not run again on the same files, whose commit is left to a person', async () => {
     const swarm = new WorktreeSwarm({ verify: 'test ! -e b.txt' });
+    const submitted: string[] = [];
+    swarm.beforeCommand = ({ kind }) => void submitted.push(kind);
     const { fix } = await swarm.work({ fix: edits({ 'b.txt': 'b' }) });
     expect(fix).toMatchObject({ state: 'parked', code: 'VERIFY_FAILED', merged: false, commit: expect.any(String) });
     expect(fix?.reason).toBe('"test ! -e b.txt" failed: exit code 1');
     expect(fix?.diffstat).toEqual({ files: 1, insertions: 1, deletions: 0 });
-    expect(swarm.told.get('fix')).toHaveLength(4);
+    expect(swarm.told.get('fix')).toEqual([
+      undefined,
+      expect.any(String),
+      expect.stringMatching(/^Nothing has changed/),
+    ]);
+    expect(submitted.filter((kind) => kind === 'enqueue')).toHaveLength(1);
     expect(() => result(swarm, 'b.txt')).toThrow();
   });
 

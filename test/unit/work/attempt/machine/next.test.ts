@@ -21,8 +21,6 @@ const SETUP_FAILS = {
 } as const;
 const LOST = rejected('TESTS_LOST');
 const MISSING_PROGRAM = { commit: [{ refused: 'the hook failed\nsh: eslint: not found' }] };
-/** Every round has other files. */
-const PROGRESS = { commit: Array.from({ length: 30 }, (_, round) => committed(`round-${round}`)) };
 
 const parked = (code: string) => ({ kind: 'failed', next: 'park', code });
 const COMPLETED = { kind: 'completed' };
@@ -58,7 +56,7 @@ test.each<{ why: string; facts?: GivenFacts; script: Script; expected: object }>
   },
   {
     why: 'an agent fixes a failure three times',
-    script: { ...PROGRESS, enqueue: [rejected('VERIFY_FAILED')] },
+    script: { enqueue: [rejected('VERIFY_FAILED')] },
     expected: { rounds: 4, requests: 4, outcome: { ...parked('VERIFY_FAILED'), reason: 'it fails', work: WORK } },
   },
   {
@@ -90,7 +88,7 @@ test.each<{ why: string; facts?: GivenFacts; script: Script; expected: object }>
   {
     why: 'but runs once more if it fails together with other work',
     facts: COMMAND,
-    script: { ...PROGRESS, enqueue: [rejected('VERIFY_FAILED')], compare: [true] },
+    script: { enqueue: [rejected('VERIFY_FAILED')], compare: [true] },
     expected: { rounds: 2, requests: 2, outcome: parked('VERIFY_FAILED') },
   },
   {
@@ -182,6 +180,46 @@ test('"no change" after feedback refers to that round only', () => {
     result: one,
   }));
   expect(play({}, { runAgent, clear: [{ comments: 'sure?' }, {}] }).outcome?.result).toEqual(result);
+});
+
+describe('the same files after a failure', () => {
+  const SAME = { tree: 'tree', head: 'head', commentsUpTo: 0 };
+  const FAILS = { enqueue: [rejected('VERIFY_FAILED')], feedback: [{ message: 'fix it', fingerprint: SAME }] };
+  const failure = { code: 'VERIFY_FAILED', reason: 'it fails', output: '' } as const;
+
+  test('are not verified again: the agent is told once, and the task parks with its latest commit', () => {
+    const { all, outcome } = play(
+      {},
+      { ...FAILS, fingerprint: [SAME], commit: [committed(TIP), committed('reworded')] },
+    );
+    expect([all('runAgent').length, all('inspect').length, all('enqueue').length]).toEqual([3, 1, 1]);
+    expect(all('feedback')[1]?.cause.message).toMatch(/^Nothing has changed.*not ok/s);
+    expect(outcome).toMatchObject({ ...parked('VERIFY_FAILED'), reason: 'it fails', work: { commit: 'reworded' } });
+  });
+
+  /** `checks`: how often the work is inspected. An attempt has four rounds at most. */
+  test.each<{ why: string; facts?: GivenFacts; script: Script; checks: number }>([
+    { why: 'nor after a failure at the gate', script: { inspect: [{ ...CLEAN, failure }] }, checks: 1 },
+    { why: 'other files are', script: { fingerprint: [{ ...SAME, tree: 'other' }] }, checks: 4 },
+    { why: 'so are these on a new head', script: { fingerprint: [{ ...SAME, head: 'later' }] }, checks: 4 },
+    { why: 'or after a comment', script: { fingerprint: [{ ...SAME, commentsUpTo: 7 }] }, checks: 4 },
+    {
+      why: 'or if they failed on an older head',
+      script: { enqueue: [rejected('VERIFY_FAILED', { head: 'old' })] },
+      checks: 4,
+    },
+    { why: 'or on a failing base', script: { enqueue: [rejected('VERIFY_FAILED', { isBaseRed: true })] }, checks: 4 },
+    {
+      why: 'a resumed attempt verifies them once',
+      facts: { tip: TIP, earlier: FAILS.enqueue[0] },
+      script: {},
+      checks: 1,
+    },
+  ])('$why', ({ checks, facts = {}, script }) => {
+    const { all, outcome } = play(facts, { ...FAILS, fingerprint: [SAME], ...script });
+    expect(all('inspect')).toHaveLength(checks);
+    expect(outcome).toMatchObject(parked('VERIFY_FAILED'));
+  });
 });
 
 describe('a claimant', () => {

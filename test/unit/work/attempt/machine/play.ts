@@ -96,7 +96,7 @@ function usualValue(step: Exclude<Step, { readonly kind: 'end' }>): unknown {
     case 'recordLoss':
       return { wasAsked: false, onTold: async () => undefined };
     case 'feedback':
-      return step.cause.message;
+      return { message: step.cause.message };
     default:
       return undefined;
   }
