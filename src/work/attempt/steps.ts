@@ -111,7 +111,10 @@ export interface Steps {
   takeComments(): Promise<string | undefined>;
   /** Merges the head into the worktree. Returns false if that leaves `conflict` to the agent. */
   catchUp(order: { readonly conflict: Retry }): Promise<boolean>;
-  /** Shows `notice`, waits for a free agent, and brings the worktree up to date. A conflict leaves no `fingerprint`. */
+  /**
+   * Shows `notice`, waits for a free agent, brings the worktree up to date, and stores that a revision begins. A conflict
+   * leaves no `fingerprint`.
+   */
   feedback(order: {
     readonly cause: Exclude<Verdict, Ending>;
     readonly notice?: string;

@@ -57,6 +57,8 @@ const recordSchema = z.object({
     .optional(),
   /** True if the agent has stopped without declaring its changes done. See `recordResult`. */
   isUnfinished: z.boolean().optional(),
+  /** True from feedback to the agent until its next result. Its files may be half revised. */
+  isRevising: z.boolean().optional(),
   /** Those of all rounds, because an agent need not repeat them. */
   concerns: z.array(z.string()).readonly().optional(),
   /** The subjects of each warning about held-back content. See `holdBack`. */

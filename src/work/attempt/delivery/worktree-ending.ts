@@ -76,10 +76,11 @@ export async function isUnfinished(worktree: TaskWorktree): Promise<boolean> {
  * change" it does so only for changes that it has delivered before. Call this before committing them.
  */
 export async function recordResult(worktree: TaskWorktree, result: AgentResult | undefined): Promise<boolean> {
-  const { isUnfinished: before = false, message } = (await readRecord(worktree.record)) ?? {};
+  const { isRevising, isUnfinished: before = false, message } = (await readRecord(worktree.record)) ?? {};
   const isUndelivered = before || message?.commit === undefined;
   const after = isStop(result) || (result?.status === 'no-change' && isUndelivered);
-  if (after !== before) await changeRecord(worktree.record, { isUnfinished: after });
+  if (after !== before || isRevising)
+    await changeRecord(worktree.record, { isUnfinished: after, isRevising: undefined });
   return !after;
 }
 

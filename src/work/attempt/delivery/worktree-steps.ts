@@ -21,7 +21,7 @@ import { type LockFailure, regenerateLockFiles } from '../../worktree/conflicts/
 import { applyDecisions } from '../../worktree/conflicts/resolution.ts';
 import { readDiffstat } from '../../worktree/diff/diffstat.ts';
 import { whyNoDirectory } from '../../worktree/open/directory.ts';
-import { readRecord } from '../../worktree/record.ts';
+import { changeRecord, readRecord } from '../../worktree/record.ts';
 import { pushTask } from '../../worktree/result/remote.ts';
 import { guardCommit, takeSharedStateNotes } from '../../worktree/shared-state/guard.ts';
 import { endDaemons, hasDaemons } from '../../worktree/steps/daemons.ts';
@@ -300,7 +300,7 @@ export class WorktreeSteps implements Steps {
   }
 
   async feedback({ cause, notice }: Effect<'feedback'>) {
-    const { capacity, report } = this.#attempt;
+    const { capacity, report, worktree } = this.#attempt;
     const rejection = cause.kind === 'retry' ? cause.rejection : undefined;
     if (notice !== undefined) report(notice);
     if (rejection) await this.awaitTurn();
@@ -308,6 +308,7 @@ export class WorktreeSteps implements Steps {
     const conflicts = (rejection && (await this.#mergeHead(rejection))) || [];
     const failure = await setUpWorktree(this.#attempt, 'used');
     const texts = conflicts.length > 0 ? [conflictText(conflicts)] : [cause.message, failure && setupText(failure)];
+    await despiteOutages(this.#attempt, () => changeRecord(worktree.record, { isRevising: true }));
     const correction = this.#correction;
     this.#correction = undefined;
     const hasCommit = cause.kind === 'retry' && cause.work?.commit !== undefined && conflicts.length === 0;

@@ -33,7 +33,7 @@ function withFinishedWork(state: AttemptState): AttemptState | undefined {
   const { facts, round } = state;
   const { earlier, isAsSubmitted, record, task, tip } = facts;
   // An approval or a review covers a commit, but not what an agent has begun since.
-  const hasStopped = task.prompt !== undefined && (isStop(resultIn(round)) || record.isUnfinished);
+  const hasStopped = task.prompt !== undefined && (isStop(resultIn(round)) || record.isUnfinished || record.isRevising);
   if (tip !== undefined && !hasStopped) {
     if (task.approvedCommit === tip) return state;
     if (task.pendingReview?.commit === tip) {

@@ -27,7 +27,7 @@ export interface Facts {
     /** `prompt` is undefined for a command. */
     Readonly<Record<'prompt' | 'source', string | undefined>>;
   readonly spec: WorktreeSpec;
-  readonly record: Pick<WorktreeRecord, 'claim' | 'isUnfinished' | 'wasPrepared'>;
+  readonly record: Pick<WorktreeRecord, 'claim' | 'isRevising' | 'isUnfinished' | 'wasPrepared'>;
   readonly branch: string;
   /** The worktree was created for this attempt. Its branch may be older. */
   readonly isNew: boolean;

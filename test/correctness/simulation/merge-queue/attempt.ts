@@ -31,13 +31,13 @@ async function runInWorktree(setting: Setting, assigned: AssignedTask): Promise<
   const { last, merge, notes } = assigned.record;
   const lease = new SimulatedLease(setting, assigned);
   const isNew = await lease.openWorktree();
-  const { draft, isUnfinished, tip } = lease.worktree;
+  const { draft, isRevising, isUnfinished, tip } = lease.worktree;
   const isSubmitted = merge !== undefined && merge.work.commit === tip && !hasMessageAfter(notes, merge.index);
   const facts = {
     entry: { kind: 'run', last: merge?.result ?? last },
     task: { ...toDetail(assigned.record), prompt: 'work', source: undefined },
     spec: lease.spec,
-    record: { isUnfinished },
+    record: { isRevising, isUnfinished },
     branch: lease.claim.taskId,
     isNew,
     tip,

@@ -25,6 +25,7 @@ export interface ModelWorktree {
   /** The parent of `tip`. */
   start?: string;
   isUnfinished?: boolean;
+  isRevising?: boolean;
   /** The commit that the merge queue has rejected with TESTS_LOST. */
   lostTests?: string | undefined;
   wasAskedAboutLoss?: boolean;

@@ -34,7 +34,7 @@ export class ModelSteps implements Steps {
   }
 
   async recordRound({ round: { result } }: Effect<'recordRound'>) {
-    this.#lease.worktree.isUnfinished = isStop(result);
+    Object.assign(this.#lease.worktree, { isUnfinished: isStop(result), isRevising: false });
     return { result, isDeclared: !isStop(result) };
   }
 
@@ -198,6 +198,7 @@ export class ModelSteps implements Steps {
     await capacity.acquire('round');
     await outages.run('git');
     await outages.run('setup');
+    this.#lease.worktree.isRevising = true;
     return { message: cause.message, fingerprint: await this.fingerprint() };
   }
 

@@ -44,6 +44,11 @@ test.each<Row>([
     kinds: `locateApproval ${START}`,
   },
   {
+    why: 'nor one whose revision was interrupted',
+    facts: { ...approved, record: { isRevising: true }, earlier: rejected('VERIFY_FAILED') },
+    kinds: `recall compare ${REVISE}`,
+  },
+  {
     why: 'the output of a command is no stop',
     facts: { tip: TIP, task: { approvedCommit: TIP, prompt: undefined }, entry: blocked },
     kinds: `prepare ${DELIVER}`,
