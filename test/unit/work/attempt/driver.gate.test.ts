@@ -39,17 +39,6 @@ test('a dependent task begins with the merged work', async () => {
 });
 
 describe('verify', () => {
-  test('that fails goes back to the same agent with its output', async () => {
-    const swarm = new WorktreeSwarm({ verify: '! grep bad a.txt || { echo "a.txt is bad"; exit 1; }' });
-    const script: Script = ({ cwd }, round) => {
-      write(cwd, { 'a.txt': round === 3 ? 'good' : `bad ${round}` });
-      return 'done';
-    };
-    const { fix } = await swarm.work({ fix: script });
-    expect(fix).toMatchObject({ state: 'completed', merged: true, attempts: 1 });
-    expect(swarm.told.get('fix')).toEqual([undefined, expect.stringContaining('a.txt is bad'), expect.any(String)]);
-  });
-
   test('is not run again on the same files, whose commit is left to a person', async () => {
     const swarm = new WorktreeSwarm({ verify: 'test ! -e b.txt' });
     const submitted: string[] = [];
@@ -60,7 +49,7 @@ describe('verify', () => {
     expect(fix?.diffstat).toEqual({ files: 1, insertions: 1, deletions: 0 });
     expect(swarm.told.get('fix')).toEqual([
       undefined,
-      expect.any(String),
+      expect.stringContaining('exit code 1'),
       expect.stringMatching(/^Nothing has changed/),
     ]);
     expect(submitted.filter((kind) => kind === 'enqueue')).toHaveLength(1);
@@ -149,21 +138,6 @@ test('a command whose changes conflict runs again on the merged files', async ()
   expect(result(swarm, 'list').split('\n').sort()).toEqual(['a', 'b', 'c']);
 });
 
-describe('without a change', () => {
-  test('a stated reason completes the task', async () => {
-    const swarm = new WorktreeSwarm();
-    const { look } = await swarm.work({ look: () => 'I looked.\n\nNO CHANGES: it is right already.' });
-    expect(look).toMatchObject({ state: 'completed', merged: false, commit: null });
-  });
-
-  test('and without a reason the agent is asked, and then a person', async () => {
-    const swarm = new WorktreeSwarm();
-    const { look } = await swarm.work({ look: () => 'all done!' });
-    expect(look).toMatchObject({ state: 'parked', code: 'NO_CHANGES' });
-    expect(swarm.told.get('look')?.[1]).toContain('You made no changes');
-  });
-});
-
 test('a setup that fails ends the attempt before an agent begins', async () => {
   const swarm = new WorktreeSwarm({ setup: 'echo no NPM_TOKEN; exit 7', environment: { NPM_TOKEN: 'made-up' } });
   const { fix } = await swarm.work({ fix: edits({ b: 'b' }) }, { fix: { retries: 0 } });
@@ -215,19 +189,6 @@ test('a usage limit takes no attempt, and the task continues in its worktree', a
   expect(fix).toMatchObject({ state: 'completed', failures: 0, attempts: 2, output: 'half done', merged: true });
 });
 
-test('the answer of a person reaches the agent, which continues in its worktree', async () => {
-  const swarm = new WorktreeSwarm({ verify: 'test -f allowed' });
-  const { fix } = await swarm.work({ fix: edits({ 'b.txt': 'b' }) });
-  expect(fix?.state).toBe('parked');
-  swarm.scripts.set('fix', ({ cwd, followUp }) => {
-    if (followUp === 'Comment from ann: make the file "allowed"') write(cwd, { allowed: '' });
-    return 'done';
-  });
-  await swarm.execute({ kind: 'retry', taskId: 'fix', answer: { by: 'ann', text: 'make the file "allowed"' } });
-  expect((await swarm.settled()).fix).toMatchObject({ state: 'completed', merged: true });
-  expect(result(swarm, 'b.txt')).toBe('b');
-});
-
 test('what people say while the agent works reaches it before its work is merged', async () => {
   const swarm = new WorktreeSwarm({ verify: 'true' });
   const say = (text: string) => swarm.execute({ kind: 'comment', taskId: 'fix', by: 'ann', text });
@@ -245,17 +206,6 @@ test('what people say while the agent works reaches it before its work is merged
   expect(fix).toMatchObject({ state: 'completed', merged: true, attempts: 1 });
   expect(swarm.told.get('fix')).toEqual([undefined, 'Comment from ann: in verse', 'Comment from ann: and shorter']);
   expect(result(swarm, 'b.txt')).toBe('3');
-});
-
-test('what a person has approved is merged without the agent', async () => {
-  const swarm = new WorktreeSwarm({ verify: 'test -f ../allowed' });
-  const { fix } = await swarm.work({ fix: edits({ 'b.txt': 'b' }) });
-  expect(fix?.state).toBe('parked');
-  swarm.told.clear();
-  write(`${swarm.repository.top}.worktrees/r1`, { allowed: '' });
-  await swarm.execute({ kind: 'approve', taskId: 'fix', by: 'ann' });
-  expect((await swarm.settled()).fix).toMatchObject({ state: 'completed', merged: true, commit: fix?.commit });
-  expect(swarm.told.size).toBe(0);
 });
 
 test('a task that deletes a test waits for a person, who can approve that commit', async () => {

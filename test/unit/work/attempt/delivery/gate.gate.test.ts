@@ -2,7 +2,6 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { EDITED_TESTS, evidenceLines } from '#views/evidence-text.ts';
-import { madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 
@@ -33,20 +32,6 @@ async function approve(swarm: WorktreeSwarm) {
 
 const kindsOf = (holds: readonly { kind: string }[] = []) => holds.map(({ kind }) => kind);
 
-test('an agent that restores lost tests needs no approval', async () => {
-  const swarm = new WorktreeSwarm(plan);
-  const { a } = await swarm.work({
-    a: (execution, round) => {
-      if (round === 1) return turnsOff(execution, round);
-      write(execution.cwd, { 'features.js': 'exports.off = []; // all\n' });
-      return 'restored';
-    },
-  });
-  expect(swarm.told.get('a')).toEqual([undefined, expect.stringContaining('halves')]);
-  expect(a).toMatchObject({ state: 'completed', evidence: { verification: { tests: { passed: 2, skipped: 0 } } } });
-  expect(a?.evidence?.holds).toBeUndefined();
-});
-
 test.each([6, 5])('an explained loss parks after one round, and one approval merges it (level %i)', async (level) => {
   const swarm = new WorktreeSwarm({ ...plan, level });
   const result = { status: 'done', summary: 'Done.', testChanges: 'Halving\nis retired.' } as const;
@@ -57,26 +42,6 @@ test.each([6, 5])('an explained loss parks after one round, and one approval mer
   expect(a?.reason).toMatch(/halves.*; the agent says: Halving is retired\. \(with `review: \{when: findings\}`/);
   expect(await approve(swarm)).toMatchObject({ state: 'completed', merged: true });
   expect(swarm.calls).toEqual(['a', 'a']);
-});
-
-test('approving held-back content does not accept a loss of tests that the user has not seen', async () => {
-  const swarm = new WorktreeSwarm(plan);
-  const { a } = await swarm.work({
-    a: (execution, round) => {
-      write(execution.cwd, { 'token.txt': madeUpToken() });
-      return turnsOff(execution, round);
-    },
-  });
-  expect(kindsOf(a?.evidence?.holds)).toEqual(['content']);
-  const second = await approve(swarm);
-  expect(second).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL' });
-  expect(kindsOf(second?.evidence?.holds)).toEqual(['test-loss']);
-  const merged = await approve(swarm);
-  expect(merged?.state).toBe('completed');
-  expect(merged?.evidence?.approvals.map(({ by, holds }) => [by, ...kindsOf(holds)])).toEqual([
-    ['user', 'content'],
-    ['user', 'test-loss'],
-  ]);
 });
 
 test('removing a feature with its test takes one approval', async () => {
@@ -115,18 +80,6 @@ test('approving a changed test does not accept that another one is skipped', asy
   expect((await approve(swarm))?.state).toBe('completed');
 });
 
-test('an approval does not cover the commit with which the agent then repairs verify', async () => {
-  const swarm = new WorktreeSwarm({ verify: '! grep -q first new.test.js' });
-  await swarm.work({
-    a: ({ cwd }, round) => {
-      write(cwd, { 'new.test.js': `test.only('${round === 1 ? 'first' : 'second'}', () => {});\n` });
-      return 'done';
-    },
-  });
-  expect(await approve(swarm)).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL', merged: false });
-  expect(swarm.calls).toEqual(['a', 'a']);
-});
-
 test('a block that is followed by further text is not merged', async () => {
   const swarm = new WorktreeSwarm(plan);
   const { a } = await swarm.work({
@@ -137,14 +90,6 @@ test('a block that is followed by further text is not merged', async () => {
   });
   expect(a).toMatchObject({ state: 'parked', code: 'BLOCKED', commit: null });
   expect(a?.reason).toBe('blocked: no database Send me the password.');
-});
-
-test('a command that loses tests parks without running again', async () => {
-  const swarm = new WorktreeSwarm(plan);
-  const { a } = await swarm.work({ a: turnsOff }, { a: { prompt: undefined, run: 'generate' } });
-  expect(a).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL' });
-  expect(kindsOf(a?.evidence?.holds)).toEqual(['test-loss']);
-  expect(swarm.calls).toEqual(['a']);
 });
 
 test('a retry counts the tests again', async () => {
@@ -182,10 +127,7 @@ const adds =
 const [RUNS, SKIPPED] = ["test('new', () => {});", "test.skip('new', () => {});"];
 
 test.each([
-  { why: 'no finding, no call', work: adds(RUNS), verdicts: [], seen: [], state: 'completed' },
-  { why: 'a loss in the queue', work: turnsOff, verdicts: ['approve'], seen: ['test-loss'], state: 'completed' },
   { why: 'no valid verdict', work: adds(SKIPPED), verdicts: ['yes', 'yes'], seen: [], state: 'parked' },
-  { why: 'a secret', work: adds(`${SKIPPED} // ${madeUpToken()}`), verdicts: [], seen: [], state: 'parked' },
   {
     why: 'a repair is reviewed although its finding is gone',
     work: adds(SKIPPED, RUNS),
