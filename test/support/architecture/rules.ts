@@ -99,6 +99,7 @@ const PURE_FOLDERS = [
   'base/protocol',
   'consensus/raft',
   'consensus/tasks',
+  'work/attempt/machine',
 ];
 
 /** Packages without input, output or a clock. */
@@ -278,8 +279,8 @@ function forbiddenBetweenFolders(from: string, target: string): string | undefin
 }
 
 function purityViolations({ path, imports, names, members, keywords }: Source): readonly string[] {
-  const folder = folderOf(path);
-  if (folder === undefined || !PURE_FOLDERS.includes(folder)) return [];
+  const folder = PURE_FOLDERS.find((one) => path.startsWith(`src/${one}/`));
+  if (folder === undefined) return [];
   const outside = imports.filter(
     ({ name }) => resolveImport(path, name) === undefined && !PURE_PACKAGES.includes(name),
   );
