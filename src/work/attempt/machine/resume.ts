@@ -10,7 +10,7 @@ import type { AttemptState, Facts, Transition } from './state.ts';
 /** The first state and step. No agent repeats work that is merged, approved, in review or submitted. */
 export function resume(facts: Facts): Transition {
   const { entry, merged, task, tip } = facts;
-  const round = firstRound(facts);
+  const round = initialRound(facts);
   const state: AttemptState = { facts, round, phase: { kind: 'resuming' }, revisions: NO_REVISIONS, mayDefer: true };
   const starting: AttemptState = { ...state, phase: { kind: 'starting', conflicts: [] } };
   if (entry.kind === 'open-claim') return { state: starting, step: { kind: 'open' } };
@@ -51,7 +51,7 @@ export function recall(state: AttemptState, message?: string): Transition | unde
   return verdict && { state: { ...state, phase: { kind: 'recalling', message } }, step: { kind: 'recall', verdict } };
 }
 
-function firstRound({ entry }: Facts): Round {
+function initialRound({ entry }: Facts): Round {
   if (entry.kind === 'complete-claim') return entry.report;
   const { denied, output = '', result } = (entry.kind === 'run' && entry.last) || {};
   return { exitCode: 0, output, ...present({ denied, result }) };
