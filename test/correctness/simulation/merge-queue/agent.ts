@@ -3,9 +3,10 @@
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
-import type { Effect } from './plan.ts';
+import type { Effect, PlannedTask } from './plan.ts';
 import type { SimulatedLease } from './simulated-lease.ts';
 
+const BASE_FAILS = 'in the same way without your changes';
 const DONE = { outcome: 'completed', exitCode: 0, reason: undefined, output: '', durationMs: 0 } as const;
 
 export function modelAgent(lease: SimulatedLease): (message: string | undefined) => Promise<ExecutionResult> {
@@ -29,7 +30,7 @@ async function work(lease: SimulatedLease, name: string, feedback: string | unde
   const { chance, repository } = setting.world;
   const start = repository.merge(await lease.head(), spec.base);
   const effect = revised(lease.worktree.effect, planned.isStubborn ? '' : (feedback ?? ''));
-  const changesNothing = planned.isStubborn && isOwnFailure(feedback ?? '');
+  const changesNothing = lease.worktree.draft === undefined && leavesFiles(planned, feedback ?? '');
   const change = { ...effect, name, taskId: claim.taskId, verify: planned.verify };
   if (!changesNothing) lease.worktree.draft = { start, change: { ...change, isPartial: true } };
   const end = setting.ledger.onAgent(claim, { name, commentsUpTo: inbox.upTo });
@@ -45,7 +46,12 @@ async function work(lease: SimulatedLease, name: string, feedback: string | unde
 }
 
 function isOwnFailure(feedback: string): boolean {
-  return feedback.includes('verification failed') && !feedback.includes('in the same way without your changes');
+  return feedback.includes('verification failed') && !feedback.includes(BASE_FAILS);
+}
+
+/** No agent fixes a failure of the base on request, and a stubborn one does not fix its own. */
+function leavesFiles({ isStubborn }: PlannedTask, feedback: string): boolean {
+  return !feedback.includes('Comment from') && (feedback.includes(BASE_FAILS) || (isStubborn && isOwnFailure(feedback)));
 }
 
 function revised(effect: Effect, feedback: string): Effect {
