@@ -51,7 +51,9 @@ function isOwnFailure(feedback: string): boolean {
 
 /** No agent fixes a failure of the base on request, and a stubborn one does not fix its own. */
 function leavesFiles({ isStubborn }: PlannedTask, feedback: string): boolean {
-  return !feedback.includes('Comment from') && (feedback.includes(BASE_FAILS) || (isStubborn && isOwnFailure(feedback)));
+  return (
+    !feedback.includes('Comment from') && (feedback.includes(BASE_FAILS) || (isStubborn && isOwnFailure(feedback)))
+  );
 }
 
 function revised(effect: Effect, feedback: string): Effect {

@@ -119,7 +119,7 @@ test.each<{ why: string; facts?: GivenFacts; script: Script; expected: object }>
   },
   {
     why: 'reserved files park the task',
-    script: { clear: [{ reserved: { holder: 'ann', paths: ['a'], mode: 'exclusive' } }] },
+    script: { clear: [{ reserved: { id: 'r', holder: 'ann', paths: ['a'], mode: 'exclusive' } }] },
     expected: { rounds: 1, requests: 0, outcome: parked('RESERVED') },
   },
   {
@@ -240,7 +240,7 @@ describe('a claimant', () => {
   });
 
   test('keeps its task while files are reserved', () => {
-    const reserved = { holder: 'ann', paths: ['a'], mode: 'exclusive' } as const;
+    const reserved = { id: 'r', holder: 'ann', paths: ['a'], mode: 'exclusive' } as const;
     const { last } = play({ entry: COMPLETE_CLAIM }, { clear: [{ reserved }] });
     expect(last).toMatchObject({ kind: 'runAgent', cause: { code: 'RESERVED' } });
   });
