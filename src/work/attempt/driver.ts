@@ -60,12 +60,3 @@ async function runGuarded(attempt: Attempt, run: () => Promise<ExecutionResult>)
   );
   return result;
 }
-
-/** `driveAttempt` as an object. */
-export class AttemptDriver {
-  readonly run: () => Promise<AttemptOutcome>;
-
-  constructor(attempt: Attempt, agent: Agent) {
-    this.run = () => driveAttempt(attempt, agent);
-  }
-}

@@ -36,7 +36,7 @@ import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import type { TaskWorktree } from '../../worktree/worktree.ts';
 import { untrackedFollowUpOf } from '../comments.ts';
 import { parkIfStopped } from '../delivery/stops.ts';
-import { AttemptDriver } from '../driver.ts';
+import { driveAttempt } from '../driver.ts';
 import { runRole } from '../goal/role-attempt.ts';
 import { attemptEnvironment, beginAttempt, type OpenedAttempt, openAttempt } from '../open-attempt.ts';
 import type { AttemptOutcome, Failed } from '../outcome.ts';
@@ -304,7 +304,7 @@ class WorkerAttempt {
     });
     if (this.#attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
     const attempt = beginAttempt(this.#attempt);
-    return new AttemptDriver(attempt, {
+    return driveAttempt(attempt, {
       last: merge?.result ?? last,
       submitted: merge === undefined || hasMessageAfter(notes, merge.index) ? undefined : merge.work.commit,
       run: (message) => {
@@ -312,7 +312,7 @@ class WorkerAttempt {
         this.#options.spares?.prepareDuring(round, this.#record, attempt.worktree);
         return round;
       },
-    }).run();
+    });
   }
 
   get #executor(): Pick<Executor, 'execute'> {
