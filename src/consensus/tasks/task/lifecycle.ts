@@ -6,7 +6,7 @@ import {
 } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
-import type { CommandOf, Refusal, TaskFence, TaskResult } from '../commands/command.ts';
+import type { CommandOf, Refusal, TaskFence, TaskResult, TaskSpec } from '../commands/command.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from '../machine/change.ts';
 import { countUsage, holdAccount, taskExhaustion } from '../machine/controls.ts';
 import { grantedBefore, grantNext } from '../machine/scheduler.ts';
@@ -215,6 +215,9 @@ function blockersOf(state: MachineState, record: TaskRecord): readonly TaskRecor
   return pending.filter((task) => task.phase.state !== 'blocked');
 }
 
+/** First level at which `revise` withdraws the approval of a commit, which would otherwise land instead of the new work. */
+const REVISED_APPROVAL_LEVEL = 8;
+
 /** Replaces the work of a task. An attempt at the former work ends, and the task is queued again. */
 export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResult<'revise'> {
   const record = change.state.tasks.get(task.id);
@@ -229,12 +232,18 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
   if (lease !== undefined) returnLease(change, { ok: true, record, lease }, 'its work was changed');
   // A conversation about the former work is dropped.
   const { saved: _dropped, ...rest } = withoutRequest(change.state.tasks.get(task.id) ?? record);
-  const revised = { ...withReviewsFor(task, withoutDeclines(rest)), spec: task };
+  const kept = change.state.level >= REVISED_APPROVAL_LEVEL ? withApprovalFor(task, rest) : rest;
+  const revised = { ...withReviewsFor(task, withoutDeclines(kept)), spec: task };
   const { phase } = revised;
   const isWaiting = phase.state === 'queued' || (phase.state === 'parked' && phase.cause === 'gate');
   if (isWaiting) queueTask(change, revised, { notBefore: 'notBefore' in phase ? phase.notBefore : 0, reason: '' });
   else putTask(change, revised);
   return accept({ taskId: task.id });
+}
+
+function withApprovalFor({ prompt, run }: TaskSpec, record: TaskRecord): TaskRecord {
+  const { approvedCommit: _outdated, ...unapproved } = record;
+  return prompt === record.spec.prompt && run === record.spec.run ? record : unapproved;
 }
 
 export function prioritize(change: Change, { priority, taskId }: CommandOf<'prioritize'>): TaskResult<'prioritize'> {

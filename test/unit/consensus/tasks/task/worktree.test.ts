@@ -72,6 +72,23 @@ describe('a task in a worktree', () => {
     });
   });
 
+  test.each([
+    { why: 'ends with a new prompt', level: 8, task: { prompt: 'other work' }, approvedCommit: undefined },
+    { why: 'outlasts a new title', level: 8, task: { title: 'other' }, approvedCommit: COMMIT },
+    {
+      why: 'outlasts a new prompt in the logs of level 7',
+      level: 7,
+      task: { prompt: 'other work' },
+      approvedCommit: COMMIT,
+    },
+  ])('the approval of a commit $why', ({ approvedCommit, level, task }) => {
+    log.ok({ kind: 'raise-level', level });
+    log.ok({ kind: 'fail', taskId: 'a', fence: assign(), next: 'park', code: 'NEEDS_APPROVAL', reason: 'held', work });
+    log.ok({ kind: 'approve', taskId: 'a', by: 'ann' });
+    log.ok({ kind: 'revise', task: { ...log.task('a').spec, ...task } });
+    expect(log.task('a').approvedCommit).toBe(approvedCommit);
+  });
+
   test('without a commit there is nothing to approve', () => {
     log.ok({ kind: 'fail', taskId: 'a', fence: assign(), next: 'park', reason: 'no login' });
     expect(log.code({ kind: 'approve', taskId: 'a', by: 'ann' })).toBe('WRONG_STATE');
