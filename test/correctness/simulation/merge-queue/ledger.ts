@@ -2,6 +2,7 @@
 import type { CommandOf, TaskCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { Hold } from '#consensus/tasks/task/evidence.ts';
 import { leaseOf, type TaskRecord, toJson } from '#consensus/tasks/task/task.ts';
 import { Violation } from '../violation.ts';
 import { losesTests, QUEUE } from './plan.ts';
@@ -27,8 +28,8 @@ export class QueueLedger {
   /** Log indexes of the latest comment and the latest revision of each task. */
   readonly #commentedAt = new Map<string, number>();
   readonly #revisedAt = new Map<string, number>();
-  /** The names of the changes that a user or a reviewer has approved. */
-  readonly #approved = new Set<string>();
+  /** By the name of a change that a user or a reviewer has approved, the kinds of the findings that they have seen. */
+  readonly #approved = new Map<string, readonly Hold['kind'][]>();
   readonly #heads = new Set<string>();
   readonly #outdated = new Set<string>();
   #head: string;
@@ -123,10 +124,11 @@ export class QueueLedger {
   }
 
   #noteApproval(command: TaskCommand): void {
-    const reviewed =
-      command.kind === 'record-review' && command.review?.verdict === 'approve' ? command.review : undefined;
-    const commit = command.kind === 'approve' ? this.#task(command.taskId).approvedCommit : reviewed?.commit;
-    if (commit !== undefined) this.#approved.add(this.#world.repository.changeOf(commit).name);
+    const review = command.kind === 'record-review' && command.review?.verdict === 'approve' && command.review;
+    const approval = command.kind === 'approve' ? this.#task(command.taskId).approvals?.at(-1) : review;
+    if (!approval) return;
+    const { name } = this.#world.repository.changeOf(approval.commit);
+    this.#approved.set(name, [...(this.#approved.get(name) ?? []), ...approval.holds.map(({ kind }) => kind)]);
   }
 
   /** What lands is all that the agent has written, and has passed the gate. */
@@ -157,7 +159,7 @@ export class QueueLedger {
     if (added.map(({ taskId }) => taskId).join() !== tasks.map(({ taskId }) => taskId).join()) {
       throw new Violation('Completed means merged', `the decision does not name ${added.map(({ name }) => name)}`);
     }
-    checkTests(added);
+    checkTests(added.filter(({ name }) => !this.#approved.get(name)?.includes('test-loss')));
     for (const change of added) this.#checkWork(change);
     for (const { name, taskId = '', verify } of added) {
       if (verify !== undefined && !repository.hasPassed(verify, to)) {
