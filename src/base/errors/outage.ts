@@ -49,6 +49,7 @@ export function outageOfError(error: unknown): Outage | undefined {
   if (!isTransient(error)) return undefined;
   const detail = messageOf(error);
   if (isCode(error, 'ENOSPC', 'EDQUOT') || hasKind(error, 'disk-full')) return { cause: 'disk', detail };
-  if (hasKind(error, 'unavailable') && error.details.outage === 'setup') return { cause: 'setup', detail };
+  const named = hasKind(error, 'unavailable') ? error.details.outage : undefined;
+  if (named === 'setup' || named === 'machine') return { cause: named, detail };
   return { cause: hasKind(error, 'contention') ? 'lock' : 'network', detail };
 }

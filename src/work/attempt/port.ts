@@ -64,6 +64,18 @@ export interface AttemptHost extends Pick<ReviewedWorker, 'executor' | 'model'> 
   swarmBudget(): Execution['swarmBudget'];
   /** Absent for a claim, which a budget does not stop. */
   readonly hardBudget?: HardBudget;
+  /** Absent for a claim, which cannot move to another machine. */
+  readonly machines?: OtherMachines;
+}
+
+/** Where else the task could be checked, if a failure may be the fault of this machine. */
+export interface OtherMachines {
+  /** Whether a machine that has yet to try the task would get it, if this attempt declined it. */
+  mayTakeOver(): boolean;
+  /** Whether the merge queue has found that the base fails on all machines. */
+  isBaseFailing(): boolean;
+  /** The machine on which this commit has passed the commands of the task, if that machine is down. */
+  awaitedFor(commit: string): string | undefined;
 }
 
 export interface AttemptTrace {

@@ -35,6 +35,8 @@ export interface Findings extends Pick<ReviewOrder, 'checked'> {
   readonly addedTests?: readonly string[];
   /** The commit fails `setup` or `verify`, so its earlier tests cannot judge it. */
   readonly failure?: Failure;
+  /** How the base fails on this machine, if another machine is to run the earlier tests. */
+  readonly machineFault?: Failure;
   /** The user has asked for exactly this change, so nothing was checked. */
   readonly isRequested?: boolean;
   /** The reviews in the log, including those of this attempt. */

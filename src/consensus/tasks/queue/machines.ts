@@ -2,6 +2,7 @@
  * Distinguishes a check that fails on one machine from a base or work that fails everywhere, and so decides which machines
  * may hold the merge queue of a shared run. Without a failure, all may.
  */
+import { awaitedMachineReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { Rejection } from '../commands/queue-command.ts';
 import type { MachineState } from '../machine/state.ts';
@@ -196,7 +197,7 @@ export function viewOfMachines(
   const view = { ...(avoided.length > 0 && { avoided }), ...(!isAlone && { hasOtherMachine: true as const }) };
   if (own === undefined || checks.failing === undefined || !isUndecided(state, queue)) return view;
   const failure = checks.failing.machines.find(({ machine }) => machine === own);
-  const other = passedOn(state, checks) ?? 'another machine';
-  const outage = failure && `the base fails on ${own}, and waits for ${other} or a fix on ${own}: ${failure.reason}`;
+  const awaited = passedOn(state, checks) ?? 'another machine';
+  const outage = failure && awaitedMachineReason({ machine: own, awaited, failure: failure.reason });
   return { ...view, recheckFor: checks.failing.taskId, ...present({ outage }) };
 }

@@ -12,7 +12,7 @@ import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from '../queue/queue-r
 import type { Attempt } from './attempt-record.ts';
 import { queueTask, updateDependents } from './dependencies.ts';
 import { AGENT_UNAVAILABLE } from './named-agent.ts';
-import { type Lease, type TaskPhase, type TaskRecord, withLast, withoutRequest } from './task.ts';
+import { type Lease, type TaskPhase, type TaskRecord, withLast, withoutPendingReview, withoutRequest } from './task.ts';
 import type { Usage } from './usage.ts';
 
 /** First level at which a task keeps its earlier attempts. */
@@ -124,13 +124,20 @@ export function declineLease(change: Change, held: Held, failure: Failure): 'que
       const ended = endLease(change, { ...held, record }, { outcome: 'released', result, ...present({ code }) });
       if (outlivesAttempt(change, ended)) return 'queued';
       const why = clip(`${site} leaves it to other workers: ${reason}`, MAX_LINE_CHARS);
-      return requeue(change, ended, { notBefore: 0, reason: why });
+      return requeue(change, withFinishedWork(change, ended), { notBefore: 0, reason: why });
     }
   }
   if (code !== AGENT_UNAVAILABLE) return failLease(change, held, failure);
   const ended = withoutDeclines(endLease(change, held, { outcome: 'released', code }));
   if (outlivesAttempt(change, ended)) return 'queued';
   return park(change, { ...withoutRequest(ended), phase: { state: 'parked', cause: 'asked' }, reason }, ended.merge);
+}
+
+/** A declined attempt has a commit only if its machine could not check that. The next one delivers it without an agent. */
+function withFinishedWork({ index }: Change, ended: TaskRecord): TaskRecord {
+  const { fence: commentsUpTo = 0, output = '', result, work } = ended.last ?? {};
+  if (work?.commit === undefined) return ended;
+  return { ...ended, pendingReview: { index, commit: work.commit, output, commentsUpTo, ...present({ result }) } };
 }
 
 /** Submitted work stays in the merge queue when its attempt ends, at no cost to the task. False if there is none. */
@@ -186,7 +193,10 @@ export function failLease(change: Change, held: Held, failure: Failure): 'queued
     ...(code === undefined ? {} : { code }),
   });
   if (isDecided(ended.merge) && outlivesAttempt(change, ended)) return 'queued';
-  const record = { ...withoutDeclines(withoutRequest(ended)), failures: ended.failures + 1 };
+  // Without a reviewer it comes from `withFinishedWork`, and this attempt has judged it.
+  const isJudged = change.state.level >= HANDOVER_LEVEL && result.work && !ended.spec.worktree?.review;
+  const judged = isJudged ? withoutPendingReview(ended) : ended;
+  const record = { ...withoutDeclines(withoutRequest(judged)), failures: ended.failures + 1 };
   const allowed = record.spec.retries === undefined ? change.state.settings.attempts : record.spec.retries + 1;
   if (failure.next === 'park') {
     const cause = taskExhaustion(record) === undefined ? 'asked' : 'budget';

@@ -1,7 +1,10 @@
 /** Runs the earlier versions of the tests that a task has changed or removed against its source. */
 
 import { createHash } from 'node:crypto';
+import { externalError } from '#base/errors/errors.ts';
+import { awaitedMachineReason } from '#base/errors/reasons.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import { machineName } from '#base/shell/machine-name.ts';
 import { present } from '#base/values/present.ts';
 import { clip, listText } from '#base/values/text.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
@@ -15,7 +18,7 @@ import {
   type TestEdits,
   writeEarlierTree,
 } from '../../checks/earlier-tests/earlier-tree.ts';
-import { type Judgement, judgeEarlierTests, type Trial } from '../../checks/earlier-tests/judge.ts';
+import { foundNoTests, type Judgement, judgeEarlierTests, type Trial } from '../../checks/earlier-tests/judge.ts';
 import { failingAssertions } from '../../checks/failure-signature.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
@@ -31,6 +34,8 @@ export type EarlierTestsCheck =
   | { readonly evidence: EarlierTests; readonly finding?: string; readonly output?: string }
   /** The task's own commit fails. It must not be submitted: it might pass in a batch, with its tests never judged. */
   | { readonly failure: Failure }
+  /** The base fails on this machine, which could hide a failure of the earlier tests or cause one. */
+  | { readonly machineFault: Failure }
   /** Nothing has run. The merge queue must check these files, to which the task has only added lines. */
   | { readonly addedTests: readonly string[] };
 
@@ -38,10 +43,12 @@ type Options = Pick<
   Attempt,
   'confinement' | 'environment' | 'report' | 'setupKey' | 'signal' | 'spec' | 'timeline' | 'worktree'
 > & {
-  readonly host: Pick<Attempt['host'], 'verifyJobs'>;
+  readonly host: Pick<Attempt['host'], 'machines' | 'verifyJobs'>;
   readonly lease: Pick<Attempt['lease'], 'level'>;
   readonly merger: Pick<Attempt['merger'], 'patiently' | 'showWait'>;
 };
+
+type Judged = Exclude<Judgement<Failure>, { readonly kind: 'own-failure' }>;
 
 type Stored = NonNullable<WorktreeRecord['earlierTests']>;
 
@@ -76,8 +83,9 @@ export async function checkEarlierTests(
   const tree = await merger.patiently(() => writeEarlierTree(worktree, edits, `${setup}\n${verify}`));
   const keys = await keysOf(options, { ...edits, tree });
   if (stored === undefined || !Object.values(keys).includes(stored.key)) {
-    const { judgement, runs } = await runTrials(options, { ...edits, tree, verify });
-    if (judgement.kind === 'own-failure') return { failure: judgement.failure };
+    const trials = await runTrials(options, { ...edits, tree, verify });
+    if (!('judgement' in trials)) return trials;
+    const { judgement, runs } = trials;
     stored = { key: runs === 1 ? keys.earlier : keys.all, ...describe(judgement, edits.files) };
     await merger.patiently(() => changeRecord(worktree.record, { earlierTests: stored }));
   }
@@ -105,11 +113,12 @@ async function keysOf(
 async function runTrials(
   options: Options,
   { baseline, commit, tree, verify }: TestEdits & Record<'tree' | 'verify', string>,
-): Promise<{ readonly judgement: Judgement<Failure>; readonly runs: number }> {
+): Promise<{ readonly judgement: Judged; readonly runs: number } | { failure: Failure } | { machineFault: Failure }> {
   const { merger, report, signal, worktree } = options;
   const checkout = await merger.patiently(() => openCheckout(worktree.place, { signal }));
   try {
     let runs = 0;
+    let machineFault: Failure | undefined;
     const judgement = await judgeEarlierTests(async (subject) => {
       runs += 1;
       report(ANNOUNCEMENTS[subject]);
@@ -118,13 +127,32 @@ async function runTrials(
         const trial = subject === 'own' ? commit : await commitTree(checkout, files, commit);
         await makeClean(checkout, trial, { signal });
         // Further runs follow only a failure, which a reused setup may have caused.
-        return runChecks(options, checkout, { commit: trial, isFresh: runs > 1, verify });
+        const outcome = await runChecks(options, checkout, { commit: trial, isFresh: runs > 1, verify });
+        if (subject === 'base') machineFault = machineFaultIn(outcome, { ...options, baseline });
+        return outcome;
       });
     });
-    return { judgement, runs };
+    if (machineFault !== undefined) return { machineFault };
+    return judgement.kind === 'own-failure' ? { failure: judgement.failure } : { judgement, runs };
   } finally {
     checkout.release();
   }
+}
+
+/** The failure of the base, if another machine can judge the work instead. @throws a transient SwarmError while that is down */
+function machineFaultIn(
+  base: Trial<Failure>,
+  { baseline, host: { machines }, spec }: Options & Pick<TestEdits, 'baseline'>,
+): Failure | undefined {
+  const { failure } = base;
+  if (failure === undefined || foundNoTests(base)) return undefined;
+  // Without a remote, no other machine has the commit.
+  if (spec.remote === undefined || machines === undefined || machines.isBaseFailing()) return undefined;
+  if (machines.mayTakeOver()) return failure;
+  const awaited = machines.awaitedFor(baseline);
+  if (awaited === undefined) return undefined;
+  const message = awaitedMachineReason({ machine: machineName(), awaited, failure: failure.reason });
+  throw externalError('unavailable', message, { outage: 'machine' });
 }
 
 async function runChecks(
@@ -151,10 +179,7 @@ async function runChecks(
   return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, isSetupReused, tests };
 }
 
-function describe(
-  judgement: Exclude<Judgement<Failure>, { readonly kind: 'own-failure' }>,
-  files: readonly string[],
-): Omit<Stored, 'key'> {
+function describe(judgement: Judged, files: readonly string[]): Omit<Stored, 'key'> {
   if (judgement.kind === 'no-tests') return {};
   if (judgement.kind === 'passed') return { outcome: 'passed' };
   const [versions, fail] = files.length === 1 ? ['version', 'fails'] : ['versions', 'fail'];

@@ -35,6 +35,7 @@ export async function runChecks(attempt: Attempt, { change, mayDefer }: Effect<'
     ...present({
       earlierTests: earlier?.evidence,
       failure: checked !== undefined && 'failure' in checked ? checked.failure : undefined,
+      machineFault: checked !== undefined && 'machineFault' in checked ? checked.machineFault : undefined,
     }),
   };
 }

@@ -10,7 +10,7 @@ import { ruleOutOutage } from '../../merge-queue/setup-outage.ts';
 import { removeAll } from '../../worktree/cleanup/remove-all.ts';
 import { uncommittedWork } from '../../worktree/commit/provenance.ts';
 import type { Attempt } from '../open-attempt.ts';
-import { despiteOutages } from './outages.ts';
+import { despiteOutages, untilOthersMayTry } from './outages.ts';
 
 /** `fresh`: it was just checked out, and has neither conflicts nor an agent's files. */
 export type WorktreeState = 'fresh' | 'used';
@@ -57,7 +57,8 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
     return failure === undefined ? { kind: 'passed', output: '' } : { kind: 'failed', failure };
   };
   const untilDecided = async (): Promise<Failure | undefined> => {
-    const outcome = await despiteOutages(attempt, () => ruleOutOutage(worktree, check, run));
+    const outageOf = state === 'fresh' ? untilOthersMayTry(host) : undefined;
+    const outcome = await despiteOutages(attempt, () => ruleOutOutage(worktree, check, run), outageOf);
     if (outcome.kind !== 'failed') return undefined;
     const output = outcome.failure.output.trimEnd();
     if (output !== '') lease.showProgress(`${output}\n`);

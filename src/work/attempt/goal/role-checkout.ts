@@ -2,6 +2,7 @@
 import { lstat, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifMissing } from '#base/errors/errors.ts';
+import type { outageOfError } from '#base/errors/outage.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
@@ -16,6 +17,7 @@ import { resetReviewCheckout } from '../../worktree/open/review-checkout.ts';
 import { fetchCommits } from '../../worktree/result/result-branch.ts';
 import { daemonMark, endAbandonedDaemons, endDaemons } from '../../worktree/steps/daemons.ts';
 import { requireSpace } from '../../worktree/steps/outages.ts';
+import { untilOthersMayTry } from '../delivery/outages.ts';
 import { attemptEnvironment, checkedTaskOf, locateClone, type OpenedAttempt } from '../open-attempt.ts';
 import type { Failed } from '../outcome.ts';
 import { showDelay } from '../show-delay.ts';
@@ -31,7 +33,7 @@ export class RoleCheckout {
   /** See `ReviewCheckout`. */
   restored: readonly string[] = [];
   readonly #request: Request;
-  #prepared: ReadonlyMap<string, string> = new Map();
+  #prepared: ReadonlyMap<string, string> | undefined;
 
   private constructor(worktree: Worktree, request: Request) {
     this.worktree = worktree;
@@ -60,7 +62,8 @@ export class RoleCheckout {
 
   /** Discards all changes and processes, and for a tester runs `setup`. Waits out outages, and returns any other failure. */
   async prepare(): Promise<Failed | undefined> {
-    const failed = await patiently(this.#request, () => this.#setUp());
+    const outageOf = this.#prepared === undefined ? untilOthersMayTry(this.#request.host) : undefined;
+    const failed = await patiently(this.#request, () => this.#setUp(), outageOf);
     if (failed !== undefined) return failed;
     this.#prepared = await this.#differences();
     await showPhase(this.#request, { phase: 'working', reason: undefined });
@@ -70,8 +73,8 @@ export class RoleCheckout {
   /** The tracked files that differ from what `prepare` has left. */
   async modifiedFiles(): Promise<readonly string[]> {
     const now = await this.#differences();
-    const paths = new Set([...now.keys(), ...this.#prepared.keys()]);
-    return [...paths].filter((path) => now.get(path) !== this.#prepared.get(path));
+    const paths = new Set([...now.keys(), ...(this.#prepared?.keys() ?? [])]);
+    return [...paths].filter((path) => now.get(path) !== this.#prepared?.get(path));
   }
 
   /** The directory is removed with the run's other checkouts. */
@@ -135,7 +138,7 @@ function showPhase({ lease, task }: Request, shown: Parameters<typeof showDelay>
   return showDelay(lease, lease.queueLog(task.worktree.run), shown);
 }
 
-function patiently<T>(request: Request, step: () => Promise<T>): Promise<T> {
+function patiently<T>(request: Request, step: () => Promise<T>, outageOf?: typeof outageOfError): Promise<T> {
   const show = (reason: string | undefined) => showPhase(request, { phase: 'setup', reason });
-  return waitOutOutage(step, { show, signal: request.lease.signal });
+  return waitOutOutage(step, { show, signal: request.lease.signal }, outageOf);
 }

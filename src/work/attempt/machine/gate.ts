@@ -33,7 +33,7 @@ export function decideGate(
   { change, findings, review }: Inspected,
 ): Pass | Verdict | { readonly kind: 'needs-review' } | { readonly kind: 'needs-earlier-tests' } {
   const { spec, task } = state.facts;
-  const { addedTests, earlierTests, failure, holds, isRequested, reviews } = findings;
+  const { addedTests, earlierTests, failure, holds, isRequested, machineFault, reviews } = findings;
   const { held } = change;
   const approved = approvalOf(state);
   const accepted = acceptedKinds(task.evidence?.approvals ?? [], approved);
@@ -55,6 +55,10 @@ export function decideGate(
 
   // Held-back content must not reach a reviewer, who may be another vendor's.
   if (held !== undefined) return askUser(holdOf('content', held));
+  if (machineFault !== undefined) {
+    const reason = `the earlier tests cannot run, because the base fails here: ${machineFault.reason}`;
+    return { kind: 'failed', next: 'retry', isDeclined: true, code: machineFault.code, reason, work };
+  }
   if (failure !== undefined) {
     const message = rejectionText({ ...failure, hasOtherWork: false, ignored: [] });
     return { kind: 'retry', about: 'check', code: failure.code, reason: failure.reason, message, work };

@@ -110,6 +110,11 @@ class WorkerAttempt {
       hooks: this.#hooks,
       trace: options.tracer?.attemptOf(record, fence),
       hardBudget: { changes: assigned.changes, left: () => machine.hardBudgetLeft(record.runId) },
+      machines: {
+        mayTakeOver: () => machine.hasUntriedMachine(agent, record.id, Date.now()),
+        isBaseFailing: () => machine.queues.get(record.spec.worktree?.run ?? '')?.failure !== undefined,
+        awaitedFor: (commit) => machine.awaitedMachine(record.id, commit),
+      },
       swarmBudget() {
         const run = record.runId === undefined ? undefined : machine.runs.get(record.runId);
         return { ...limitsOf(budgetOver(run, machine.settings)), ...budgetOwner(run) };
@@ -211,6 +216,8 @@ class WorkerAttempt {
   async #handOver(outcome: AttemptOutcome): Promise<void> {
     const { spec } = this.#record;
     if (!this.#mayHandOver || this.#lease.signal.aborted || !isPrompt(spec) || spec.role !== undefined) return;
+    // Such work is finished, and has been pushed.
+    if (outcome.kind === 'failed' && outcome.isDeclined) return;
     const isOnHold = outcome.kind === 'handed-back' && outcome.hold !== undefined;
     if (!isOnHold && (outcome.kind !== 'failed' || outcome.next !== 'retry' || !this.#effort.hasWorked)) return;
     const { instanceId, machine } = this.#options;

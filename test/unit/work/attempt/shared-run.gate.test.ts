@@ -57,3 +57,16 @@ test('a helper releases its task when the run stops', async () => {
   expect(swarm.log.task('r1/one')).toMatchObject({ failures: 0, losses: 0 });
   await swarm.stop('agent-1');
 });
+
+test('work whose earlier tests cannot run on its machine is checked on another, without its agent', async () => {
+  const verify = 'test "$AGENT_ID" != agent-1';
+  const swarm = new WorktreeSwarm({ ...SHARED, level: 8, files: { 'a.test.js': 'a\n' }, verify });
+  const rewritesTest: Script = ({ cwd }) => {
+    write(cwd, { 'a.test.js': 'b\n' });
+    return 'done';
+  };
+  const { one } = await swarm.work({ one: rewritesTest }, { one: { retries: 0 } });
+  expect(one).toMatchObject({ state: 'completed', verified: true, failures: 0, machine: 'host-agent-2' });
+  expect(swarm.told.get('one')).toEqual([undefined]);
+  expect(swarm.log.machine.queues.get('r1')?.notices[0]).toMatch(/^on host-agent-1, the base fails: /);
+});

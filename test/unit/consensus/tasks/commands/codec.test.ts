@@ -151,6 +151,8 @@ const COMMANDS = [
   { kind: 'withdraw', ...fence },
   { kind: 'start-queue', queue: 'r', head: from, task: fence },
   { kind: 'take-queue', queue: 'r', holder: 'w' },
+  { kind: 'take-queue', queue: 'r', holder: 'w', isLastResort: true },
+  { kind: 'report-queue', ...held, base: { commit: to, taskId: 'a' } },
   { kind: 'report-queue', ...held },
   {
     kind: 'report-queue',

@@ -264,3 +264,41 @@ test.each([
   log.ok({ kind: 'report-queue', queue: 'r', fence, base });
   expect(log.view.failure).toBe(failure);
 });
+
+describe('the next task', () => {
+  const assignee = (log: SharedQueue) => log.machine.plan(log.at).map(({ instanceId }) => instanceId);
+
+  function afterFault(): SharedQueue {
+    const log = new SharedQueue(['m', 'host']);
+    log.submitWork('a');
+    log.drain(['m', 'host'], on('m'));
+    log.add('b');
+    log.add('c');
+    return log;
+  }
+
+  test('avoids a machine that is at fault', () => {
+    expect(assignee(afterFault())).toEqual(['host']);
+  });
+
+  test('goes there when no other is left', () => {
+    const log = afterFault();
+    log.lose('host');
+    expect(assignee(log)).toEqual(['m']);
+  });
+
+  test('goes there again after its restart', () => {
+    const log = afterFault();
+    log.lose('m');
+    log.join('m');
+    expect(assignee(log).sort()).toEqual(['host', 'm']);
+  });
+
+  test.each(['host', 'm'])('checks the goal on %s, if the result has passed there', (machine) => {
+    const log = new SharedQueue(['m', 'host']);
+    log.submitWork('a');
+    log.drain([machine], on());
+    log.add('check', {}, { role: { name: 'tester' } });
+    expect(assignee(log)).toEqual([machine]);
+  });
+});
