@@ -66,7 +66,7 @@ export async function planResume(
   context: RunContext,
 ): Promise<PlannedRun> {
   const { environment, project } = context;
-  const { log, run } = await findStopped(new Catalog(context), which, context);
+  const { log, run } = await findStopped(new Catalog(context, 'reachable'), which, context);
   await checkHostable({ log, run }, context);
   const found = withExecutor(settingsOf(project, run), options, context);
   checkWorkspace(run, found, context);
