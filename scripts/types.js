@@ -22,7 +22,7 @@ export async function writeTypes(entry, target) {
     plugins: [{ name: 'declarations', resolveId }, dts()],
   });
   const { output } = await bundle.generate({ format: 'es' });
-  const types = await withoutSchemas(output[0].code);
+  const types = await withoutSchemas(await withPlainTaskIds(output[0].code));
   const packages = importsIn(types).filter((name) => !name.startsWith('node:'));
   if (packages.length > 0) {
     throw new Error(
@@ -50,6 +50,32 @@ function reachableFrom(file, resolveId, found = new Set()) {
     if (imported !== undefined) reachableFrom(imported, resolveId, found);
   }
   return found;
+}
+
+/** The forms of a task id in `src/base/values/ids.ts`, and the type parameter that selects one. */
+const TASK_ID = /^(Bare|Full|Task)?Id$/;
+
+/** Writes `string` for every form of a task id, and removes the parameter `Id`, which must be the last of its type. */
+async function withPlainTaskIds(code) {
+  const { default: ts } = await import('typescript');
+  const source = ts.createSourceFile('index.d.ts', code, ts.ScriptTarget.Latest, true);
+  const isId = (name) => name !== undefined && TASK_ID.test(name.getText());
+  const generic = source.statements.filter(({ typeParameters }) => isId(typeParameters?.at(-1).name));
+  const arities = new Map(generic.map(({ name, typeParameters }) => [name.text, typeParameters.length]));
+  const edits = [];
+  const visit = (node) => {
+    if (ts.isTypeAliasDeclaration(node) && isId(node.name)) return void edits.push([node.pos, node.end, '']);
+    if (ts.isTypeReferenceNode(node) && isId(node)) return void edits.push([node.getStart(), node.end, 'string']);
+    const list = node.typeParameters ?? node.typeArguments;
+    const hasId =
+      list !== undefined && list.length === arities.get((node.name ?? node.typeName ?? node.expression)?.getText());
+    if (hasId) edits.push(list.length === 1 ? [list.pos - 1, list.end + 1, ''] : [list.at(-2).end, list.end, '']);
+    ts.forEachChild(node, (child) => void (hasId && child === list.at(-1) ? undefined : visit(child)));
+  };
+  visit(source);
+  // From the end, so that earlier positions stay valid.
+  edits.sort(([a], [b]) => b - a);
+  return edits.reduce((text, [start, end, replacement]) => text.slice(0, start) + replacement + text.slice(end), code);
 }
 
 /** Replaces types inferred from zod schemas by their definition, and removes the schemas. */

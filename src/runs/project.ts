@@ -3,12 +3,13 @@
 import { resolve } from 'node:path';
 import { hasCode, ifSwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { BareId } from '#base/values/ids.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId, qualifiedId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { bareId, qualifiedId, renameTask, splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import { expectRunning } from '#swarm/client/client.ts';
 import { chooseScope, findRun, type Scope } from '#swarm/client/run-scope.ts';
-import { type TaskClient, withBareIds } from '#swarm/client/run-view.ts';
+import { idSeenFrom, type TaskClient } from '#swarm/client/run-view.ts';
 import { findSwarmOrJoined, isUp, runFolders } from '#swarm/data-dir/discovery.ts';
 import { isResumable } from '#swarm/data-dir/run-folder.ts';
 import type { StartContext } from './host/detach.ts';
@@ -39,8 +40,7 @@ export interface TaskLookup {
 
 export interface FoundTask {
   readonly run: Run;
-  /** The bare id. */
-  readonly id: string;
+  readonly id: BareId;
   /** With full ids. */
   readonly task: TaskDetail;
   /** With bare ids if the lookup covered a single run. */
@@ -201,5 +201,5 @@ async function taskInCurrentRun(current: Run, name: string): Promise<FoundTask |
 }
 
 function foundIn(run: Run, task: TaskDetail): FoundTask {
-  return { run, id: bareId(task.id), task, shown: run.id === null ? task : withBareIds(run.id, task) };
+  return { run, id: bareId(task.id), task, shown: renameTask(task, idSeenFrom(run.id)) };
 }

@@ -2,13 +2,14 @@
 
 import { hasCode } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { BareId, FullId, TaskId } from '#base/values/ids.ts';
 import type { ResultValues, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { hasEnded, type RunJson, type RunState } from '#consensus/tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
-import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
+import { bareId, fullIdOf, renameTask } from '#consensus/tasks/task/task-id.ts';
 import { findRun } from '#swarm/client/run-scope.ts';
-import { clientOfRun, type TaskClient, withBareIds } from '#swarm/client/run-view.ts';
+import { clientOfRun, type TaskClient } from '#swarm/client/run-view.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '#swarm/port.ts';
 import type { StartContext } from './host/detach.ts';
 import type { PlannedRun } from './host/plan.ts';
@@ -71,7 +72,7 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   }
 
   /** The id that a task of this run has in the log. */
-  fullId(id: string): string {
+  fullId(id: TaskId): FullId {
     return fullIdOf({ runId: this.id }, id);
   }
 
@@ -82,22 +83,21 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   }
 
   /** The current record and tasks. @throws SwarmError UNKNOWN_RUN if the run was deleted. */
-  async read(): Promise<{ readonly run: RunRecord; readonly tasks: readonly TaskJson[] }> {
+  async read(): Promise<{ readonly run: RunRecord; readonly tasks: readonly TaskJson<BareId>[] }> {
     return { run: await this.refresh(), tasks: await this.tasks() };
   }
 
-  async tasks(): Promise<readonly TaskJson[]> {
+  async tasks(): Promise<readonly TaskJson<BareId>[]> {
     const { id, log } = this;
-    return id === null
-      ? (await log.tasks()).filter(({ runId }) => runId == null)
-      : withBareIds(id, await log.tasks(id));
+    const tasks = id === null ? (await log.tasks()).filter(({ runId }) => runId == null) : await log.tasks(id);
+    return tasks.map((task) => renameTask(task, bareId));
   }
 
   /** Null if this run has no such task. */
-  async task(id: string): Promise<TaskDetail | null> {
+  async task(id: TaskId): Promise<TaskDetail<BareId> | null> {
     const task = await this.log.task(this.fullId(id));
     if (task === null || (task.runId ?? null) !== this.id) return null;
-    return this.id === null ? task : withBareIds(this.id, task);
+    return renameTask(task, bareId);
   }
 
   /** Sets `interrupted` in the result of a `query`, as `tasks` and `task` do. */
@@ -106,7 +106,7 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   }
 
   /** As in the log, so with full ids. */
-  spec(id: string): Promise<TaskSpec | null> {
+  spec(id: TaskId): Promise<TaskSpec | null> {
     return this.log.spec(this.fullId(id));
   }
 

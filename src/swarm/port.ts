@@ -1,3 +1,4 @@
+import type { TaskId } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
 import type { AccountHold, ResultValues, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
@@ -19,8 +20,8 @@ export type Query =
   /** Default: all tasks, with and without a run. */
   | { readonly kind: 'tasks'; readonly runId?: string }
   /** `id` may be the bare id of a run's task. Rejected with UNKNOWN_TASK if it is ambiguous. */
-  | { readonly kind: 'task'; readonly id: string }
-  | { readonly kind: 'spec'; readonly id: string }
+  | { readonly kind: 'task'; readonly id: TaskId }
+  | { readonly kind: 'spec'; readonly id: TaskId }
   /** Since level 6. */
   | { readonly kind: 'queue'; readonly name: string }
   | { readonly kind: 'reservations' }
@@ -29,7 +30,7 @@ export type Query =
   | { readonly kind: 'checkpoint'; readonly index: number }
   | { readonly kind: 'records'; readonly namespace: string }
   /** At most `limit` entries are looked at. `task`: only commands that name it alone; older nodes return all. */
-  | { readonly kind: 'log'; readonly from: number; readonly limit: number; readonly task?: string };
+  | { readonly kind: 'log'; readonly from: number; readonly limit: number; readonly task?: TaskId };
 
 /** The replicated state at one log index, in short. */
 export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage'> {
@@ -67,9 +68,10 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage
   readonly stateHash: string;
 }
 
-export interface ReservationJson extends Pick<Reservation, 'id' | 'holder' | 'paths' | 'mode' | 'fence'> {
+export interface ReservationJson<Id extends TaskId = TaskId>
+  extends Pick<Reservation, 'id' | 'holder' | 'paths' | 'mode' | 'fence'> {
   /** The task that it was made for; null: none. Absent in answers of the first release. */
-  readonly taskId?: string | null;
+  readonly taskId?: Id | null;
 }
 
 /** A member and the URL that it has announced; null before that. */
@@ -94,16 +96,16 @@ interface CheckpointJson {
   readonly logHash?: string | null;
 }
 
-export interface Answers {
+export interface Answers<Id extends TaskId = TaskId> {
   readonly status: NodeStatus;
   readonly overview: Overview;
   /** Oldest first. */
   readonly runs: readonly RunJson[];
-  readonly tasks: readonly TaskJson[];
-  readonly task: TaskDetail | null;
-  readonly spec: TaskSpec | null;
+  readonly tasks: readonly TaskJson<Id>[];
+  readonly task: TaskDetail<Id> | null;
+  readonly spec: TaskSpec<Id> | null;
   readonly queue: QueueView | null;
-  readonly reservations: readonly ReservationJson[];
+  readonly reservations: readonly ReservationJson<Id>[];
   readonly members: readonly MemberJson[];
   /** Records of one namespace, in the order of their creation. */
   readonly records: readonly Omit<StoredRecord, 'namespace'>[];
@@ -119,13 +121,13 @@ export interface Answers {
 }
 
 /** Notices to watchers, in log order. */
-export type Notice =
+export type Notice<Id extends TaskId = TaskId> =
   | {
       readonly type: 'applied';
       readonly index: number;
-      readonly events: readonly TaskEvent[];
+      readonly events: readonly TaskEvent<Id>[];
       /** The tasks that the events are about, in their new state. */
-      readonly tasks: readonly TaskJson[];
+      readonly tasks: readonly TaskJson<Id>[];
     }
   | { readonly type: 'role'; readonly status: NodeStatus }
   /** A snapshot replaced the state: anything may have changed without a notice. */

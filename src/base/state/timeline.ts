@@ -1,10 +1,12 @@
 /** When each activity of a run began and ended on this machine. It is only for display, so a failure to write is ignored. */
+
 import { randomUUID } from 'node:crypto';
 import { constants, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ifSwarmError, isSystemError, orElse } from '../errors/errors.ts';
 import { parseJson } from '../protocol/stored-format.ts';
 import { mkdirSync, writeFileSync } from '../shell/files.ts';
+import type { BareId } from '../values/ids.ts';
 import { stateAround } from './user-folder.ts';
 
 /**
@@ -59,7 +61,7 @@ export function openTimeline(path: string, task?: string): Timeline {
 }
 
 /** As `openTimeline`, for a process of a swarm. `SWARM_ID` is the key of the run. */
-export function timelineIn(swarmRoot: string, { SWARM_ID }: Readonly<Record<string, string>>, task?: string) {
+export function timelineIn(swarmRoot: string, { SWARM_ID }: Readonly<Record<string, string>>, task?: BareId) {
   return SWARM_ID === undefined ? undefined : openTimeline(timelinePath(stateAround(swarmRoot), SWARM_ID), task);
 }
 

@@ -6,6 +6,20 @@ export type NodeId = string & { readonly __brand: 'NodeId' };
 /** Identity of one cluster, drawn when it is founded. Nodes of different clusters refuse each other. */
 export type ClusterId = string & { readonly __brand: 'ClusterId' };
 
+/**
+ * A task's id without its run, `TASK`, as in task files, branches and the responses of a client that sees one run.
+ *
+ * Unlike the other brands, that of a task id is optional, so text from users and decoders needs no cast. A variable of type
+ * `string` therefore drops the check.
+ */
+export type BareId = string & { readonly __brand?: 'BareId' };
+
+/** A task's id in the log: `RUN/TASK`, or `TASK` for a task without a run. */
+export type FullId = string & { readonly __brand?: 'FullId' };
+
+/** A bare or a full id. Shapes that exist in both forms have the type parameter `Id`. */
+export type TaskId = string & { readonly __brand?: 'BareId' | 'FullId' };
+
 /** Election term; 0 before the first election. §5.1 */
 export type Term = number & { readonly __brand: 'Term' };
 

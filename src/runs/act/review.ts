@@ -1,5 +1,6 @@
 /** Finds the tasks that need review, in all runs and in the running swarm, and applies decisions to them. */
 import { ifCode, SwarmError } from '#base/errors/errors.ts';
+import type { BareId } from '#base/values/ids.ts';
 import { type Choice, type Decision, dependentsOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { isParkedFor } from '#consensus/tasks/task/denial.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
@@ -15,8 +16,7 @@ import { checkChoice, checkDecision, checkMayDecide, decideTask } from './decide
 export interface ReviewItem {
   /** The bare id if `find` resolves it to this task, and `RUN/TASK` otherwise. */
   readonly name: string;
-  /** With its bare id. */
-  readonly task: TaskDetail;
+  readonly task: TaskDetail<BareId>;
   /** Its worktree and commits; undefined if it has none on this machine. */
   readonly work: ShownWork | undefined;
   readonly run: Run;

@@ -6,7 +6,8 @@ import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import type { MessageDelivery } from '#consensus/tasks/task/note.ts';
 import { isFinished, isSettled, type TaskDetail } from '#consensus/tasks/task/task.ts';
-import { withBareIds } from '#swarm/client/run-view.ts';
+import { renameTask } from '#consensus/tasks/task/task-id.ts';
+import { idSeenFrom } from '#swarm/client/run-view.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
 import type { Project, TaskLookup } from '../project.ts';
 import { fullIdInRun } from '../read/names.ts';
@@ -71,7 +72,7 @@ export async function tellTaskOfRun(
   request: TellRequest,
 ): Promise<Told> {
   const told = await tellTask(project, fullIdInRun(runId, name), request);
-  return { ...told, task: withBareIds(runId, told.task) };
+  return { ...told, task: renameTask(told.task, idSeenFrom(runId)) };
 }
 
 const OLD_SWARM = `the swarm is below log level ${STEERING_LEVEL}, so it cannot deliver messages sooner or record their delivery until all members are upgraded`;

@@ -1,11 +1,13 @@
 /** What happens to the directory of a run when its host stops. */
+
 import { existsSync } from 'node:fs';
 import { messageOf } from '#base/errors/errors.ts';
 import { MAX_ENDED_RUNS } from '#base/limits/tasks.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import { qualifiedId, renameTask } from '#consensus/tasks/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { runFolders } from '#swarm/data-dir/discovery.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
@@ -30,15 +32,12 @@ export async function archiveRun(client: TaskClient, folder: SwarmFolder, run: R
 
 /** Saves a run with its tasks and its merge queue. `log` may answer with bare or with full task ids. */
 export async function writeArchive(folder: SwarmFolder, run: RunJson, log: ArchiveSource): Promise<void> {
-  const inRun = <T extends { readonly id: string; readonly dependsOn: readonly string[] }>(task: T): T => ({
-    ...task,
-    id: qualifiedId(run.id, task.id),
-    dependsOn: task.dependsOn.map((id) => qualifiedId(run.id, id)),
-  });
+  const full = (id: TaskId): FullId => qualifiedId(run.id, id);
   const tasks: RunArchive['tasks'][number][] = [];
   for (const { id } of await log.tasks(run.id)) {
     const [detail, spec] = await Promise.all([log.task(id), log.spec(id)]);
-    if (detail !== null && spec !== null) tasks.push({ detail: inRun(detail), spec: inRun(spec) });
+    if (detail !== null && spec !== null)
+      tasks.push({ detail: renameTask(detail, full), spec: renameTask(spec, full) });
   }
   const queue = run.queue == null ? undefined : await log.queue(run.id);
   saveArchive(folder, { run, tasks, ...present({ queue }) });

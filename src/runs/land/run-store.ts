@@ -1,12 +1,13 @@
+import type { BareId, TaskId } from '#base/values/ids.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
 import type { FollowRecord } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { RunResult } from '#consensus/tasks/run/run-result.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import { bareId, qualifiedId, renameTask } from '#consensus/tasks/task/task-id.ts';
 import { findRun } from '#swarm/client/run-scope.ts';
-import { type TaskClient, withBareIds } from '#swarm/client/run-view.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
 import { PATIENT } from '../host/start.ts';
 import { type HeldQueue, liveLog, type RunLog } from '../read/run-log.ts';
 
@@ -16,8 +17,12 @@ export type RunStore = ReturnType<typeof storeOf>;
 export function storeOf(log: RunLog, runId: string) {
   return {
     run: async (): Promise<RunJson> => findRun(await log.runs(runId), runId),
-    tasks: async (): Promise<readonly TaskJson[]> => withBareIds(runId, await log.tasks(runId)),
-    spec: async (id: string): Promise<TaskSpec | null> => withBareIds(runId, await log.spec(qualifiedId(runId, id))),
+    tasks: async (): Promise<readonly TaskJson<BareId>[]> =>
+      (await log.tasks(runId)).map((task) => renameTask(task, bareId)),
+    async spec(id: TaskId): Promise<TaskSpec | null> {
+      const spec = await log.spec(qualifiedId(runId, id));
+      return spec && renameTask(spec, bareId);
+    },
     queue: (): Promise<QueueRecord | undefined> => log.queue(runId),
     startQueue: (head: string): Promise<void> => log.startQueue(runId, head),
     hold: <T>(use: (queue: HeldQueue) => Promise<T>): Promise<T> => log.hold(runId, use),
@@ -45,7 +50,7 @@ export async function lastMerged(store: RunStore): Promise<TaskSpec | undefined>
 }
 
 /** In the order in which they finished. */
-export async function mergedTasks(store: Pick<RunStore, 'tasks'>): Promise<readonly TaskJson[]> {
+export async function mergedTasks(store: Pick<RunStore, 'tasks'>): Promise<readonly TaskJson<BareId>[]> {
   const merged = (await store.tasks()).filter((task) => task.merged);
   return merged.toSorted((a, b) => (a.finishedIndex ?? 0) - (b.finishedIndex ?? 0));
 }

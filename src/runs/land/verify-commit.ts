@@ -4,6 +4,7 @@ import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import type { RunPlace } from '#work/git/place.ts';
 import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import type { CheckOutcome, CheckPhase, WaitListener } from '#work/merge-queue/port.ts';
@@ -47,7 +48,7 @@ export async function verifyCommit(commit: string, check: Check): Promise<Verdic
 /** @throws the reason of `signal`; a transient SwarmError for an outage; the errors of git. */
 export async function verifyOnce(parent: string, check: Check): Promise<CheckOutcome> {
   const { environment, isFresh = false, onOutput, onPhase, onSetupOutput, onWait, place, signal } = check;
-  const { env, envFrom, id: taskId, worktree } = check.task;
+  const { env, envFrom, id, worktree } = check.task;
   invariant(worktree !== undefined, 'a merged task has a worktree');
   const variables = () => ({ AGENT_ID: 'landing', RAFT_MANAGER_RUN: place.run });
   const workspace = new GitWorkspace({
@@ -57,6 +58,7 @@ export async function verifyOnce(parent: string, check: Check): Promise<CheckOut
     variables,
     verifyJobs: check.verifyJobs,
   });
+  const taskId = qualifiedId(place.run, id);
   const task = { taskId, attempts: 1, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(check.task) };
   const candidate = await workspace.stack({ parent, batch: { task, requests: [], isFresh }, signal });
   try {

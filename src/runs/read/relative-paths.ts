@@ -1,12 +1,12 @@
 /** Shortens the absolute paths in what an agent has said or done. */
 
+import type { BareId } from '#base/values/ids.ts';
 import { escapeRegExp } from '#base/values/text.ts';
 import { refName } from '#work/git/place.ts';
 import { directoryName, MERGE_DIRECTORY_PATTERN, possibleRoots } from '#work/worktree/open/directory-names.ts';
 
 export interface TaskPlace {
-  /** The bare id. */
-  readonly taskId: string;
+  readonly taskId: BareId;
   /** The run in the path of its worktree. */
   readonly run: string;
   readonly repository: string | undefined;

@@ -1,12 +1,13 @@
 /** Validates tasks against the run that receives them, places them and submits them: the body of `Run.add`. */
 
 import { randomUUID } from 'node:crypto';
+import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '#consensus/tasks/task/directory.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import { fullIdOf, renameTask } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { admitTasks, type Besides, type TaskFile, type TaskInput } from '#definitions/task-file/admit.ts';
 import { withRunChecks, worktreeStepsOf } from '#definitions/task-file/checks.ts';
@@ -51,7 +52,7 @@ export interface AddRequest extends Omit<KeyOptions, 'into' | 'tester'> {
 
 export interface Submission {
   /** As in the log, in the order of the request: `RUN/TASK` in a run. */
-  readonly taskIds: readonly string[];
+  readonly taskIds: readonly FullId[];
   /** Null: the default run. */
   readonly runId: string | null;
   /** The key had been used before, so nothing was added. */
@@ -59,7 +60,7 @@ export interface Submission {
   /** What the user should know, such as why no worker can take a task. Surfaces must show them. */
   readonly warnings: readonly string[];
   /** Present with `withRecords`. */
-  readonly records?: readonly TaskDetail[];
+  readonly records?: readonly TaskDetail<FullId>[];
 }
 
 export function isInline(source: AddRequest['tasks']): source is readonly InlineTask[] {
@@ -120,11 +121,8 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
     ...(repeated ? [secretWarning(specs) ?? []].flat() : await warningsAbout(command.tasks, target, context)),
   ];
   const runId = target.run?.id ?? null;
-  const inLog = (id: string): string => (runId === null ? id : qualifiedId(runId, id));
-  const recordInLog = async (id: string): Promise<TaskDetail> => {
-    const record = await recordOf(target.client, id);
-    return { ...record, id: inLog(id), dependsOn: record.dependsOn.map(inLog) };
-  };
+  const inLog = (id: TaskId): FullId => fullIdOf({ runId }, id);
+  const recordInLog = async (id: TaskId) => renameTask(await recordOf(target.client, id), inLog);
   const records = request.withRecords ? await Promise.all(taskIds.map(recordInLog)) : undefined;
   return { taskIds: taskIds.map(inLog), runId, repeated, warnings, ...present({ records }) };
 }

@@ -6,6 +6,7 @@ import { present } from '#base/values/present.ts';
 import type { QueueView } from '#consensus/tasks/queue/queue-view.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { isFinished } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { type MergeOptions, mergeOptionsOf } from '#definitions/task-file/fields.ts';
 import { commitOf, isAncestor, mergeBase, type RunPlace, resultBranch, taskBranch } from '#work/git/place.ts';
@@ -145,7 +146,7 @@ async function tasksOfResult(
     const worktree = await worktreeOf(id);
     if (worktree?.run === run) return { unfinished: worktree };
   }
-  const last = tasks.find(({ branch, id, merged }) => merged && branch === taskBranch(run, id));
+  const last = tasks.find(({ branch, id, merged }) => merged && branch === taskBranch(run, bareId(id)));
   return present({ finished: last && (await worktreeOf(last.id)) });
 }
 

@@ -1,11 +1,11 @@
 /** Turns the latest output line of a task into the short text on its card. */
 
+import type { BareId } from '#base/values/ids.ts';
 import { SINGLE_TASKS } from '#runs/host/worktree-plan.ts';
 import { relativeTo } from '#runs/read/relative-paths.ts';
 
 export interface ActivityPlace {
-  /** The bare id. */
-  readonly taskId: string;
+  readonly taskId: BareId;
   /** Null for the default run. */
   readonly runId: string | null;
   /** The user's checkout, in which tasks without a worktree work. */

@@ -1,55 +1,65 @@
 /** Translates between the log, where the tasks of a run are `RUN/TASK`, and a client that sees only that run, with bare ids. */
-import type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { BareId, FullId, TaskId } from '#base/values/ids.ts';
+import type { ResultValues, TaskCommand } from '#consensus/tasks/commands/command.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { worksFor } from '#consensus/tasks/run/sharing.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { qualifiedId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
-import type { Notice, Overview, Query, Swarm } from '../port.ts';
+import { qualifiedId, renameTask, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import type { Answers, Notice, Overview, Query, Swarm } from '../port.ts';
 
 /** The commands and queries of a swarm. */
 export type TaskClient = Pick<Swarm, 'execute' | 'query'>;
 
 /** A view of `client` that sees one run as if it were the whole swarm. */
 export function clientOfRun(client: TaskClient, runId: string): TaskClient {
+  const shown = idSeenFrom(runId);
   return {
-    execute: async (command, options) =>
-      withBareIds(runId, await client.execute(commandInRun(runId, command) as typeof command, options)),
+    async execute(command, options) {
+      const result = await client.execute(commandInRun(runId, command) as typeof command, options);
+      return convert(RESULTS, command.kind, result, shown);
+    },
     async query(query, options) {
       const answer = await client.query(queryInRun(runId, query) as typeof query, options);
-      if (query.kind !== 'overview') return withBareIds(runId, answer);
+      if (query.kind !== 'overview') return convert(ANSWERS, query.kind, answer, shown);
       const [run] = await client.query({ kind: 'runs', runId }, options);
       return run === undefined ? answer : (overviewOfRun(answer as Overview, run) as typeof answer);
     },
   };
 }
 
+type Shorten = (id: TaskId) => BareId;
+
+/** Removes this run from an id. The id of another run's task keeps its run, because it would otherwise name another task. */
+export function idSeenFrom(runId: string | null | undefined): Shorten {
+  return (id) => {
+    const { run, task } = splitTaskId(id);
+    return run === runId ? task : (id as BareId);
+  };
+}
+
 /** The command as it enters the log. */
-export function commandInRun(runId: string, command: TaskCommand): TaskCommand {
-  const held = <T extends { readonly taskId: string }>(task: T): T => ({
-    ...task,
-    taskId: qualifiedId(runId, task.taskId),
-  });
-  const spec = (task: TaskSpec): TaskSpec => renamed(task, (id) => qualifiedId(runId, id));
+export function commandInRun(runId: string, command: TaskCommand): TaskCommand<FullId> {
+  const full = (id: TaskId): FullId => qualifiedId(runId, id);
   switch (command.kind) {
     case 'submit':
-      return { ...command, key: `${runId}/${command.key}`, tasks: command.tasks.map(spec) };
+      return { ...command, key: `${runId}/${command.key}`, tasks: command.tasks.map((task) => renameTask(task, full)) };
     case 'revise':
-      return { ...command, task: spec(command.task) };
+      return { ...command, task: renameTask(command.task, full) };
     case 'renew':
-      return { ...command, tasks: command.tasks.map(held) };
+      return { ...command, tasks: command.tasks.map((task) => renameTaskId(task, full)) };
     case 'reserve':
-      return command.task === undefined ? command : { ...command, task: held(command.task) };
+    case 'start-queue': {
+      const { task, ...rest } = command;
+      return task === undefined ? rest : { ...rest, task: renameTaskId(task, full) };
+    }
     case 'claim':
-      return command.taskId === undefined
-        ? { ...command, runId }
-        : { ...command, taskId: qualifiedId(runId, command.taskId) };
+      return renameTaskId(command.taskId === undefined ? { ...command, runId } : command, full);
     case 'pause':
     case 'resume':
     case 'configure':
       return { runId, ...command };
     default:
-      return 'taskId' in command ? held(command) : command;
+      return renameTaskId(command, full);
   }
 }
 
@@ -61,17 +71,58 @@ function queryInRun(runId: string, query: Query): Query {
   return query;
 }
 
-/** The fields of results, tasks and events that hold task ids, directly or in lists and objects. */
-const ID_FIELDS = ['id', 'taskId', 'taskIds', 'dependsOn', 'renewed', 'stale', 'next'] as const;
+/** A conversion for each kind of response whose type depends on `Id`. The compiler reports a missing kind or field. */
+type Conversions<Given, Bare extends Record<keyof Given, unknown>> = {
+  readonly [Kind in keyof Given as Given[Kind] extends Bare[Kind] ? never : Kind]: (
+    response: Given[Kind],
+    shown: Shorten,
+  ) => Bare[Kind];
+};
 
-/** A result, task or event, or a list of them, with bare ids for the tasks of the run. */
-export function withBareIds<T>(runId: string, value: T): T {
-  if (typeof value === 'string') return (isInRun(runId, value) ? splitTaskId(value).task : value) as T;
-  if (Array.isArray(value)) return value.map((item) => withBareIds(runId, item)) as T;
-  if (typeof value !== 'object' || value === null) return value;
-  const copy: Record<string, unknown> = { ...(value as object) };
-  for (const field of ID_FIELDS) if (field in copy) copy[field] = withBareIds(runId, copy[field]);
-  return copy as T;
+const RESULTS: Conversions<ResultValues, ResultValues<BareId>> = {
+  submit: (result, shown) => ({ ...result, taskIds: result.taskIds.map(shown) }),
+  retry: (result, shown) => ({ ...result, taskIds: result.taskIds.map(shown) }),
+  grant: (result, shown) => ({ ...result, taskIds: result.taskIds.map(shown) }),
+  renew: (result, shown) => ({
+    ...result,
+    renewed: result.renewed.map(shown),
+    stale: result.stale.map((lease) => ({ ...lease, id: shown(lease.id) })),
+  }),
+  complete: ({ next, ...result }, shown) => ({
+    ...renameTaskId(result, shown),
+    ...(next && { next: renameTaskId(next, shown) }),
+  }),
+  claim: renameTaskId,
+  start: renameTaskId,
+  note: renameTaskId,
+  'save-turn': renameTaskId,
+  progress: renameTaskId,
+  'report-phase': renameTaskId,
+  'report-capacity': renameTaskId,
+  enqueue: renameTaskId,
+  withdraw: renameTaskId,
+  fail: renameTaskId,
+  release: renameTaskId,
+  cancel: renameTaskId,
+  revise: renameTaskId,
+  prioritize: renameTaskId,
+  comment: renameTaskId,
+  'record-delivery': renameTaskId,
+  approve: renameTaskId,
+  expire: renameTaskId,
+};
+
+const ANSWERS: Conversions<Answers, Answers<BareId>> = {
+  tasks: (tasks, shown) => tasks.map((task) => renameTask(task, shown)),
+  task: (task, shown) => task && renameTask(task, shown),
+  spec: (spec, shown) => spec && renameTask(spec, shown),
+  reservations: (reservations, shown) => reservations.map((reservation) => renameTaskId(reservation, shown)),
+};
+
+/** `response` must be of this kind. */
+function convert<T>(conversions: object, kind: string, response: T, shown: Shorten): T {
+  const conversion = (conversions as Partial<Record<string, (response: T, shown: Shorten) => T>>)[kind];
+  return conversion === undefined ? response : conversion(response, shown);
 }
 
 /** The overview with the counts, budget, workers and merge queue of the run. */
@@ -83,12 +134,13 @@ export function overviewOfRun(overview: Overview, run: RunJson): Overview {
 }
 
 /** Undefined if the notice concerns only other runs. */
-export function noticeOfRun(runId: string, notice: Notice): Notice | undefined {
+export function noticeOfRun(runId: string, notice: Notice): Notice<BareId> | undefined {
   if (notice.type !== 'applied') return notice;
   const events = notice.events.filter((event) => concerns(runId, event));
   if (events.length === 0) return undefined;
-  const tasks: readonly TaskJson[] = notice.tasks.filter(({ id }) => isInRun(runId, id));
-  return { ...notice, events: withBareIds(runId, events), tasks: withBareIds(runId, tasks) };
+  const shown = idSeenFrom(runId);
+  const tasks = notice.tasks.filter(({ id }) => isInRun(runId, id)).map((task) => renameTask(task, shown));
+  return { ...notice, events: events.map((event) => renameTaskId(event, shown)), tasks };
 }
 
 function concerns(runId: string, event: TaskEvent): boolean {
@@ -108,10 +160,14 @@ function concerns(runId: string, event: TaskEvent): boolean {
   }
 }
 
-function isInRun(runId: string, taskId: string): boolean {
+function isInRun(runId: string, taskId: TaskId): boolean {
   return splitTaskId(taskId).run === runId;
 }
 
-function renamed(task: TaskSpec, rename: (id: string) => string): TaskSpec {
-  return { ...task, id: rename(task.id), dependsOn: task.dependsOn.map(rename) };
+type WithTaskId<T, Id> = { [Key in keyof T]: Key extends 'taskId' ? Id | Extract<T[Key], null> : T[Key] };
+
+/** Converts the id of the one task that `value` is about, if there is one. Other fields keep their types. */
+function renameTaskId<T extends object, Id extends TaskId>(value: T, rename: (id: TaskId) => Id): WithTaskId<T, Id> {
+  const { taskId } = value as { readonly taskId?: TaskId | null };
+  return (taskId == null ? value : { ...value, taskId: rename(taskId) }) as WithTaskId<T, Id>;
 }

@@ -4,6 +4,7 @@ import { MAX_SESSION_RESULTS } from '#base/limits/tasks.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { systemClock, wallTimeOf } from '#base/time/clock.ts';
 import { isRefusedForNow, isRetriable, retry } from '#base/time/request-retry.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { ResultValues, SessionOpenCommand, TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
 import type { ExecuteOptions } from '../port.ts';
@@ -51,7 +52,10 @@ export class CommandSession {
     this.#random = random;
   }
 
-  async execute<C extends TaskCommand>(command: C, options: ExecuteOptions = {}): Promise<ResultValues[C['kind']]> {
+  async execute<C extends TaskCommand>(
+    command: C,
+    options: ExecuteOptions = {},
+  ): Promise<ResultValues<FullId>[C['kind']]> {
     const deadline = this.#clock.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     const slot = await this.#takeSlot(deadline);
     const outcome = await this.#executeAt(slot, command, deadline);
@@ -68,7 +72,7 @@ export class CommandSession {
     { session: { id, openedIndex, pending }, sequence }: Slot,
     command: C,
     deadline: number,
-  ): Promise<ResultValues[C['kind']] | 'expired'> {
+  ): Promise<ResultValues<FullId>[C['kind']] | 'expired'> {
     const at = wallTimeOf(this.#clock);
     let sent = 0;
     const encode = (): Uint8Array => {
@@ -137,9 +141,9 @@ export class CommandSession {
    * An attempt whose outcome is unknown may still be applied, also when all later ones are refused. So the caller learns
    * that error then, and not one that promises that nothing was done.
    */
-  #settle<C extends TaskCommand>(encode: () => Uint8Array, deadline: number): Promise<ResultValues[C['kind']]> {
+  #settle<C extends TaskCommand>(encode: () => Uint8Array, deadline: number): Promise<ResultValues<FullId>[C['kind']]> {
     let unsettled: unknown;
-    const send = async (): Promise<ResultValues[C['kind']]> => {
+    const send = async (): Promise<ResultValues<FullId>[C['kind']]> => {
       try {
         const result = (await this.#within(this.#send(encode()), deadline)) as TaskResult<C['kind']>;
         if (result.ok) return result.value;

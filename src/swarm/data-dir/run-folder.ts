@@ -1,10 +1,12 @@
 /** The directory of a run, `runs/KEY`: the lock of its host, what does not belong in the log, and any private swarm. */
+
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { mkdirSync, rmSync } from '#base/shell/files.ts';
 import { type ProjectPlace, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { holderOf, holdOf, lockFolder } from '#consensus/storage/folder-lock.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
@@ -73,8 +75,7 @@ export interface ReleasedRun {
 /** `history.json`: a run with a private swarm, as its log had it when it last stopped. It outlives that log. */
 export interface RunArchive {
   readonly run: RunJson;
-  /** With full ids. */
-  readonly tasks: readonly { readonly detail: TaskDetail; readonly spec: TaskSpec }[];
+  readonly tasks: readonly { readonly detail: TaskDetail<FullId>; readonly spec: TaskSpec<FullId> }[];
   /** Its merge queue, with which it can still land. */
   readonly queue?: QueueRecord;
 }

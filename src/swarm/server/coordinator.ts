@@ -1,7 +1,7 @@
 import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { systemClock, wallTimeOf } from '#base/time/clock.ts';
-import type { Millis } from '#base/values/ids.ts';
+import type { FullId, Millis } from '#base/values/ids.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import { LATEST_LEVEL, USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
@@ -121,7 +121,7 @@ export class Coordinator {
   }
 
   /** To be called for applied events, as they may have made a task ready or an instance free. */
-  onApplied(events: readonly TaskEvent[]): void {
+  onApplied(events: readonly TaskEvent<FullId>[]): void {
     this.#submissions?.onApplied(events);
     if (events.length === 0) return;
     if (this.#isIdle && this.#leadership !== undefined) this.#updateAbsent();
@@ -330,7 +330,7 @@ export class IncompleteSubmissions {
     for (const id of machine.tasks.keys()) this.#note(id);
   }
 
-  onApplied(events: readonly TaskEvent[]): void {
+  onApplied(events: readonly TaskEvent<FullId>[]): void {
     for (const event of events) {
       if (event.type === 'task' && event.to === 'parked' && waitsForSubmission(event.reason)) this.#note(event.taskId);
     }

@@ -3,7 +3,7 @@ import type { Ballot, Misconduct } from '#base/protocol/message.ts';
 import type { Configuration } from '#base/protocol/state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Clock } from '#base/time/clock.ts';
-import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { FullId, Millis, NodeId } from '#base/values/ids.ts';
 import type { PhaseListener } from '#consensus/node/phases.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
 import type { MembershipChange } from '#consensus/raft/membership.ts';
@@ -64,7 +64,7 @@ export interface InstancePlugin {
   onLeading?(): void;
   /** This node lost leadership, or stops. May come without `onLeading`. */
   onNotLeading?(): void;
-  onApplied?(index: number, events: readonly TaskEvent[]): void;
+  onApplied?(index: number, events: readonly TaskEvent<FullId>[]): void;
   /** The cluster's configuration changed in this node's log. */
   onConfiguration?(): void;
   /** A peer or client broke the protocol. May come before `start`. */

@@ -5,7 +5,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { every, systemClock, wallTimeOf } from '#base/time/clock.ts';
 import { settled, tolerate } from '#base/time/request-retry.ts';
-import type { Millis, NodeId } from '#base/values/ids.ts';
+import type { FullId, Millis, NodeId } from '#base/values/ids.ts';
 import type { Applied, NodeListener, NodeStatus } from '#consensus/node/port.ts';
 import type { AppendCondition, ReplicatedLog } from '#consensus/node/replicated-log.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
@@ -285,7 +285,7 @@ export class Instance {
   }
 
   /** Keeps blobs of new turns that the next sweep would not know yet. */
-  #noteNamed(events: readonly TaskEvent[]): void {
+  #noteNamed(events: readonly TaskEvent<FullId>[]): void {
     const { blobStore, machine } = this.#options;
     for (const event of events) {
       const saved = event.type === 'turn' ? machine.tasks.get(event.taskId)?.saved : undefined;

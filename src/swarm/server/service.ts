@@ -6,7 +6,7 @@ import { MAX_INSTANCES } from '#base/limits/tasks.ts';
 import { NO_DATA } from '#base/protocol/state.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { systemClock } from '#base/time/clock.ts';
-import { isId, type NodeId } from '#base/values/ids.ts';
+import { type FullId, isId, type NodeId } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
 import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
 import type { SnapshotStore } from '#consensus/storage/port.ts';
@@ -297,7 +297,7 @@ export class Watchers {
     this.#connections.delete(connection);
   }
 
-  onApplied(index: number, events: readonly TaskEvent[]): void {
+  onApplied(index: number, events: readonly TaskEvent<FullId>[]): void {
     if (this.#connections.size === 0 || events.length === 0) return;
     const tasks: TaskJson[] = [];
     for (const event of events) {

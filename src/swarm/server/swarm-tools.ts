@@ -3,20 +3,20 @@ import { dirname } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { locateProject, type SwarmFolder } from '#base/state/state-layout.ts';
 import { settled } from '#base/time/request-retry.ts';
-import type { LogIndex } from '#base/values/ids.ts';
+import type { FullId, LogIndex } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
 import type { SubmitCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { toJson } from '#consensus/tasks/task/task.ts';
-import { qualifiedId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { qualifiedId, renameTask, splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { withRunChecks } from '#definitions/task-file/checks.ts';
 import type { HeldAround, SwarmTools } from '#work/executors/port.ts';
 import { isLarge, submitLarge } from '../client/large-submission.ts';
 import { reservationsIn } from '../client/reservations.ts';
-import { commandInRun, overviewOfRun, withBareIds } from '../client/run-view.ts';
+import { commandInRun, idSeenFrom, overviewOfRun } from '../client/run-view.ts';
 import type { CommandSession } from '../client/session.ts';
 import { type OtherProject, pathFrom, surroundingsOf } from '../data-dir/discovery.ts';
 import type { Answers } from '../port.ts';
@@ -33,11 +33,11 @@ export interface SwarmToolsOptions {
 }
 
 /** The swarm operations that an executor may use, through its own node. */
-export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): SwarmTools {
+export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence<FullId>): SwarmTools {
   const { instanceId, machine, session } = options;
   // An agent sees only its own run, with bare ids.
   const { run: runId } = splitTaskId(task.taskId);
-  const seen = <T>(value: T): T => (runId === undefined ? value : withBareIds(runId, value));
+  const seen = idSeenFrom(runId);
   const ask = <Kind extends 'overview' | 'reservations'>(kind: Kind): Promise<Answers[Kind]> =>
     queryNode(options, { kind }) as Promise<Answers[Kind]>;
   return {
@@ -80,7 +80,7 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
           return [...machine.tasks.values()].map(toJson) as never;
         },
       };
-      return seen(await (isLarge(command) ? submitLarge(swarm, command) : session.execute(command))).taskIds;
+      return (await (isLarge(command) ? submitLarge(swarm, command) : session.execute(command))).taskIds.map(seen);
     },
     async note(text) {
       await session.execute({ kind: 'note', ...task, text });
@@ -106,7 +106,8 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
     },
     async task(name) {
       const id = runId === undefined ? name : qualifiedId(runId, name);
-      return seen((await queryNode(options, { kind: 'task', id })) as Answers['task']) ?? undefined;
+      const found = (await queryNode(options, { kind: 'task', id })) as Answers['task'];
+      return found === null ? undefined : renameTask(found, seen);
     },
   };
 }
@@ -115,7 +116,7 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
  * The worktree for the tasks that task `id` submits, if it has `verify` or any task of its run has a reviewer. They would
  * otherwise work in the shared checkout, where nothing checks their changes. Waivers are not passed on.
  */
-function checkedWorktree({ tasks }: TaskMachine, id: string): WorktreeSpec | undefined {
+function checkedWorktree({ tasks }: TaskMachine, id: FullId): WorktreeSpec | undefined {
   const { run } = splitTaskId(id);
   const others = run === undefined ? [] : [...tasks.values()].filter(({ spec }) => splitTaskId(spec.id).run === run);
   const reviewed = [tasks.get(id), ...others].find((record) => record?.spec.worktree?.review !== undefined);

@@ -119,7 +119,7 @@ export class TaskTracer {
     return { 'gen_ai.operation.name': 'invoke_agent', 'gen_ai.agent.name': agent, 'gen_ai.agent.id': instance };
   }
 
-  #traceOf({ id, submittedIndex }: Pick<TaskRecord, 'id' | 'submittedIndex'>): string {
+  #traceOf({ id, submittedIndex }: Pick<TaskJson, 'id' | 'submittedIndex'>): string {
     return digits(32, this.#options.clusterId, id, submittedIndex);
   }
 

@@ -7,7 +7,7 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { withinHardBudget } from '../executors/hard-budget.ts';
@@ -149,7 +149,9 @@ export function attemptEnvironment(
 
 /** The task as the merge queue knows it. */
 export function checkedTaskOf(task: WorktreeTask): CheckedTask {
-  const { attempts, env, envFrom, id: taskId, worktree } = task;
+  const { attempts, env, envFrom, worktree } = task;
+  // A claimant that sees only one run has the bare id.
+  const taskId = fullIdOf(task, task.id);
   return { taskId, attempts, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(task) };
 }
 

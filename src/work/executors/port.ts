@@ -1,4 +1,4 @@
-import type { Millis } from '#base/values/ids.ts';
+import type { BareId, Millis } from '#base/values/ids.ts';
 import type { AccountHold, ReserveCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { Ungrantable } from '#consensus/tasks/task/denial.ts';
 import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
@@ -107,7 +107,7 @@ export type Activity =
 export const SUSPENDED = 'suspended';
 
 export interface Execution extends PlanContext {
-  readonly taskId: string;
+  readonly taskId: BareId;
   readonly title: string;
   readonly run: string | undefined;
   readonly prompt: string | undefined;

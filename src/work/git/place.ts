@@ -10,6 +10,7 @@ import {
 } from '#base/shell/git.ts';
 import { gitRestrictions } from '#base/shell/git-environment.ts';
 import type { GitSetting } from '#base/shell/git-settings.ts';
+import type { BareId } from '#base/values/ids.ts';
 import { asLines } from '#base/values/text.ts';
 import { factAbout, isSameCommit } from './known-facts.ts';
 import { withoutGitWrapper } from './wrapper-path.ts';
@@ -62,7 +63,7 @@ export function privatePrefix(run: string): string {
 }
 
 /** The branch of one task. */
-export function taskBranch(run: string, taskId: string): string {
+export function taskBranch(run: string, taskId: BareId): string {
   return `raft/${refName(run)}/task/${refName(taskId)}`;
 }
 

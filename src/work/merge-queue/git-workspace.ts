@@ -3,6 +3,7 @@
 import { ifSwarmError, isTransient } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { timelineIn } from '#base/state/timeline.ts';
+import type { BareId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import { type Batch, hasAddedTests, UNCHECKED } from '#consensus/tasks/queue/merge-policy.ts';
@@ -187,7 +188,10 @@ async function stack(
     return { ...nothing, conflicts: [{ taskId: task.taskId, files: update.files }] };
   }
   const ids = new Map(requests.map(({ taskId }) => [bareId(taskId), taskId]));
-  const named = <T extends { readonly taskId: string }>(one: T): T => ({ ...one, taskId: ids.get(one.taskId) ?? '' });
+  const named = <T extends { readonly taskId: BareId }>({ taskId, ...one }: T) => ({
+    ...one,
+    taskId: ids.get(taskId) ?? '',
+  });
   const work = requests.map((request) => ({ ...request.work, taskId: bareId(request.taskId) }));
   const { conflicts, stacked, ...rest } = await stackWork(checkout, work, { parent, history, remote, signal });
   return { ...rest, stacked: stacked.map(named), conflicts: conflicts.map(named) };

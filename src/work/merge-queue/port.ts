@@ -1,6 +1,6 @@
 /** What the holder of a merge queue needs of the log and of git. The simulator provides both. */
 
-import type { Millis } from '#base/values/ids.ts';
+import type { FullId, Millis, TaskId } from '#base/values/ids.ts';
 import type { ResultValues, TaskCommand } from '#consensus/tasks/commands/command.ts';
 import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import type { Batch, Failure } from '#consensus/tasks/queue/merge-policy.ts';
@@ -15,11 +15,11 @@ export interface QueueReading {
 }
 
 /** Executes a command exactly once. `timeoutMs` is for all tries together. @throws SwarmError */
-export interface CommandLog {
+export interface CommandLog<Id extends TaskId = TaskId> {
   execute<C extends TaskCommand>(
     command: C,
     options?: { readonly timeoutMs?: Millis },
-  ): Promise<ResultValues[C['kind']]>;
+  ): Promise<ResultValues<Id>[C['kind']]>;
 }
 
 /** One queue in the log. */
@@ -88,9 +88,9 @@ export interface Candidate {
   /** The parent if nothing was stacked. */
   readonly commit: string;
   /** In the order of the batch. `commit`: the task's commit that the candidate contains. */
-  readonly stacked: readonly { readonly taskId: string; readonly commit: string }[];
+  readonly stacked: readonly { readonly taskId: FullId; readonly commit: string }[];
   /** Work that was left out. Without requests, the one entry means that the parent conflicts with `Batch.onto`. */
-  readonly conflicts: readonly { readonly taskId: string; readonly files: readonly string[] }[];
+  readonly conflicts: readonly { readonly taskId: FullId; readonly files: readonly string[] }[];
   /** Commits of the result that the candidate replaces. */
   readonly rewritten: readonly Rewrite[];
   /**
@@ -105,7 +105,7 @@ export interface Candidate {
     onPhase?(phase: CheckPhase): void;
     readonly onWait?: WaitListener | undefined;
     /** The value of `TASK_IDS`. Default: the stacked tasks. */
-    readonly taskIds?: readonly string[];
+    readonly taskIds?: readonly FullId[];
   }): Promise<CheckOutcome>;
   /** Frees its checkout. Repeatable. */
   release(): void;

@@ -1,7 +1,7 @@
 import { ifBadInput, isTransient, SwarmError } from '#base/errors/errors.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { retry } from '#base/time/request-retry.ts';
-import type { Millis } from '#base/values/ids.ts';
+import type { FullId, Millis } from '#base/values/ids.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { RunPlace } from '../git/place.ts';
@@ -42,7 +42,7 @@ export class ResultFollower {
     for (const taskId of this.#options.machine.tasks.keys()) this.#followTask(taskId);
   }
 
-  onApplied(_index: number, events: readonly TaskEvent[]): void {
+  onApplied(_index: number, events: readonly TaskEvent<FullId>[]): void {
     for (const event of events) if (event.type === 'task' && event.to === 'completed') this.#followTask(event.taskId);
   }
 
@@ -51,7 +51,7 @@ export class ResultFollower {
     await Promise.all(this.#updates.values());
   }
 
-  #followTask(taskId: string): void {
+  #followTask(taskId: FullId): void {
     const { last, runId, spec } = this.#options.machine.tasks.get(taskId) ?? {};
     const commit = last?.work?.merged ? last.work.commit : undefined;
     if (spec?.worktree?.remote === undefined || spec.worktree.run === runId || commit === undefined) return;

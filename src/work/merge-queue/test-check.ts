@@ -1,5 +1,6 @@
 /** Obtains the test results of a candidate's parent, from an earlier run of `verify` or a new one, and compares the two. */
 
+import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Batch } from '#consensus/tasks/queue/merge-policy.ts';
 import type { CheckedTask, RequestView } from '#consensus/tasks/queue/queue-view.ts';
@@ -60,7 +61,7 @@ export function mayDependOnTasks({ worktree: { batch, setup = '', verify = '' } 
 /** The test results of one batch. All methods throw the errors of the workspace. */
 export class TestCheck {
   readonly #options: TestCheckOptions;
-  readonly #taskIds: readonly string[];
+  readonly #taskIds: readonly FullId[];
   readonly #readsIds: boolean;
   readonly #subject: string;
 

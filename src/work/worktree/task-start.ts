@@ -1,5 +1,7 @@
 /** Finds the commit that separates a task's own change from the work that it builds on. */
+
 import { basename } from 'node:path';
+import type { BareId } from '#base/values/ids.ts';
 import { gitAt, idOf, isAncestor, mergeBase, type RunPlace, resultTip, type Worktree } from '../git/place.ts';
 import { readRecord } from './record.ts';
 
@@ -7,7 +9,7 @@ import { readRecord } from './record.ts';
 export const START_TRAILER = 'Raft-Start';
 
 export interface TaskCommit {
-  readonly taskId: string;
+  readonly taskId: BareId;
   readonly commit: string;
   /** The starts in the record of its worktree, latest first. */
   readonly starts?: readonly string[] | undefined;
@@ -79,7 +81,7 @@ export async function hasMergeOf(
 }
 
 /** Whether a merge commit of the result belongs to this task. Those of earlier releases have no trailer. */
-export function isLandingOf({ subject, tasks }: LogEntry, run: string, taskId: string): boolean {
+export function isLandingOf({ subject, tasks }: LogEntry, run: string, taskId: BareId): boolean {
   return tasks.includes(`${run}/${taskId}`) || subject.startsWith(`Merge task ${taskId}:`);
 }
 

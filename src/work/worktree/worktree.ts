@@ -5,6 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { ifMissing, SwarmError } from '#base/errors/errors.ts';
 import { isWithin, rename, rm, rmdir, writeFile } from '#base/shell/files.ts';
 import { gitFolderOf, gitPathSetting } from '#base/shell/git.ts';
+import type { BareId } from '#base/values/ids.ts';
 import { listCheckouts } from '../git/checkouts.ts';
 import { linkFilterKeys } from '../git/filter-keys.ts';
 import { copyHooks } from '../git/git-hooks.ts';
@@ -75,7 +76,7 @@ export const MERGE_FOLDER = 'merge+';
  */
 export async function openWorktree(
   place: RunPlace,
-  taskId: string,
+  taskId: BareId,
   { onLocked, signal }: OpenTaskOptions = {},
 ): Promise<TaskWorktree> {
   const branch = taskBranch(place.run, taskId);

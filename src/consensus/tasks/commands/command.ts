@@ -1,4 +1,5 @@
 import type { ErrorCode } from '#base/errors/errors.ts';
+import type { FullId, TaskId } from '#base/values/ids.ts';
 import type { RunGoal, TaskRole } from '../goal/goal.ts';
 import type { FollowRecord } from '../run/follow.ts';
 import type { RunResult } from '../run/run-result.ts';
@@ -23,9 +24,9 @@ export const PRIORITIES = ['critical', 'high', 'medium', 'normal', 'low'] as con
 export type Priority = (typeof PRIORITIES)[number];
 
 /** A submitted task. Defaults are filled in before it enters the log. */
-export interface TaskSpec extends SandboxSpec {
+export interface TaskSpec<Id extends TaskId = TaskId> extends SandboxSpec {
   /** `RUN/TASK` for a task of a run, as in `dependsOn`. */
-  readonly id: string;
+  readonly id: Id;
   readonly title: string;
   /** The item that it was imported from, such as `specs/001-albums/tasks.md#T012` or `owner/repository#12`. */
   readonly source?: string;
@@ -42,7 +43,7 @@ export interface TaskSpec extends SandboxSpec {
   /** `medium` and `normal` are equal. */
   readonly priority: Priority;
   /** Tasks that must be completed first. */
-  readonly dependsOn: readonly string[];
+  readonly dependsOn: readonly Id[];
   /** Enforced by the executor; the machine has no timers. */
   readonly timeoutMs?: number;
   /** How long the work may show no progress; 0: no limit. Default: chosen by the worker. Since level 7. */
@@ -111,8 +112,8 @@ export interface AttemptResult {
 }
 
 /** Identifies one lease on a task. The fence is the log index of its assignment. */
-export interface TaskFence {
-  readonly taskId: string;
+export interface TaskFence<Id extends TaskId = TaskId> {
+  readonly taskId: Id;
   readonly fence: number;
 }
 
@@ -155,31 +156,31 @@ interface ReservationFence {
   readonly fence: number;
 }
 
-export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
+export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandFields<Id>, ReviewCommandFields<Id> {
   /** All tasks or none. Repeating a `key` returns the tasks of its first submission, whatever the command contains. */
-  readonly submit: { readonly key: string; readonly tasks: readonly TaskSpec[] };
+  readonly submit: { readonly key: string; readonly tasks: readonly TaskSpec<Id>[] };
   /** Proposed by the coordinator. Assignments that are no longer possible are skipped. */
-  readonly assign: { readonly assignments: readonly { readonly taskId: string; readonly instanceId: string }[] };
+  readonly assign: { readonly assignments: readonly { readonly taskId: FullId; readonly instanceId: string }[] };
   /** An outside agent takes a task and starts at once. */
   readonly claim: {
     /** Repeating a request id returns the first answer. */
     readonly requestId: string;
     readonly claimant: { readonly id: string; readonly capabilities: readonly string[] };
     /** Default: the best ready task that matches the capabilities. */
-    readonly taskId?: string;
+    readonly taskId?: Id;
     /** The run to choose a task from. Default: the tasks without a run. */
     readonly runId?: string;
     readonly leaseMs?: number;
   };
-  readonly start: TaskFence;
+  readonly start: TaskFence<Id>;
   /** Renews all leases of one process. Stale ones are listed in the answer. */
-  readonly renew: { readonly tasks: readonly TaskFence[]; readonly reservations: readonly ReservationFence[] };
-  readonly note: TaskFence & { readonly text: string };
+  readonly renew: { readonly tasks: readonly TaskFence<Id>[]; readonly reservations: readonly ReservationFence[] };
+  readonly note: TaskFence<Id> & { readonly text: string };
   /**
    * Saves the progress of an attempt, from which the next worker can continue; also renews the lease. A turn that was
    * saved before is answered without effect.
    */
-  readonly 'save-turn': TaskFence & {
+  readonly 'save-turn': TaskFence<Id> & {
     /** Counted from 1 in each attempt. */
     readonly turn: number;
     /** Total of the attempt so far. */
@@ -190,23 +191,26 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
     readonly blob?: BlobName;
   };
   /** Output of the executor for watchers; not stored. Also renews the lease. */
-  readonly progress: TaskFence & { readonly text: string };
+  readonly progress: TaskFence<Id> & { readonly text: string };
   /** What an attempt is doing. `waitsFor`: why it cannot progress. Also renews the lease. */
-  readonly 'report-phase': TaskFence & { readonly phase: 'setup' | 'working' | 'review'; readonly waitsFor?: string };
+  readonly 'report-phase': TaskFence<Id> & {
+    readonly phase: 'setup' | 'working' | 'review';
+    readonly waitsFor?: string;
+  };
   /** Releases an attempt's agent, or asks for one. It has none while `QueueView.awaitingAgent` lists its task. */
-  readonly 'report-capacity': TaskFence & { readonly use: CapacityUse; readonly usage?: Usage };
+  readonly 'report-capacity': TaskFence<Id> & { readonly use: CapacityUse; readonly usage?: Usage };
   /** Puts the work of an attempt into its merge queue. `commentsUpTo`: the log index of the last comment it has received. */
-  readonly enqueue: TaskFence &
+  readonly enqueue: TaskFence<Id> &
     AttemptResult & { readonly work: WorktreeResult; readonly requested: RequestedWork; readonly commentsUpTo: number };
   /** Takes it out again. Rejected once its merge is decided. */
-  readonly withdraw: TaskFence;
-  readonly complete: TaskFence &
+  readonly withdraw: TaskFence<Id>;
+  readonly complete: TaskFence<Id> &
     AttemptResult & {
       readonly claimNext?: NextTask;
       /** As in `enqueue`. After a later message, a task whose work is not merged is queued again instead. */
       readonly commentsUpTo?: number;
     };
-  readonly fail: TaskFence &
+  readonly fail: TaskFence<Id> &
     AttemptResult & {
       readonly reason: string;
       /**
@@ -221,43 +225,43 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
       readonly isDeclined?: true;
     };
   /** The worker returns the task unfinished. Does not count as a failure. */
-  readonly release: TaskFence & {
+  readonly release: TaskFence<Id> & {
     readonly reason: string;
     readonly usage?: Usage;
     /** Applies to the account of the instance; never `FAILING`. Below level 8, the task waits as long. */
     readonly hold?: AccountHold;
   };
-  readonly cancel: { readonly taskId: string; readonly reason: string };
+  readonly cancel: { readonly taskId: Id; readonly reason: string };
   /** Requested by a person, it resets the counts of failures and losses, and ends the pause after a failure. */
   readonly retry: {
-    readonly taskId: string;
+    readonly taskId: Id;
     /** The `notBefore` of the pause to end. Set by the coordinator, whose clock decides, and keeps the counts. */
     readonly pausedUntil?: number;
     /** What a person tells the next attempt. */
     readonly answer?: { readonly by: string; readonly text: string };
   };
   /** Replaces the work of a task that is not completed; its dependencies stay. A running attempt ends. */
-  readonly revise: { readonly task: TaskSpec };
+  readonly revise: { readonly task: TaskSpec<Id> };
   /** Changes when a task gets its turn. An attempt that runs goes on. */
-  readonly prioritize: { readonly taskId: string; readonly priority: Priority };
+  readonly prioritize: { readonly taskId: Id; readonly priority: Priority };
   /** A user's message to the task's agent. `interrupt`, since level 6: abort its running tool. */
-  readonly comment: { readonly taskId: string; readonly by: string; readonly text: string; readonly interrupt?: true };
+  readonly comment: { readonly taskId: Id; readonly by: string; readonly text: string; readonly interrupt?: true };
   /** The agent has received the messages up to this log index. */
-  readonly 'record-delivery': TaskFence & { readonly commentsUpTo: number };
+  readonly 'record-delivery': TaskFence<Id> & { readonly commentsUpTo: number };
   /**
    * Opens a task's gate, even before its dependencies are completed. For a parked task with a commit: that commit may
    * be merged, once it is verified.
    */
-  readonly approve: { readonly taskId: string; readonly by: string };
+  readonly approve: { readonly taskId: Id; readonly by: string };
   /** Allows exactly these commands, which the task's latest attempt was denied, and resumes the tasks that wait for them. */
   readonly grant: {
-    readonly taskId: string;
+    readonly taskId: Id;
     readonly by: string;
     readonly commands: readonly string[];
     readonly scope: GrantScope;
   };
   /** Proposed by the coordinator when a lease was not renewed in time. `renewedAt`: the latest renewal it has seen. */
-  readonly expire: TaskFence & { readonly renewedAt: number };
+  readonly expire: TaskFence<Id> & { readonly renewedAt: number };
   readonly register: {
     /** Stable across restarts. */
     readonly instanceId: string;
@@ -308,7 +312,7 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
     readonly paths: readonly string[];
     readonly mode: 'exclusive' | 'shared';
     /** The lease that the reservation belongs to: refused if that is stale, and released when it ends. */
-    readonly task?: TaskFence;
+    readonly task?: TaskFence<Id>;
     readonly leaseMs?: number;
   };
   readonly 'release-reservation': ReservationFence;
@@ -364,17 +368,20 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
 
 type Kinds = keyof CommandFields;
 
-export type CommandOf<Kind extends Kinds> = { readonly kind: Kind } & CommandFields[Kind];
+// Handlers receive full ids, because `resolveTasks` runs before them.
+export type CommandOf<Kind extends Kinds, Id extends TaskId = FullId> = {
+  readonly kind: Kind;
+} & CommandFields<Id>[Kind];
 
-export type TaskCommand = { readonly [Kind in Kinds]: CommandOf<Kind> }[Kinds];
+export type TaskCommand<Id extends TaskId = TaskId> = { readonly [Kind in Kinds]: CommandOf<Kind, Id> }[Kinds];
 
-export type SubmitCommand = CommandOf<'submit'>;
-export type ClaimCommand = CommandOf<'claim'>;
-export type RenewCommand = CommandOf<'renew'>;
-export type SaveTurnCommand = CommandOf<'save-turn'>;
-export type CompleteCommand = CommandOf<'complete'>;
-export type FailCommand = CommandOf<'fail'>;
-export type ReserveCommand = CommandOf<'reserve'>;
+export type SubmitCommand = CommandOf<'submit', TaskId>;
+export type ClaimCommand = CommandOf<'claim', TaskId>;
+export type RenewCommand = CommandOf<'renew', TaskId>;
+export type SaveTurnCommand = CommandOf<'save-turn', TaskId>;
+export type CompleteCommand = CommandOf<'complete', TaskId>;
+export type FailCommand = CommandOf<'fail', TaskId>;
+export type ReserveCommand = CommandOf<'reserve', TaskId>;
 export type SessionOpenCommand = CommandOf<'session-open'>;
 
 /** Identifies a retried command. Thesis §6.3 */
@@ -397,45 +404,45 @@ export interface Envelope {
 }
 
 /** The answers to successful commands. */
-export interface ResultValues extends QueueResultValues, ReviewResultValues {
-  readonly submit: { readonly taskIds: readonly string[]; readonly repeated: boolean };
+export interface ResultValues<Id extends TaskId = TaskId> extends QueueResultValues, ReviewResultValues {
+  readonly submit: { readonly taskIds: readonly Id[]; readonly repeated: boolean };
   readonly assign: {
-    readonly assigned: readonly TaskFence[];
-    readonly skipped: readonly { readonly taskId: string; readonly why: string }[];
+    readonly assigned: readonly TaskFence<FullId>[];
+    readonly skipped: readonly { readonly taskId: FullId; readonly why: string }[];
   };
-  readonly claim: TaskFence & { readonly leaseMs: number };
-  readonly start: TaskFence;
+  readonly claim: TaskFence<Id> & { readonly leaseMs: number };
+  readonly start: TaskFence<Id>;
   readonly renew: {
-    readonly renewed: readonly string[];
-    readonly stale: readonly { readonly id: string; readonly why: string }[];
+    readonly renewed: readonly Id[];
+    readonly stale: readonly { readonly id: Id; readonly why: string }[];
   };
-  readonly note: TaskFence;
+  readonly note: TaskFence<Id>;
   /** `parked`: the budget is used up and the lease has ended. */
-  readonly 'save-turn': TaskFence & { readonly state: 'running' | 'parked' };
-  readonly progress: TaskFence;
-  readonly 'report-phase': TaskFence;
-  readonly 'report-capacity': TaskFence;
-  readonly enqueue: RequestId;
-  readonly withdraw: TaskFence;
+  readonly 'save-turn': TaskFence<Id> & { readonly state: 'running' | 'parked' };
+  readonly progress: TaskFence<Id>;
+  readonly 'report-phase': TaskFence<Id>;
+  readonly 'report-capacity': TaskFence<Id>;
+  readonly enqueue: RequestId<Id>;
+  readonly withdraw: TaskFence<Id>;
   /** `next`: a lease on another task, which the holder works on from now on. Absent: none was asked for, or is ready for it. */
-  readonly complete: TaskFence & { readonly next?: ResultValues['claim'] };
+  readonly complete: TaskFence<Id> & { readonly next?: ResultValues<Id>['claim'] };
   /** `state`: the task's state afterwards. */
-  readonly fail: TaskFence & { readonly state: 'queued' | 'failed' | 'parked' };
-  readonly release: TaskFence;
-  readonly cancel: { readonly taskId: string };
+  readonly fail: TaskFence<Id> & { readonly state: 'queued' | 'failed' | 'parked' };
+  readonly release: TaskFence<Id>;
+  readonly cancel: { readonly taskId: Id };
   /** All tasks that were queued again, including the failed dependencies of a blocked one. */
-  readonly retry: { readonly taskIds: readonly string[] };
-  readonly revise: { readonly taskId: string };
-  readonly prioritize: { readonly taskId: string };
+  readonly retry: { readonly taskIds: readonly Id[] };
+  readonly revise: { readonly taskId: Id };
+  readonly prioritize: { readonly taskId: Id };
   /** `delivery` is absent below level 6. */
-  readonly comment: { readonly taskId: string; readonly delivery?: MessageDelivery };
-  readonly 'record-delivery': TaskFence;
-  readonly approve: { readonly taskId: string };
+  readonly comment: { readonly taskId: Id; readonly delivery?: MessageDelivery };
+  readonly 'record-delivery': TaskFence<Id>;
+  readonly approve: { readonly taskId: Id };
   /** The tasks that were resumed. */
-  readonly grant: { readonly taskIds: readonly string[] };
-  readonly expire: TaskFence;
-  readonly register: { readonly instanceId: string; readonly returned: readonly string[] };
-  readonly unregister: { readonly instanceId: string; readonly returned: readonly string[] };
+  readonly grant: { readonly taskIds: readonly Id[] };
+  readonly expire: TaskFence<Id>;
+  readonly register: { readonly instanceId: string; readonly returned: readonly FullId[] };
+  readonly unregister: { readonly instanceId: string; readonly returned: readonly FullId[] };
   readonly pause: { readonly paused: true };
   readonly resume: { readonly paused: false };
   /** 0 for a limit that was removed. */
@@ -479,7 +486,7 @@ export interface Refusal {
 
 /** The answer to one command; a retried command gets its first answer again. */
 export type TaskResult<Kind extends TaskCommand['kind'] = TaskCommand['kind']> =
-  | { readonly ok: true; readonly value: ResultValues[Kind] }
+  | { readonly ok: true; readonly value: ResultValues<FullId>[Kind] }
   | Refusal;
 
 export interface RecordWrite {

@@ -1,4 +1,5 @@
 /** The commands of the merge queue, and the machine's responses. All belong to log level 6. */
+import type { FullId, TaskId } from '#base/values/ids.ts';
 import type { TestCounts } from '../task/evidence.ts';
 
 /** Identifies the holder of a queue. The fence is the log index of its `take-queue`. */
@@ -9,8 +10,8 @@ export interface QueueFence {
 }
 
 /** Identifies one request of a task to be merged. `index` is the log index of its `enqueue`. */
-export interface RequestId {
-  readonly taskId: string;
+export interface RequestId<Id extends TaskId = TaskId> {
+  readonly taskId: Id;
   readonly index: number;
 }
 
@@ -82,7 +83,7 @@ export type CapacityUse = 'checks' | 'none' | 'round';
 
 /** How long the latest passing run of `verify` in a queue took, and whose command it was. From level 7. */
 export interface VerifyTime {
-  readonly taskId: string;
+  readonly taskId: FullId;
   readonly durationMs: number;
 }
 
@@ -101,12 +102,12 @@ export interface Rewrite {
 }
 
 /** The commands of a queue's holder, and those that choose one. */
-export interface QueueCommandFields {
+export interface QueueCommandFields<Id extends TaskId = TaskId> {
   /** Creates a queue at `head`, unless it exists. `task` is required for a queue that belongs to no run. */
   readonly 'start-queue': {
     readonly queue: string;
     readonly head: string;
-    readonly task?: { readonly taskId: string; readonly fence: number };
+    readonly task?: { readonly taskId: Id; readonly fence: number };
   };
   /** Rejected with RESERVED while the queue has another holder, or is left to other machines. */
   readonly 'take-queue': {
@@ -118,7 +119,7 @@ export interface QueueCommandFields {
   /** Renews the holder's lease. Absent fields do not change. */
   readonly 'report-queue': QueueFence & {
     /** The tasks whose work is being verified. */
-    readonly verifying?: readonly string[];
+    readonly verifying?: readonly FullId[];
     /** Why the queue cannot progress; empty if it can. */
     readonly waitsFor?: string;
     readonly base?: BaseOutcome;
@@ -133,7 +134,7 @@ export interface QueueCommandFields {
   readonly 'decide-merge': QueueFence &
     Rewrite & {
       /** `commit`: the task's commit that `to` contains. */
-      readonly tasks: readonly (RequestId & { readonly commit: string })[];
+      readonly tasks: readonly (RequestId<FullId> & { readonly commit: string })[];
       /** Commits of `from` that `to` replaces, because the result was restacked. */
       readonly rewritten: readonly Rewrite[];
       /** `to` has passed `verify` in a clean checkout. */
@@ -155,7 +156,7 @@ export interface QueueCommandFields {
   /** The branches have followed the decision for `head`. `notice`: why the result branch could not simply follow. */
   readonly 'record-merge': QueueFence & { readonly head: string; readonly notice?: string };
   /** From level 8, the work may instead stay in the queue for another machine, which ends the lease of the holder. */
-  readonly 'reject-merge': QueueFence & RequestId & { readonly rejection: Rejection };
+  readonly 'reject-merge': QueueFence & RequestId<Id> & { readonly rejection: Rejection };
   /** The commit point of a landing: `into` may move to `to`, which must be the head. */
   readonly 'decide-landing': QueueFence & { readonly into: string; readonly to: string };
 }

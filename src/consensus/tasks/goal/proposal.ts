@@ -1,4 +1,5 @@
 /** Turns what the planner of a running run proposes into tasks. It chooses their work and agent, never their settings. */
+import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '../commands/command.ts';
 import { cyclesIn } from '../task/cycles.ts';
@@ -26,7 +27,7 @@ export function isReplaceable({ attempts, id, phase, spec }: TaskRecord, planner
 }
 
 /** The settings of `spec` for other work. The agent and the waivers of one task do not extend to it; a check has those of its run. */
-export function settingsOf(spec: TaskSpec): TaskSpec {
+export function settingsOf(spec: TaskSpec<FullId>): TaskSpec<FullId> {
   const { agentName: _agent, continues: _continues, files: _files, role, source: _source, ...settings } = spec;
   if (role !== undefined || spec.worktree === undefined) return { ...settings, dependsOn: [] };
   const { checkChanges: _checks, testChanges: _tests, ...worktree } = spec.worktree;
@@ -62,7 +63,11 @@ export function proposalErrors(proposed: readonly ProposedTask[], { planner, tas
 }
 
 /** For a proposal without errors. A new task has the settings of `subject`. A replaced one keeps its own, and its dependencies. */
-export function specOf(proposed: ProposedTask, subject: TaskRecord, replaced: TaskRecord | undefined): TaskSpec {
+export function specOf(
+  proposed: ProposedTask,
+  subject: TaskRecord,
+  replaced: TaskRecord | undefined,
+): TaskSpec<FullId> {
   const { agentName, dependsOn, files, id, prompt, title } = proposed;
   const inRun = (bare: string): string => qualifiedId(subject.runId ?? '', bare);
   const settings = replaced?.spec ?? settingsOf(subject.spec);

@@ -1,5 +1,7 @@
 /** Sends a task that cannot continue to the planner instead of to a user, and applies the answer. */
+
 import { MAX_GOAL_ROUNDS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip, listText, oneLine } from '#base/values/text.ts';
 import type { CommandOf, TaskSpec } from '../commands/command.ts';
@@ -161,11 +163,14 @@ function applyProposal(change: Change, subject: TaskRecord, proposed: readonly P
 }
 
 /** The conversation about the former work is dropped, and so is what a user has approved. */
-function withOtherWork({ approvedCommit: _commit, saved: _saved, ...record }: TaskRecord, spec: TaskSpec): TaskRecord {
+function withOtherWork(
+  { approvedCommit: _commit, saved: _saved, ...record }: TaskRecord,
+  spec: TaskSpec<FullId>,
+): TaskRecord {
   return { ...withReviewsFor(spec, record), spec, approved: false };
 }
 
-function waitingFor(record: TaskRecord, ids: readonly string[]): TaskRecord {
+function waitingFor(record: TaskRecord, ids: readonly FullId[]): TaskRecord {
   return { ...record, spec: { ...record.spec, dependsOn: [...new Set([...record.spec.dependsOn, ...ids])] } };
 }
 
@@ -174,7 +179,7 @@ function queue(change: Change, record: TaskRecord, reason = ''): void {
   updateDependents(change, record.id);
 }
 
-function note(change: Change, id: string, text: string): void {
+function note(change: Change, id: FullId, text: string): void {
   const record = change.state.tasks.get(id);
   if (record !== undefined) addNote(change, record, { agent: 'planner', text });
 }

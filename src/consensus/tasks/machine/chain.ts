@@ -1,5 +1,7 @@
 /** The length of the longest chain of tasks that wait for a task. Among equal priorities, the longest goes first. */
+
 import { MAX_CHAIN_LENGTH } from '#base/limits/tasks.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { type Change, putTask } from './change.ts';
 
 /** First level that orders ready tasks by their chains. */
@@ -9,7 +11,7 @@ const CHAIN_LEVEL = 6;
  * Raises `chain` of the direct and indirect dependencies of these tasks. A value only grows, and stops at
  * `MAX_CHAIN_LENGTH`, so each dependency is visited a bounded number of times over all submissions.
  */
-export function extendChains(change: Change, taskIds: readonly string[]): void {
+export function extendChains(change: Change, taskIds: readonly FullId[]): void {
   const { level, tasks } = change.state;
   if (level < CHAIN_LEVEL) return;
   const raised = new Map<string, number>();

@@ -1,5 +1,6 @@
 import type { ErrorCode } from '#base/errors/errors.ts';
 import { MAX_FINISHED_TASKS, MAX_HISTORY_CHARS, MAX_NOTE_CHARS, MAX_QUEUE_NOTICES } from '#base/limits/tasks.ts';
+import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { AccountHold, Refusal, TaskFence } from '../commands/command.ts';
@@ -18,14 +19,14 @@ export interface Change {
   /** The proposer's wall clock in ms. */
   readonly at: number;
   readonly hash: RunningHash;
-  readonly events: TaskEvent[];
+  readonly events: TaskEvent<FullId>[];
 }
 
 /** What a command changed, for watchers. */
-export type TaskEvent =
+export type TaskEvent<Id extends TaskId = TaskId> =
   | {
       readonly type: 'task';
-      readonly taskId: string;
+      readonly taskId: Id;
       /** `undefined`: newly submitted. */
       readonly from: TaskState | undefined;
       readonly to: TaskState;
@@ -34,21 +35,21 @@ export type TaskEvent =
       readonly fence: number | undefined;
       readonly reason: string;
     }
-  | { readonly type: 'note'; readonly taskId: string; readonly agent: string; readonly text: string }
+  | { readonly type: 'note'; readonly taskId: Id; readonly agent: string; readonly text: string }
   /** Its phase, the reason why it waits, or its request to be merged has changed, and its state has not. */
-  | { readonly type: 'phase'; readonly taskId: string; readonly phase: WorkPhase | null }
+  | { readonly type: 'phase'; readonly taskId: Id; readonly phase: WorkPhase | null }
   /** A merge queue has changed. `notice`: something that the user should know now. `baseFailure`: its head has begun to fail so. */
   | { readonly type: 'queue'; readonly queue: string; readonly notice?: string; readonly baseFailure?: string }
   /** Its agent has received messages of users. */
-  | { readonly type: 'delivered'; readonly taskId: string }
+  | { readonly type: 'delivered'; readonly taskId: Id }
   /** Its priority was changed. */
-  | { readonly type: 'prioritized'; readonly taskId: string }
+  | { readonly type: 'prioritized'; readonly taskId: Id }
   /** An attempt completed a turn. */
-  | { readonly type: 'turn'; readonly taskId: string; readonly agent: string; readonly turn: number }
+  | { readonly type: 'turn'; readonly taskId: Id; readonly agent: string; readonly turn: number }
   /** Output of an executor; may end within a line. */
   | {
       readonly type: 'output';
-      readonly taskId: string;
+      readonly taskId: Id;
       readonly agent: string;
       readonly fence: number;
       readonly text: string;
@@ -56,7 +57,7 @@ export type TaskEvent =
   /** The budget of the swarm or of a run is used up, with the reason; undefined: it is available again. */
   | { readonly type: 'budget'; readonly exhausted: string | undefined; readonly runId?: string }
   /** Removed from the history. */
-  | { readonly type: 'task-forgotten'; readonly taskId: string }
+  | { readonly type: 'task-forgotten'; readonly taskId: Id }
   | {
       readonly type: 'instance';
       readonly instanceId: string;
@@ -91,7 +92,7 @@ export type TaskEvent =
       readonly holder: string;
       readonly paths: readonly string[];
       /** The task that it was made for. */
-      readonly taskId?: string;
+      readonly taskId?: Id;
     };
 
 export function accept<Value>(value: Value): { readonly ok: true; readonly value: Value } {
@@ -214,7 +215,7 @@ export function forgetOldest(change: Change): void {
 }
 
 /** False if there is no such task. */
-export function forgetTask({ state, hash, events }: Change, id: string): boolean {
+export function forgetTask({ state, hash, events }: Change, id: FullId): boolean {
   const record = state.tasks.get(id);
   if (record === undefined) return false;
   state.tasks.delete(id);
@@ -302,7 +303,7 @@ export function dropReservation(
 function eventOf(
   { holder, id, paths, task }: Reservation,
   change: 'granted' | 'released' | 'expired',
-): Extract<TaskEvent, { readonly type: 'reservation' }> {
+): Extract<TaskEvent<FullId>, { readonly type: 'reservation' }> {
   const made = task === undefined ? {} : { taskId: task.taskId };
   return { type: 'reservation', reservationId: id, change, holder, paths, ...made };
 }
@@ -318,7 +319,7 @@ export interface Held {
  * Finds the task whose valid lease has this fence. `STALE_FENCE` describes the task's present state, so that the old
  * worker stops; `UNKNOWN_TASK` if there is none.
  */
-export function findHeld(state: MachineState, { taskId, fence }: TaskFence): Held | Refusal {
+export function findHeld(state: MachineState, { taskId, fence }: TaskFence<FullId>): Held | Refusal {
   const record = state.tasks.get(taskId);
   if (record === undefined) return unknownTask(taskId);
   const lease = leaseOf(record);
@@ -330,7 +331,7 @@ export function findHeld(state: MachineState, { taskId, fence }: TaskFence): Hel
   return refuse('STALE_FENCE', `fence ${fence} is not valid: ${now}; stop working on it`);
 }
 
-export function unknownTask(taskId: string): Refusal {
+export function unknownTask(taskId: TaskId): Refusal {
   return refuse('UNKNOWN_TASK', `there is no task ${taskId}: never submitted, or gone from history`);
 }
 

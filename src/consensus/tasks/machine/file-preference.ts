@@ -2,6 +2,7 @@
  * Chooses among ready tasks by the `files` that they expect to change, so that fewer of them conflict. The choice is
  * only ever an order: a task that overlaps running work still starts when no other is ready.
  */
+import type { FullId } from '#base/values/ids.ts';
 import { compareSlots, type Slot } from './ordered-set.ts';
 import type { MachineState } from './state.ts';
 import { rankOf } from './task-index.ts';
@@ -22,12 +23,12 @@ export class BusyFiles {
     this.#runId = runId;
   }
 
-  add(taskId: string): void {
+  add(taskId: FullId): void {
     this.#added.push(taskId);
   }
 
   /** Whether a path of the task is equal to, inside or above a busy one. */
-  overlaps(taskId: string): boolean {
+  overlaps(taskId: FullId): boolean {
     const own = this.#pathsOf(taskId);
     if (own.length === 0) return false;
     const { listed, parents } = this.#collect();
@@ -44,7 +45,7 @@ export class BusyFiles {
     return this.#paths;
   }
 
-  #pathsOf(taskId: string): readonly string[] {
+  #pathsOf(taskId: FullId): readonly string[] {
     const record = this.#state.tasks.get(taskId);
     return record?.runId === this.#runId ? (record?.spec.files ?? []).map(fixedPartOf) : [];
   }

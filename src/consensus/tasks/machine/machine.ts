@@ -1,5 +1,6 @@
 import { invariant } from '#base/errors/errors.ts';
 import type { Entry } from '#base/protocol/state.ts';
+import type { FullId, TaskId } from '#base/values/ids.ts';
 import { decodeEnvelope } from '../commands/codec.ts';
 import type { AccountHold, CommandOf, Envelope, TaskCommand, TaskResult } from '../commands/command.ts';
 import { isKnownAt, raiseLevel } from '../commands/level.ts';
@@ -61,7 +62,7 @@ import { hasUntriedMachine, takersElsewhere } from './takers.ts';
 export interface ApplyResult {
   readonly result: TaskResult;
   /** In the order in which they happened. Empty for a repeated command. */
-  readonly events: readonly TaskEvent[];
+  readonly events: readonly TaskEvent<FullId>[];
 }
 
 /** A replica's state hash at one index. */
@@ -122,7 +123,7 @@ export class TaskMachine {
   }
 
   /** In order of submission. */
-  get tasks(): ReadonlyMap<string, TaskRecord> {
+  get tasks(): ReadonlyMap<FullId, TaskRecord> {
     return this.#state.tasks;
   }
 
@@ -253,12 +254,12 @@ export class TaskMachine {
   }
 
   /** Whether the command repeats a claim that got a task. */
-  hasGranted(command: CommandOf<'claim'>): boolean {
+  hasGranted(command: CommandOf<'claim', TaskId>): boolean {
     return this.#state.claims.has(claimKey(command));
   }
 
   /** Ids of the tasks leased to this instance or claimant. */
-  heldBy(holder: string): ReadonlySet<string> {
+  heldBy(holder: string): ReadonlySet<FullId> {
     return this.#state.index.heldBy(holder);
   }
 
@@ -349,7 +350,7 @@ export class TaskMachine {
   apply(entry: Entry): ApplyResult {
     invariant(entry.index > this.#appliedIndex, `cannot apply entry ${entry.index} after entry ${this.#appliedIndex}`);
     this.#appliedIndex = entry.index;
-    const events: TaskEvent[] = [];
+    const events: TaskEvent<FullId>[] = [];
     this.#hash.integer(entry.index);
     const envelope = decodeEnvelope(entry.data);
     const result =

@@ -1,4 +1,5 @@
 import { MAX_RESERVATIONS } from '#base/limits/tasks.ts';
+import type { FullId } from '#base/values/ids.ts';
 import type { CommandOf, Refusal, TaskFence, TaskResult } from '../commands/command.ts';
 import { accept, type Change, dropReservation, findHeld, putReservation, refuse } from './change.ts';
 import { MERGE, patternsOverlap } from './glob.ts';
@@ -102,7 +103,7 @@ export function renewReservation(
 }
 
 /** Releases the reservations of a task lease that has ended. */
-export function releaseUnder(change: Change, { taskId, fence }: TaskFence): void {
+export function releaseUnder(change: Change, { taskId, fence }: TaskFence<FullId>): void {
   for (const reservation of change.state.reservations.values()) {
     const { task } = reservation;
     if (task?.taskId === taskId && task.fence === fence) dropReservation(change, reservation, 'released');

@@ -1,4 +1,5 @@
 import { MAX_BATCH } from '#base/limits/tasks.ts';
+import type { FullId, TaskId } from '#base/values/ids.ts';
 import type { CommandOf, NextTask, Refusal, ResultValues, TaskFence, TaskResult } from '../commands/command.ts';
 import { grantCapacity } from '../queue/capacity.ts';
 import { isInQueue } from '../queue/queue-record.ts';
@@ -120,7 +121,7 @@ export function plan(state: MachineState, at: number, absent = NO_INSTANCES): Co
   state.index.setClock(at);
   const room = Math.min(MAX_BATCH, state.settings.maxActive - state.index.active);
   const queues = openQueues(state, at, absent);
-  const assignments: { taskId: string; instanceId: string }[] = [];
+  const assignments: { taskId: FullId; instanceId: string }[] = [];
   while (assignments.length < room) {
     const best = bestQueue(queues);
     if (best === undefined) break;
@@ -212,8 +213,8 @@ function leastLoaded({ usesAccount, workers }: Queue, isEligible: (instance: Ins
 
 /** Applies the coordinator's plan, which may be outdated: grants each assignment that is still possible. */
 export function assign(change: Change, { assignments }: CommandOf<'assign'>): TaskResult<'assign'> {
-  const assigned: TaskFence[] = [];
-  const skipped: { taskId: string; why: string }[] = [];
+  const assigned: TaskFence<FullId>[] = [];
+  const skipped: { taskId: FullId; why: string }[] = [];
   for (const { taskId, instanceId } of assignments) {
     const why = assignOne(change, taskId, instanceId);
     if (why === undefined) assigned.push({ taskId, fence: change.index });
@@ -226,7 +227,7 @@ export function assign(change: Change, { assignments }: CommandOf<'assign'>): Ta
  * Why the assignment is not possible; undefined if it was granted. Preferences among workers are not checked again:
  * they change with time alone, and nothing would make the coordinator plan again.
  */
-function assignOne(change: Change, taskId: string, instanceId: string): string | undefined {
+function assignOne(change: Change, taskId: FullId, instanceId: string): string | undefined {
   const { state, at } = change;
   const record = state.tasks.get(taskId);
   const heldBack = whyHeldBack(state, record?.runId);
@@ -251,7 +252,7 @@ function assignOne(change: Change, taskId: string, instanceId: string): string |
 }
 
 /** The same for a claim and its repetitions. */
-export function claimKey({ claimant, requestId }: CommandOf<'claim'>): string {
+export function claimKey({ claimant, requestId }: CommandOf<'claim', TaskId>): string {
   return `${claimant.id}\n${requestId}`;
 }
 
@@ -286,7 +287,7 @@ export function grantNext(
   change: Change,
   { lease: { holder, durationMs }, record: { runId } }: Held,
   { capabilities }: NextTask,
-): ResultValues['claim'] | undefined {
+): ResultValues<FullId>['claim'] | undefined {
   const { state, index: fence } = change;
   if (whyHeldBack(state, runId) !== undefined || isFull(change)) return undefined;
   grantCapacity(change);
@@ -325,7 +326,7 @@ function hasFreerInstance(state: MachineState, record: TaskRecord, { capacity, i
 export function grantedBefore(
   state: MachineState,
   { claimNext, taskId }: CommandOf<'complete'>,
-): Pick<ResultValues['complete'], 'next'> {
+): Pick<ResultValues<FullId>['complete'], 'next'> {
   const record = state.tasks.get(taskId);
   if (claimNext === undefined || record?.phase.state !== 'completed') return {};
   const { finishedIndex } = record.phase;

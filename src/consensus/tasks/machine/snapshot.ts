@@ -2,6 +2,7 @@ import { Packr } from 'msgpackr/pack';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_SNAPSHOT_PIECE_BYTES } from '#base/limits/log.ts';
 import { checkFormat } from '#base/protocol/stored-format.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { isWellFormed } from '../commands/codec.ts';
 import type { AccountHold, ResultValues, TaskResult } from '../commands/command.ts';
@@ -59,7 +60,7 @@ interface Sections {
   readonly sessions: SavedSession;
   readonly closedSessions: string;
   readonly submissions: readonly [string, readonly string[]];
-  readonly claims: readonly [string, ResultValues['claim']];
+  readonly claims: readonly [string, ResultValues<FullId>['claim']];
   /** Omitted if empty, because older releases do not know the section. */
   readonly records: StoredRecord;
   /** Omitted if empty, for the same reason. */

@@ -1,4 +1,5 @@
 import { DEFAULT_ATTEMPTS, DEFAULT_LEASE_MS, MAX_LIVE_TASKS, MAX_REMEMBERED } from '#base/limits/tasks.ts';
+import type { FullId } from '#base/values/ids.ts';
 import type { AccountHold, ResultValues, TaskResult } from '../commands/command.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import type { RunRecord } from '../run/run-record.ts';
@@ -35,7 +36,7 @@ export interface Reservation {
   readonly paths: readonly string[];
   readonly mode: 'exclusive' | 'shared';
   /** The task lease that the reservation belongs to, and ends with. */
-  readonly task: { readonly taskId: string; readonly fence: number } | undefined;
+  readonly task: { readonly taskId: FullId; readonly fence: number } | undefined;
   readonly fence: number;
   readonly renewedAt: number;
   readonly durationMs: number;
@@ -87,7 +88,7 @@ export interface MachineState {
   /** Commands of higher levels are ignored, since some member does not know them. */
   level: number;
   readonly members: Map<string, Member>;
-  readonly tasks: Map<string, TaskRecord>;
+  readonly tasks: Map<FullId, TaskRecord>;
   /** By id, in order of creation. */
   readonly runs: Map<string, RunRecord>;
   /** The merge queues, by name. */
@@ -101,7 +102,7 @@ export interface MachineState {
   /** Task ids by idempotency key, oldest first. */
   readonly submissions: BoundedMap<readonly string[]>;
   /** Answers of claims by claimant and request, oldest first. */
-  readonly claims: BoundedMap<ResultValues['claim']>;
+  readonly claims: BoundedMap<ResultValues<FullId>['claim']>;
   /** By `namespace/key`, in order of creation. */
   readonly records: Map<string, StoredRecord>;
   /** By account, or by site for one that stands aside, including holds that ended lately. */
@@ -115,7 +116,7 @@ export interface MachineState {
 const FIRST_LEVEL = 1;
 
 export function emptyState(): MachineState {
-  const tasks = new Map<string, TaskRecord>();
+  const tasks = new Map<FullId, TaskRecord>();
   return {
     nextOrder: 1,
     paused: undefined,

@@ -1,5 +1,6 @@
 import { invariant } from '#base/errors/errors.ts';
 import { MAX_CHAIN_LENGTH } from '#base/limits/tasks.ts';
+import type { BareId, FullId } from '#base/values/ids.ts';
 import type { Priority } from '../commands/command.ts';
 import { MergeIndex } from '../queue/merge-index.ts';
 import { isInQueue } from '../queue/queue-record.ts';
@@ -49,7 +50,7 @@ export class TaskIndex {
 
   /** Ready tasks that were delayed before, by `notBefore`. */
   readonly #due = new OrderedSet();
-  readonly #tasks: ReadonlyMap<string, TaskRecord>;
+  readonly #tasks: ReadonlyMap<FullId, TaskRecord>;
   readonly #runs = new Map<string, RunTasks>();
   /** Tasks of runs by bare id. */
   readonly #named = new Map<string, Set<string>>();
@@ -58,7 +59,7 @@ export class TaskIndex {
   /** Number of unfinished dependents, by dependency. */
   readonly #open = new Map<string, number>();
 
-  constructor(tasks: ReadonlyMap<string, TaskRecord>) {
+  constructor(tasks: ReadonlyMap<FullId, TaskRecord>) {
     this.#tasks = tasks;
   }
 
@@ -75,12 +76,12 @@ export class TaskIndex {
   }
 
   /** The tasks of runs that have this bare id, in order of submission. */
-  named(id: string): ReadonlySet<string> {
+  named(id: BareId): ReadonlySet<FullId> {
     return this.#named.get(id) ?? NO_IDS;
   }
 
   /** Tasks leased to `holder`. */
-  heldBy(holder: string): ReadonlySet<string> {
+  heldBy(holder: string): ReadonlySet<FullId> {
     return this.#held.get(holder) ?? NO_IDS;
   }
 
@@ -89,7 +90,7 @@ export class TaskIndex {
   }
 
   /** Direct dependents, in order of submission. */
-  dependentsOf(id: string): ReadonlySet<string> {
+  dependentsOf(id: FullId): ReadonlySet<FullId> {
     return this.#dependents.get(id) ?? NO_IDS;
   }
 

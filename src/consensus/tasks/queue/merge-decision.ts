@@ -1,5 +1,7 @@
 /** The commands with which the holder of a merge queue decides: merge, reject and land. */
+
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
@@ -76,7 +78,11 @@ function whyNotMergeable(
   return undefined;
 }
 
-function findRequester({ tasks }: MachineState, queue: string, { index, taskId }: RequestId): Requester | Refusal {
+function findRequester(
+  { tasks }: MachineState,
+  queue: string,
+  { index, taskId }: RequestId<FullId>,
+): Requester | Refusal {
   const record = tasks.get(taskId);
   const merge = record?.merge;
   if (record?.spec.worktree?.run === queue && merge?.index === index && isMergeable(merge)) return { ...record, merge };
@@ -158,7 +164,7 @@ function settleDecision(change: Change, queue: QueueRecord, notice?: string): vo
 }
 
 /** Completes a task with decided work if its attempt has ended. Otherwise the attempt completes it. */
-export function markMerged(change: Change, taskId: string): void {
+export function markMerged(change: Change, taskId: FullId): void {
   const record = change.state.tasks.get(taskId);
   if (record?.merge?.status !== 'decided') return;
   if (leaseOf(record) === undefined) completeMerged(change, record);

@@ -2,7 +2,7 @@
 
 import { hasHeldPort } from '#base/errors/reasons.ts';
 import { MAX_MERGE_BATCH } from '#base/limits/tasks.ts';
-import type { Millis } from '#base/values/ids.ts';
+import type { Millis, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Rejection } from '../commands/queue-command.ts';
 import type { SandboxSpec } from '../task/sandbox.ts';
@@ -351,7 +351,9 @@ function groupOf(task: CheckedTask & { readonly work: { readonly onto?: string }
 }
 
 /** Equal for tasks whose `setup` and `verify` do the same on the same files. */
-export function checkKey(task: Pick<CheckedTask, 'env' | 'envFrom' | 'taskId' | 'worktree'> & SandboxSpec): string {
+export function checkKey(
+  task: Pick<CheckedTask, 'env' | 'envFrom' | 'worktree'> & SandboxSpec & { readonly taskId: TaskId },
+): string {
   const { directory, setup, setupInputs, testReport, verify: command } = task.worktree;
   const variables = [Object.entries(task.env).sort(), [...(task.envFrom ?? [])].sort()];
   const checkedTask = isPerTask(task) ? task.taskId : undefined;

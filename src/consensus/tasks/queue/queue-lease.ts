@@ -1,6 +1,7 @@
 /** The commands that create a merge queue and give it a holder. */
 import { isOutageReason } from '#base/errors/reasons.ts';
 import { MAX_PROGRESS_CHARS, MAX_QUEUE_LEASE_MS } from '#base/limits/tasks.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
@@ -99,7 +100,7 @@ export function wakeStandby(change: Change, name: string): void {
   }
 }
 
-function markVerifying(change: Change, name: string, taskIds: readonly string[]): void {
+function markVerifying(change: Change, name: string, taskIds: readonly FullId[]): void {
   const verifying = new Set(taskIds);
   for (const record of requestersOf(change.state, name)) {
     const { id, merge } = record;

@@ -1,4 +1,5 @@
 /** A merge queue, and the request of a task to be merged, as the log stores them. */
+import type { FullId } from '#base/values/ids.ts';
 import type { AttemptResult } from '../commands/command.ts';
 import type { CapacityUse, Rejection, RequestedWork, Rewrite, VerifyTime } from '../commands/queue-command.ts';
 import type { WorktreeResult } from '../task/worktree.ts';
@@ -12,7 +13,7 @@ export const BASE_FAILS = 'the base fails without any new work';
 /** A merge that is decided, and that the branches may not show yet. */
 export interface MergeDecision extends Rewrite {
   /** The branches of these tasks move too. */
-  readonly tasks: readonly (Rewrite & { readonly taskId: string })[];
+  readonly tasks: readonly (Rewrite & { readonly taskId: FullId })[];
   /** The remote through which these tasks share their branches. */
   readonly remote?: string;
 }

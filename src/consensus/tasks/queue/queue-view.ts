@@ -1,6 +1,7 @@
 /** What readers of the log see of a merge queue. */
 
 import { isOutageReason } from '#base/errors/reasons.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '../commands/command.ts';
 import type { RequestId } from '../commands/queue-command.ts';
@@ -15,7 +16,7 @@ import { type MergeRequest, type QueueRecord, type RequestStatus, validNotices }
 
 /** What is needed to run the `setup` and `verify` of a task. */
 export interface CheckedTask extends Pick<TaskSpec, 'env' | 'envFrom'>, SandboxSpec {
-  readonly taskId: string;
+  readonly taskId: FullId;
   readonly runId?: string;
   readonly attempts: number;
   readonly worktree: WorktreeSpec;
@@ -23,7 +24,7 @@ export interface CheckedTask extends Pick<TaskSpec, 'env' | 'envFrom'>, SandboxS
   readonly lease?: { readonly holder: string; readonly fence: number };
 }
 
-export interface RequestView extends CheckedTask, RequestId, Omit<MergeRequest, 'result' | 'slot'> {
+export interface RequestView extends CheckedTask, RequestId<FullId>, Omit<MergeRequest, 'result' | 'slot'> {
   /** What the task is completed with. */
   readonly outcome: WorktreeResult;
   /** While `deferred`: the repair that it waits for. */

@@ -2,6 +2,7 @@
 
 import { isOutageReason } from '#base/errors/reasons.ts';
 import { MAX_ENDED_RUN_CHARS, MAX_ENDED_RUN_TASKS, MAX_ENDED_RUNS, MAX_UNFINISHED_RUNS } from '#base/limits/tasks.ts';
+import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, Refusal, RunFence, TaskResult } from '../commands/command.ts';
 import { dueCheck } from '../goal/status.ts';
@@ -14,7 +15,7 @@ import { isDecided } from '../queue/queue-record.ts';
 import { returnLease } from '../task/lease.ts';
 import { cancel } from '../task/lifecycle.ts';
 import { isFinished, leaseOf, type TaskRecord, toJson } from '../task/task.ts';
-import { qualifiedId } from '../task/task-id.ts';
+import { qualifiedId, renameTask } from '../task/task-id.ts';
 import { hardBudgetError, NO_USAGE } from '../task/usage.ts';
 import { canProgress, isActive, isFinal } from './completion.ts';
 import { goalOfRun, hasEnded, runExhaustion, runWithKey, tasksOfRun } from './run.ts';
@@ -78,10 +79,10 @@ function adoptTasks(change: Change, runId: string): void {
   }
   const records = withoutRun();
   for (const { id } of records) forgetTask(change, id);
-  const rename = (id: string): string => qualifiedId(runId, id);
+  const rename = (id: TaskId): FullId => qualifiedId(runId, id);
   for (const record of records) {
     const id = rename(record.id);
-    const spec = { ...record.spec, id, dependsOn: record.spec.dependsOn.map(rename) };
+    const spec = renameTask(record.spec, rename);
     const phase = record.phase.state === 'blocked' ? { ...record.phase, by: rename(record.phase.by) } : record.phase;
     putTask(change, { ...record, id, spec, phase, runId });
   }

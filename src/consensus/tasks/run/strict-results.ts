@@ -2,11 +2,12 @@
  * Keeps tasks with `sandbox: strict` and other tasks out of each other's results. The agent, `setup` and `verify` of
  * another task would execute the files of a strict task outside the sandbox.
  */
+import type { FullId, TaskId } from '#base/values/ids.ts';
 import type { Refusal, TaskSpec } from '../commands/command.ts';
 import { refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 
-type Placed = Pick<TaskSpec, 'id' | 'sandbox' | 'worktree'>;
+type Placed<Id extends TaskId = TaskId> = Pick<TaskSpec<Id>, 'id' | 'sandbox' | 'worktree'>;
 
 /** Why these tasks cannot be submitted together; undefined if they can. */
 export function whyMixed(tasks: readonly Placed[]): string | undefined {
@@ -23,7 +24,10 @@ export function whyMixed(tasks: readonly Placed[]): string | undefined {
 }
 
 /** Checks new tasks, or the revision of one, against each other and the tasks in the log. */
-export function refuseMixed({ index, tasks: known }: MachineState, tasks: readonly Placed[]): Refusal | undefined {
+export function refuseMixed(
+  { index, tasks: known }: MachineState,
+  tasks: readonly Placed<FullId>[],
+): Refusal | undefined {
   const mixed = whyMixed(tasks);
   if (mixed !== undefined) return refuse('WRONG_STATE', mixed);
   for (const task of tasks) {

@@ -1,3 +1,4 @@
+import type { FullId } from '#base/values/ids.ts';
 import { type Change, putTask } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import type { TaskPhase, TaskRecord } from './task.ts';
@@ -31,7 +32,7 @@ export function queueTask(change: Change, record: TaskRecord, queue: { notBefore
  * Updates all direct and indirect dependents after `id` has changed state. Afterwards a waiting task is `blocked`
  * exactly when one of its dependencies has failed, was cancelled or is blocked.
  */
-export function updateDependents(change: Change, id: string): void {
+export function updateDependents(change: Change, id: FullId): void {
   const { tasks, index } = change.state;
   const changed = [id];
   // Grows during the loop, as a blocked task blocks its own dependents.
@@ -65,11 +66,11 @@ function needsMove(state: MachineState, { spec, approved }: TaskRecord): boolean
 }
 
 /** False for a missing task: it follows later in the same submission. */
-export function blocksDependents(state: MachineState, id: string): boolean {
+export function blocksDependents(state: MachineState, id: FullId): boolean {
   const phase = state.tasks.get(id)?.phase.state;
   return phase === 'failed' || phase === 'cancelled' || phase === 'blocked';
 }
 
-function isCompleted(state: MachineState, id: string): boolean {
+function isCompleted(state: MachineState, id: FullId): boolean {
   return state.tasks.get(id)?.phase.state === 'completed';
 }

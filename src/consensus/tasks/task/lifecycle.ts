@@ -4,6 +4,7 @@ import {
   MAX_NAMED_BLOB_BYTES,
   MAX_PROGRESS_CHARS,
 } from '#base/limits/tasks.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskFence, TaskResult, TaskSpec } from '../commands/command.ts';
@@ -285,12 +286,12 @@ export function approve(change: Change, { taskId, by }: CommandOf<'approve'>): T
 }
 
 /** True when this attempt has already ended with `outcome`: the command is a retry and gets the same answer. */
-function endedAs(state: MachineState, { taskId, fence }: TaskFence, outcome: Attempt['outcome']): boolean {
+function endedAs(state: MachineState, { taskId, fence }: TaskFence<FullId>, outcome: Attempt['outcome']): boolean {
   const last = state.tasks.get(taskId)?.last;
   return last !== undefined && last.fence === fence && last.outcome === outcome;
 }
 
-function fenceOf({ taskId, fence }: TaskFence): TaskFence {
+function fenceOf({ taskId, fence }: TaskFence<FullId>): TaskFence<FullId> {
   return { taskId, fence };
 }
 

@@ -1,3 +1,5 @@
+import type { BareId } from '#base/values/ids.ts';
+
 /** The plan around a task, as its agent receives it. Contains text by others. */
 export interface PlanContext {
   /** What the plan achieves as a whole. Absent if it states no goal. */
@@ -12,7 +14,7 @@ export interface PlanContext {
 
 interface DependencySummary {
   /** Without its run. */
-  readonly id: string;
+  readonly id: BareId;
   readonly title: string;
   /** What its agent reported, shortened if long. Empty for a shell command. */
   readonly summary: string;

@@ -1,4 +1,5 @@
 /** The commands of a review, and what a task keeps about one that has no verdict yet. All belong to log level 6. */
+import type { TaskId } from '#base/values/ids.ts';
 import type { AgentResult, Review } from './evidence.ts';
 import type { Usage } from './usage.ts';
 
@@ -24,16 +25,16 @@ export interface ReviewSpending {
   readonly ofCall: Usage;
 }
 
-interface Fenced {
-  readonly taskId: string;
+interface Fenced<Id extends TaskId> {
+  readonly taskId: Id;
   readonly fence: number;
 }
 
-export interface ReviewCommandFields {
+export interface ReviewCommandFields<Id extends TaskId> {
   /** Starts the phase `review`. `usage`: the total of the attempt's own agent. */
-  readonly 'start-review': Fenced & Omit<PendingReview, 'index'> & { readonly usage?: Usage };
+  readonly 'start-review': Fenced<Id> & Omit<PendingReview, 'index'> & { readonly usage?: Usage };
   /** Reports the total `usage` of one call of the reviewer so far, and at its end the verdict. Repeatable. */
-  readonly 'record-review': Fenced & {
+  readonly 'record-review': Fenced<Id> & {
     readonly call: string;
     readonly usage?: Usage;
     readonly review?: Omit<Review, 'index'>;

@@ -1,4 +1,5 @@
 import { MAX_LIVE_TASKS } from '#base/limits/tasks.ts';
+import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, Refusal, TaskResult, TaskSpec } from '../commands/command.ts';
 import { extendChains } from '../machine/chain.ts';
@@ -35,7 +36,7 @@ export function submit(change: Change, { key, tasks }: CommandOf<'submit'>): Tas
   return accept({ taskIds, repeated: false });
 }
 
-export function newRecord({ state, index, at }: Change, spec: TaskSpec): TaskRecord {
+export function newRecord({ state, index, at }: Change, spec: TaskSpec<FullId>): TaskRecord {
   const runId = state.level < RUN_LEVEL ? undefined : splitTaskId(spec.id).run;
   return {
     id: spec.id,
@@ -56,7 +57,7 @@ export function newRecord({ state, index, at }: Change, spec: TaskSpec): TaskRec
 }
 
 /** A run must accept tasks, and dependencies stay within it, so that it can be removed as a whole. */
-function findRunFault(state: MachineState, tasks: readonly TaskSpec[]): Refusal | undefined {
+function findRunFault(state: MachineState, tasks: readonly TaskSpec<FullId>[]): Refusal | undefined {
   if (state.level < RUN_LEVEL) return undefined;
   for (const { dependsOn, id } of tasks) {
     const { run } = splitTaskId(id);
@@ -70,7 +71,7 @@ function findRunFault(state: MachineState, tasks: readonly TaskSpec[]): Refusal 
   return undefined;
 }
 
-function findFault(state: MachineState, tasks: readonly TaskSpec[]): Refusal | undefined {
+function findFault(state: MachineState, tasks: readonly TaskSpec<FullId>[]): Refusal | undefined {
   const live = state.tasks.size - state.index.finished;
   if (live + tasks.length > MAX_LIVE_TASKS) {
     return refuse('LIMIT_EXCEEDED', `${live} tasks are open and at most ${MAX_LIVE_TASKS} may be; finish some first`);
@@ -118,7 +119,7 @@ export interface IncompleteSubmission {
   /** `all`: all texts are in the log, and only gates are closed. */
   readonly has: 'all' | 'not all';
   /** Tasks that have not ended; those at the gate last, as they show that the submission is incomplete. */
-  readonly taskIds: readonly string[];
+  readonly taskIds: readonly FullId[];
 }
 
 /** Undefined when no task waits at the gate of this submission. */

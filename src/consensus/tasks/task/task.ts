@@ -1,4 +1,5 @@
 import { MAX_EARLIER_ATTEMPTS } from '#base/limits/tasks.ts';
+import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from '../commands/command.ts';
 import type { GoalMarks, TaskRole } from '../goal/goal.ts';
@@ -50,7 +51,7 @@ export type TaskPhase =
       readonly endedAt: number;
       readonly finishedIndex: number;
     }
-  | { readonly state: 'blocked'; readonly by: string }
+  | { readonly state: 'blocked'; readonly by: FullId }
   | { readonly state: 'parked'; readonly cause: 'gate' | 'losses' | 'asked' | 'budget' };
 
 /**
@@ -82,8 +83,8 @@ export interface SavedState {
 
 /** One task. Records are replaced, never changed in place. */
 export interface TaskRecord extends GoalMarks {
-  readonly id: string;
-  readonly spec: TaskSpec;
+  readonly id: FullId;
+  readonly spec: TaskSpec<FullId>;
   readonly phase: TaskPhase;
   /** Position in the order of submission of all tasks. */
   readonly order: number;
@@ -159,8 +160,8 @@ export interface AttemptJson {
 }
 
 /** A task as printed by `--json`. `null`: not known (yet). */
-export interface TaskJson {
-  readonly id: string;
+export interface TaskJson<Id extends TaskId = TaskId> {
+  readonly id: Id;
   /** The run that it belongs to; null: none. Absent in responses of releases before log level 6. */
   readonly runId?: string | null;
   readonly title: string;
@@ -192,7 +193,7 @@ export interface TaskJson {
   /** Its work is a prompt, and so can be commented on. Absent in answers of the first release. */
   readonly isPrompt?: boolean;
   readonly requires: readonly string[];
-  readonly dependsOn: readonly string[];
+  readonly dependsOn: readonly Id[];
   readonly hooks: readonly HookRecord[];
   readonly notes: readonly Note[];
   /** The users' messages among `notes`, with their delivery. Absent if there are none, and below log level 6. */
@@ -246,8 +247,8 @@ export interface AgentSession {
 }
 
 /** A task with its complete work, for the agent that claims it. */
-export interface TaskDetail
-  extends TaskJson,
+export interface TaskDetail<Id extends TaskId = TaskId>
+  extends TaskJson<Id>,
     PlanContext,
     Pick<GoalMarks, 'replannedFor'>,
     Pick<TaskSpec, 'agentName' | 'files' | 'sandbox' | 'sandboxHosts' | 'stallMs'> {
@@ -357,7 +358,7 @@ export function isFinished(state: TaskState): boolean {
  * The record as flat JSON for scripts. During a lease `agent`, `fence` and the start time are those of the current
  * attempt, otherwise of the latest one.
  */
-export function toJson(record: TaskRecord): TaskJson {
+export function toJson(record: TaskRecord): TaskJson<FullId> {
   const { spec, phase, runId = null } = record;
   const lease = leaseOf(record);
   const last = lease === undefined ? record.last : undefined;
@@ -481,7 +482,7 @@ function meterOf({ usage, progress, reviewSpending }: TaskRecord): Pick<TaskJson
 }
 
 /** The flat record with its complete work, which may be long. */
-export function toDetail(record: TaskRecord): TaskDetail {
+export function toDetail(record: TaskRecord): TaskDetail<FullId> {
   const { prompt, run, timeoutMs, model, maxTurns, maxTokens, maxCostMicros, worktree } = record.spec;
   const { agentName, files, goal, sandbox, sandboxHosts, stallMs } = record.spec;
   return {

@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
+import { renameTask } from '#consensus/tasks/task/task-id.ts';
 import { mayBeSet } from '#definitions/hooks/environment.ts';
 import { EXECUTION } from '#definitions/task-file/execution-keys.ts';
 import { type Fields, KEYS, keyOptionsOf, namesOf, pickFields, TASK_KEYS } from '#definitions/task-file/fields.ts';
@@ -8,7 +9,7 @@ import type { InlineTask } from '#definitions/task-file/inline-tasks.ts';
 import { TASK_ONLY } from '#definitions/task-file/keys.ts';
 import type { WorktreeOptions } from '#runs/host/worktree-plan.ts';
 import { Project } from '#runs/project.ts';
-import { withBareIds } from '#swarm/client/run-view.ts';
+import { idSeenFrom } from '#swarm/client/run-view.ts';
 import { warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';
 import { type ReachOptions, withExamples, withReach } from '../options.ts';
@@ -91,12 +92,16 @@ async function addTask(name: string | undefined, options: AddOptions): Promise<v
   const submission = await submitTasks(new Project(await submitContext(options)), request);
   const { repeated, runId, warnings } = submission;
   // Like the other commands, this one shows bare ids for a run that the user did not name.
-  const isBare = runId !== null && options.in === undefined && name?.includes('/') !== true;
-  const shown = <T>(value: T): T => (isBare ? withBareIds(runId, value) : value);
-  const [taskIds, records] = [shown(submission.taskIds), shown(submission.records)];
+  const shown = idSeenFrom(namesRun(name, options) ? null : runId);
+  const taskIds = submission.taskIds.map(shown);
+  const records = submission.records?.map((task) => renameTask(task, shown));
   for (const warning of warnings) warn(warning);
   if (records !== undefined) printJson(file === undefined ? records[0] : records);
   else for (const taskId of taskIds) printLine(repeated ? `${taskId} (already submitted)` : taskId);
+}
+
+function namesRun(name: string | undefined, options: AddOptions): boolean {
+  return options.in !== undefined || name?.includes('/') === true;
 }
 
 async function singleTask(id: string | undefined, options: AddOptions): Promise<InlineTask> {

@@ -1,6 +1,7 @@
 /** The settings that all attempts of an instance share. */
 
 import type { Clock } from '#base/time/clock.ts';
+import type { FullId } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
@@ -42,7 +43,7 @@ export interface InstanceServices extends Omit<TaskCheckpointOptions, 'machine'>
   /** In [0, 1). Default: `Math.random`. */
   readonly random?: (() => number) | undefined;
   /** The swarm operations that the executor of a task may use. */
-  toolsFor(task: TaskFence): SwarmTools;
+  toolsFor(task: TaskFence<FullId>): SwarmTools;
 }
 
 export interface RecordedAttempt {

@@ -2,6 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { retry, tolerate } from '#base/time/request-retry.ts';
+import type { FullId } from '#base/values/ids.ts';
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
@@ -32,7 +33,7 @@ export interface AssignedTask {
 const DELIVERY_TIMEOUT_MS = 2_000;
 
 export class LocalLease implements TaskLease {
-  readonly claim: TaskFence;
+  readonly claim: TaskFence<FullId>;
   readonly holder: string;
   readonly signal: AbortSignal;
   readonly mergeLock: MergeLock;

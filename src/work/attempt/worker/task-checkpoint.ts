@@ -1,6 +1,7 @@
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { MAX_TURN_STATE_BYTES } from '#base/limits/tasks.ts';
 import { tolerate } from '#base/time/request-retry.ts';
+import type { FullId } from '#base/values/ids.ts';
 import type { BlobName, SaveTurnCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
 import { USAGE_LEVEL, usageAt } from '#consensus/tasks/commands/level.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
@@ -21,9 +22,9 @@ type Kept = Pick<SaveTurnCommand, 'state' | 'blob'>;
 /** Saves the turns of one attempt: small states in the log, large ones as blobs. */
 export class TaskCheckpoint implements Checkpoint {
   readonly #options: TaskCheckpointOptions;
-  readonly #task: TaskFence;
+  readonly #task: TaskFence<FullId>;
 
-  constructor(options: TaskCheckpointOptions, task: TaskFence) {
+  constructor(options: TaskCheckpointOptions, task: TaskFence<FullId>) {
     this.#options = options;
     this.#task = task;
   }

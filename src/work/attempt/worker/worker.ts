@@ -2,7 +2,7 @@ import type { SwarmError } from '#base/errors/errors.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { bootTimeOf, pause, systemClock } from '#base/time/clock.ts';
 import { retry, tolerate } from '#base/time/request-retry.ts';
-import type { Millis } from '#base/values/ids.ts';
+import type { FullId, Millis, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type {
   AttemptResult,
@@ -63,7 +63,7 @@ export interface WorkerOptions {
   /** It registers only once its run has a later fence. Until then the log has the run as its dead host left it. */
   readonly staleFence?: number | undefined;
   readonly machine: TaskMachine;
-  readonly session: CommandLog;
+  readonly session: CommandLog<FullId>;
   readonly runAttempt: AttemptRunner;
   /** That of `runAttempt`, which stops with the worker. */
   readonly spares?: SpareSupply;
@@ -78,7 +78,7 @@ export interface WorkerOptions {
 }
 
 /** An attempt that is running here. */
-interface RunningAttempt extends TaskFence {
+interface RunningAttempt extends TaskFence<FullId> {
   readonly abort: AbortController;
   /** Dispatches `note` when the task's notes may have changed. */
   readonly changes: EventTarget;
@@ -175,14 +175,14 @@ export class Worker {
     return { kind: 'register', instanceId, agent, capabilities, capacity, life, ...optional };
   }
 
-  onApplied(events: readonly TaskEvent[]): void {
+  onApplied(events: readonly TaskEvent<FullId>[]): void {
     const isQueueChanged = concernsQueues(events);
     if (isQueueChanged) this.#queues.onChanged();
     for (const event of events) this.#onEvent(event);
     if (isQueueChanged || events.some(({ type }) => type === 'instance')) this.#keeper?.look();
   }
 
-  #onEvent(event: TaskEvent): void {
+  #onEvent(event: TaskEvent<FullId>): void {
     if (event.type === 'instance') this.#onInstance(event.instanceId);
     if (event.type === 'level') this.#onLevel();
     if (event.type === 'run') this.#onRun();
@@ -203,7 +203,7 @@ export class Worker {
     this.#keeper?.look();
   }
 
-  #onNote(taskId: string): void {
+  #onNote(taskId: FullId): void {
     for (const attempt of this.#running) {
       if (attempt.taskId === taskId) attempt.changes.dispatchEvent(new Event('note'));
     }
@@ -213,7 +213,7 @@ export class Worker {
     for (const { changes } of this.#running) changes.dispatchEvent(new Event('budget'));
   }
 
-  #isGrant(event: TaskEvent): boolean {
+  #isGrant(event: TaskEvent<FullId>): boolean {
     const { instanceId } = this.#options;
     if (event.type === 'reservation') return event.change === 'granted' && event.holder === instanceId;
     return event.type === 'task' && event.agent === instanceId && (event.to === 'assigned' || event.to === 'running');
@@ -308,7 +308,7 @@ export class Worker {
     void this.#settle(() => session.execute(registration));
   }
 
-  #onTask(taskId: string): void {
+  #onTask(taskId: FullId): void {
     const { machine, instanceId } = this.#options;
     const record = machine.tasks.get(taskId);
     const lease = record === undefined ? undefined : leaseOf(record);
@@ -321,7 +321,7 @@ export class Worker {
   }
 
   /** The log gave the task together with the end of another one, which was reported at `askedAt`. */
-  #beginNext({ fence, taskId }: TaskFence, askedAt: Millis): void {
+  #beginNext({ fence, taskId }: TaskFence<FullId>, askedAt: Millis): void {
     const record = this.#options.machine.tasks.get(taskId);
     const lease = record === undefined ? undefined : leaseOf(record);
     // It was cancelled since, or this instance is leaving, which hands it back.
@@ -410,10 +410,10 @@ export class Worker {
   }
 
   /** Repeated while the lease is held: without a majority for now, work that is done must not be done again. */
-  #send<C extends CompleteCommand | FailCommand | CommandOf<'release'>>(
+  #send<C extends CompleteCommand | FailCommand | CommandOf<'release', TaskId>>(
     command: C,
     signal: AbortSignal,
-  ): Promise<ResultValues[C['kind']]> {
+  ): Promise<ResultValues<FullId>[C['kind']]> {
     const { onTrouble, random, session } = this.#options;
     return retry(() => session.execute(command, { timeoutMs: REPORT_TIMEOUT_MS }), {
       signal,

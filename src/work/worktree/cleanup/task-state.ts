@@ -1,6 +1,8 @@
 /** Decides whether the worktree and the branch of a task hold work that exists nowhere else. */
+
 import { existsSync } from 'node:fs';
 import { ifSwarmError } from '#base/errors/errors.ts';
+import type { BareId } from '#base/values/ids.ts';
 import { asLines, asPath } from '#base/values/text.ts';
 import { gitAt, gitFolder, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { nestedWork } from '../commit/nested-repositories.ts';
@@ -19,7 +21,7 @@ export interface RunResults extends RunPlace {
 }
 
 export interface TaskTip {
-  readonly taskId: string;
+  readonly taskId: BareId;
   readonly commit: string;
   /** Directory of the worktree's record. */
   readonly record: string;

@@ -1,11 +1,12 @@
 import { stripVTControlCharacters } from 'node:util';
+import type { BareId } from '#base/values/ids.ts';
 import { clip, oneLine, shortened } from '#base/values/text.ts';
 import { isMarkerLine, MAX_COMMIT_CHARS, readFinalMessage } from '#definitions/agents/final-message.ts';
 import { type IssueScope, withoutClosing } from './closing-keywords.ts';
 
-/** What a task contributes to its commit message. `id` is the bare id; a command has no `prompt`. */
+/** What a task contributes to its commit message. A command has no `prompt`. */
 export interface CommitSubject extends IssueScope {
-  readonly id: string;
+  readonly id: BareId;
   readonly title: string;
   readonly prompt?: string | undefined;
 }

@@ -2,6 +2,7 @@
 
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { gitError } from '#base/shell/git-errors.ts';
+import type { BareId } from '#base/values/ids.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import {
   type AbortOptions,
@@ -25,7 +26,7 @@ interface LoggedCommit {
 
 /** A task as the log has it. `taskId` is the bare id. */
 interface MergedTask {
-  readonly taskId: string;
+  readonly taskId: BareId;
   readonly commit: string;
   readonly worktree: WorktreeSpec;
 }

@@ -1,3 +1,4 @@
+import type { BareId } from '#base/values/ids.ts';
 import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import { type AbortOptions, isMergedInto, type RunPlace, type Worktree } from '../../git/place.ts';
 import { type Commit, type Tip, TreeMerger } from '../../git/tree-merger.ts';
@@ -8,7 +9,7 @@ import { replay, rewritableCommits } from './restack.ts';
 /** The submitted work of one task. All commits are full ids. */
 export interface Work {
   /** Without the run. */
-  readonly taskId: string;
+  readonly taskId: BareId;
   readonly commit: string;
   /** The task's own change is the difference between `start` and `commit`. If they are equal, it adds no commit. */
   readonly start: string;
@@ -20,9 +21,9 @@ export interface Stack {
   /** The candidate; the parent if nothing was stacked. */
   readonly commit: string;
   /** `commit`: the task's commit that the candidate contains. */
-  readonly stacked: readonly { readonly taskId: string; readonly commit: string }[];
+  readonly stacked: readonly { readonly taskId: BareId; readonly commit: string }[];
   /** Work that was left out. */
-  readonly conflicts: readonly { readonly taskId: string; readonly files: readonly string[] }[];
+  readonly conflicts: readonly { readonly taskId: BareId; readonly files: readonly string[] }[];
   /** Commits of the result that were restacked. */
   readonly rewritten: readonly Rewrite[];
 }
@@ -45,7 +46,7 @@ interface Context extends HistoryOptions {
 
 /** `Work` with its commits read. */
 interface Submission {
-  readonly taskId: string;
+  readonly taskId: BareId;
   readonly commit: Commit;
   readonly start: string;
 }

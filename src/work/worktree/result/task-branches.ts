@@ -1,6 +1,7 @@
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ifCode, orElse } from '#base/errors/errors.ts';
+import type { BareId } from '#base/values/ids.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import { type AbortOptions, gitIn, type RunPlace, refName, type Worktree } from '../../git/place.ts';
 import { branchPrefix, readRefs, updateRefs } from '../../git/refs.ts';
@@ -8,7 +9,7 @@ import { readRecord, recordFolder } from '../record.ts';
 
 export interface Move {
   readonly ref: string;
-  readonly taskId: string;
+  readonly taskId: BareId;
   readonly from: string;
   readonly to: string;
 }

@@ -4,10 +4,11 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import { gateOfSubmission } from '#consensus/tasks/task/submission-gate.ts';
 import { toJson } from '#consensus/tasks/task/task.ts';
+import { bareId, renameTask } from '#consensus/tasks/task/task-id.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { RunEvent } from '#runs/host/events.ts';
 import { RunMonitor } from '#runs/host/monitor.ts';
-import { noticeOfRun, withBareIds } from '#swarm/client/run-view.ts';
+import { noticeOfRun } from '#swarm/client/run-view.ts';
 import type { Notice } from '#swarm/port.ts';
 import { overviewOf } from '#swarm/server/queries.ts';
 import { Log } from '../../../support/tasks/log.ts';
@@ -34,7 +35,7 @@ async function followed(tasks: readonly Record<string, unknown>[], options: { re
     execute: async (command: Command) => monitor.onNotice(apply(command)),
     async query({ kind }: { readonly kind: string }) {
       if (kind !== 'tasks') return kind === 'runs' ? log.machine.describeRuns() : overviewOf(log.machine, log.at);
-      const list = withBareIds('r', log.machine.tasksOfRun('r').map(toJson));
+      const list = log.machine.tasksOfRun('r').map((task) => renameTask(toJson(task), bareId));
       await hooks.afterList();
       return list;
     },
