@@ -1,6 +1,6 @@
 /** What a result consists of according to the log: the tasks of its run, and of the runs that it continues. */
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { checkKey } from '#consensus/tasks/queue/merge-policy.ts';
+import { checkKey } from '#consensus/tasks/queue/check-key.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';

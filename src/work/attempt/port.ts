@@ -69,7 +69,7 @@ export interface AttemptHost extends Pick<ReviewedWorker, 'executor' | 'model'> 
 }
 
 /** Where else the task could be checked, if a failure may be the fault of this machine. */
-export interface OtherMachines {
+interface OtherMachines {
   /** Whether a machine that has yet to try the task would get it, if this attempt declined it. */
   mayTakeOver(): boolean;
   /** Whether the merge queue has found that the base fails on all machines. */

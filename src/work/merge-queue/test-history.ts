@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { hasCode, ifMissing, ifSwarmError, isSystemError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { mkdir, rename, rm, writeFile } from '#base/shell/files.ts';
-import { confinementKey } from '#consensus/tasks/queue/merge-policy.ts';
+import { confinementKey } from '#consensus/tasks/queue/check-key.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { isTestFile } from '../checks/earlier-tests/test-files.ts';

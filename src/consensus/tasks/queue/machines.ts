@@ -8,9 +8,8 @@ import type { Rejection } from '../commands/queue-command.ts';
 import type { MachineState } from '../machine/state.ts';
 import { worksFor } from '../run/sharing.ts';
 import { bareId } from '../task/task-id.ts';
-import { checkKey } from './merge-policy.ts';
+import { checkKey } from './check-key.ts';
 import type { MachineChecks, MachineFailure, QueueRecord } from './queue-record.ts';
-import type { QueueView } from './queue-view.ts';
 
 /** First level at which the queue records where its checks have passed and failed. */
 export const MACHINE_CHECKS_LEVEL = 8;
@@ -184,11 +183,19 @@ export function awaitedMachine(
   return isDown && checkKeyOf(state, taskId) === checkKeyOf(state, passed.taskId) ? passed.machine : undefined;
 }
 
-/** The part of a `QueueView` about machines. `recheckFor` is the id of the task of its `recheck`. */
+/** The part of a `QueueView` about machines, which has it from level 8. */
+export interface MachinesView {
+  /** The machines that leave the queue to others. */
+  readonly avoided?: readonly string[];
+  /** What fails on the holder's machine could be tried on another. */
+  readonly hasOtherMachine?: true;
+}
+
+/** `recheckFor` and `outage` become the `recheck` of the queue's view. */
 export function viewOfMachines(
   state: MachineState,
   queue: QueueRecord,
-): Pick<QueueView, 'avoided' | 'hasOtherMachine'> & { readonly recheckFor?: string; readonly outage?: string } {
+): MachinesView & { readonly recheckFor?: string; readonly outage?: string } {
   const { machines: checks = {} } = queue;
   const machines = machinesOf(state, queue);
   const avoided = machines.filter((one) => preferredTo(state, queue, one).length > 0);

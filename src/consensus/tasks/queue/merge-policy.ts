@@ -2,10 +2,10 @@
 
 import { hasHeldPort } from '#base/errors/reasons.ts';
 import { MAX_MERGE_BATCH } from '#base/limits/tasks.ts';
-import type { Millis, TaskId } from '#base/values/ids.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Rejection } from '../commands/queue-command.ts';
-import type { SandboxSpec } from '../task/sandbox.ts';
+import { checkKey, isPerTask } from './check-key.ts';
 import type { CheckedTask, QueueView, RequestView } from './queue-view.ts';
 
 /** How a candidate failed. */
@@ -55,8 +55,6 @@ const GROWTH = 1.5;
 const WAIT_SHARE = 0.5;
 /** On a failing base, each request of a set up to this size is left out once. */
 const MAX_LEFT_OUT = 8;
-/** A command that reads one of these variables checks one task. */
-const PER_TASK = /\b(?:TASK_ID|TASK_ATTEMPT|FENCE)\b/;
 
 const WAIT: PolicyStep = { kind: 'wait' };
 
@@ -340,29 +338,8 @@ function keyOf(requests: readonly RequestView[]): string {
   return requests.map(({ index }) => index).join();
 }
 
-function isPerTask({ worktree: { setup = '', verify: command = '' } }: Pick<CheckedTask, 'worktree'>): boolean {
-  return PER_TASK.test(`${setup}\n${command}`);
-}
-
 /** Equal for tasks that may share a batch. */
 function groupOf(task: CheckedTask & { readonly work: { readonly onto?: string } }): string {
   const { batch, history = 'linear', remote } = task.worktree;
   return JSON.stringify([checkKey(task), batch, history, remote, task.work.onto]);
-}
-
-/** Equal for tasks whose `setup` and `verify` do the same on the same files. */
-export function checkKey(
-  task: Pick<CheckedTask, 'env' | 'envFrom' | 'worktree'> & SandboxSpec & { readonly taskId: TaskId },
-): string {
-  const { directory, setup, setupInputs, testReport, verify: command } = task.worktree;
-  const variables = [Object.entries(task.env).sort(), [...(task.envFrom ?? [])].sort()];
-  const checkedTask = isPerTask(task) ? task.taskId : undefined;
-  const parts = [setup, command, directory, variables, checkedTask, testReport, confinementKey(task)];
-  // The key names files that earlier releases have written.
-  return JSON.stringify(setupInputs === undefined ? parts : [...parts, setupInputs]);
-}
-
-/** Equal for tasks whose `setup` and `verify` run in the same sandbox. Undefined if they run outside any. */
-export function confinementKey({ sandbox, sandboxHosts = [] }: SandboxSpec): string | undefined {
-  return sandbox === 'strict' ? JSON.stringify([...new Set(sandboxHosts)].sort()) : undefined;
 }

@@ -10,7 +10,7 @@ import type { MachineState } from '../machine/state.ts';
 import { type SandboxSpec, sandboxSpecOf } from '../task/sandbox.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
 import type { WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
-import { viewOfMachines } from './machines.ts';
+import { type MachinesView, viewOfMachines } from './machines.ts';
 import { requestersOf } from './queue-lease.ts';
 import { type MergeRequest, type QueueRecord, type RequestStatus, validNotices } from './queue-record.ts';
 
@@ -32,7 +32,7 @@ export interface RequestView extends CheckedTask, RequestId<FullId>, Omit<MergeR
 }
 
 /** A queue as its holder and its attempts read it. */
-export interface QueueView extends QueueRecord {
+export interface QueueView extends QueueRecord, MachinesView {
   /** In the order in which they were made. */
   readonly requests: readonly RequestView[];
   /** The first task with an attempt in progress. Absent: no request is to be expected. */
@@ -47,10 +47,6 @@ export interface QueueView extends QueueRecord {
   readonly awaitingAgent?: readonly string[];
   /** The task of `verifyTime`. */
   readonly timed?: CheckedTask;
-  /** The machines that leave the queue to others. From level 8, as are the following. */
-  readonly avoided?: readonly string[];
-  /** What fails on the holder's machine could be tried on another. */
-  readonly hasOtherMachine?: true;
   /**
    * The head has failed the commands of `task` on some machine, and the holder must run them before anything else.
    * `outage`: why the queue waits, if they have failed on the holder's machine too.
