@@ -3,11 +3,12 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { SEED } from '../../support/seed.ts';
+import { simulateMachines } from './machines/simulation.ts';
 import { simulateQueue } from './merge-queue/simulation.ts';
 import { type SimulationReport, simulate } from './simulation.ts';
 import { SteeringStats } from './steering-stats.ts';
 
-const USAGE = `usage: npm run test:sim -- [--instances | --quorum | --queue | --outages] [--seeds N] [--start S] [--minutes M] | --seed X [--trace]
+const USAGE = `usage: npm run test:sim -- [--instances | --quorum | --queue | --outages | --machines] [--seeds N] [--start S] [--minutes M] | --seed X [--trace]
 
   --seeds N     how many seeds to live through (default 1000)
   --start S     the first of them (default: TEST_SEED, or 1)
@@ -17,9 +18,10 @@ const USAGE = `usage: npm run test:sim -- [--instances | --quorum | --queue | --
   --instances   whole instances with tasks, users and siblings, instead of bare nodes
   --quorum      bare nodes whose voters the quorum manager chooses, and machines that fail for good
   --queue       the merge queue on a model of git
-  --outages     the same, with outages of the model API, registries, remotes and disks`;
+  --outages     the same, with outages of the model API, registries, remotes and disks
+  --machines    a shared run whose members get broken agents, a broken verify, holds, or a dead host`;
 
-const MODES = ['instances', 'quorum', 'queue', 'outages'] as const;
+const MODES = ['instances', 'quorum', 'queue', 'outages', 'machines'] as const;
 
 type Options = NonNullable<ReturnType<typeof parse>>;
 
@@ -50,14 +52,16 @@ async function main(args: readonly string[]): Promise<number> {
 
 /** Lives through every `workers`-th seed, up to the first failure. */
 async function live(options: Options, onLived: (lived: Lived) => void): Promise<void> {
-  const { instances, minutes, outages, queue, quorum, seeds, start, trace, worker, workers } = options;
+  const { instances, machines, minutes, outages, queue, quorum, seeds, start, trace, worker, workers } = options;
   const deadline = performance.now() + 60_000 * minutes;
   const before = process.cpuUsage();
   for (let seed = start + worker; seed < start + seeds && performance.now() < deadline; seed += workers) {
     const print = trace ? { print: (line: string) => console.log(line) } : {};
-    const report = await (queue || outages
-      ? simulateQueue({ seed, hasOutages: outages, ...print })
-      : simulate({ seed, instances, steered: quorum, ...print }));
+    const report = await (machines
+      ? simulateMachines({ seed, ...print })
+      : queue || outages
+        ? simulateQueue({ seed, hasOutages: outages, ...print })
+        : simulate({ seed, instances, steered: quorum, ...print }));
     const { system, user } = process.cpuUsage(before);
     onLived({ report, cpuMs: (system + user) / 1000 });
     if (report.failure !== undefined) return;
@@ -143,13 +147,14 @@ function parse(args: readonly string[]) {
         quorum: { type: 'boolean', default: false },
         queue: { type: 'boolean', default: false },
         outages: { type: 'boolean', default: false },
+        machines: { type: 'boolean', default: false },
         instances: { type: 'boolean', default: false },
         // Set for the processes that this one starts.
         worker: { type: 'string', default: '0' },
         workers: { type: 'string' },
       },
     });
-    const { instances, outages, queue, quorum, trace } = values;
+    const { instances, machines, outages, queue, quorum, trace } = values;
     const start = Number(values.seed ?? values.start);
     const minutes = Number(values.minutes ?? Number.POSITIVE_INFINITY);
     const usual = values.minutes === undefined ? 1_000 : Number.MAX_SAFE_INTEGER - start;
@@ -157,7 +162,19 @@ function parse(args: readonly string[]) {
     if (!Number.isSafeInteger(start) || !Number.isSafeInteger(seeds) || seeds < 1) return undefined;
     if (!(minutes > 0) || MODES.filter((name) => values[name]).length > 1) return undefined;
     const workers = Number(values.workers ?? Math.min(seeds, availableParallelism()));
-    return { start, seeds, minutes, trace, outages, queue, quorum, instances, worker: Number(values.worker), workers };
+    return {
+      start,
+      seeds,
+      minutes,
+      trace,
+      outages,
+      queue,
+      quorum,
+      instances,
+      machines,
+      worker: Number(values.worker),
+      workers,
+    };
   } catch (error) {
     console.error(error instanceof Error ? error.message : error);
     return undefined;

@@ -28,6 +28,8 @@ export function modelAgent(lease: SimulatedLease): (message: string | undefined)
 async function work(lease: SimulatedLease, name: string, feedback: string | undefined): Promise<ExecutionResult> {
   const { claim, inbox, planned, setting, signal, spec } = lease;
   const { chance, repository } = setting.world;
+  const refused = setting.host.faults?.agentFailure();
+  if (refused !== undefined) return refused;
   const start = repository.merge(await lease.head(), spec.base);
   const effect = revised(lease.worktree.effect, planned.isStubborn ? '' : (feedback ?? ''));
   const changesNothing = lease.worktree.draft === undefined && leavesFiles(planned, feedback ?? '');
@@ -36,6 +38,8 @@ async function work(lease: SimulatedLease, name: string, feedback: string | unde
   const end = setting.ledger.onAgent(claim, { name, commentsUpTo: inbox.upTo });
   await lease.outages.callAgent(feedback).finally(end);
   signal.throwIfAborted();
+  const interrupted = setting.host.faults?.agentFailure();
+  if (interrupted !== undefined) return interrupted;
   const { worktree } = lease;
   if (planned.asks && !worktree.hasAsked && chance.happens(0.5)) {
     worktree.hasAsked = true;

@@ -5,6 +5,7 @@ import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
 import { toDetail } from '#consensus/tasks/task/task.ts';
 import { runToEnd } from '#work/attempt/loop.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
+import { Effort } from '#work/attempt/worker/effort.ts';
 import type { AssignedTask } from '#work/attempt/worker/local-lease.ts';
 import type { AttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
 import { modelAgent } from './agent.ts';
@@ -17,6 +18,7 @@ export function modelAttempts(setting: Setting): AttemptRunner {
   const { host, world } = setting;
   const run: AttemptRunner = (attempt) => {
     if (attempt.record.spec.role === undefined) return runInWorktree(setting, attempt);
+    if (host.faults !== undefined) return host.faults.tester(host)(attempt);
     const readHead = async () => (await attempt.queues.logOf(QUEUE).read()).view?.head ?? world.repository.base;
     return roleAttempt(world, host, { ...attempt, readHead });
   };
@@ -44,12 +46,14 @@ async function runInWorktree(setting: Setting, assigned: AssignedTask): Promise<
     earlier: await lease.verdict(),
     isAsSubmitted: isSubmitted && draft === undefined,
   } as const;
-  const outcome = await runToEnd(facts, interruptible(new ModelSteps(lease), lease), modelAgent(lease)).finally(() =>
+  const [agent, effort] = [modelAgent(lease), new Effort()];
+  const runAgent = (message: string | undefined) => effort.observe('agent', () => agent(message));
+  const outcome = await runToEnd(facts, interruptible(new ModelSteps(lease), lease), runAgent).finally(() =>
     lease.capacity.endChecks(),
   );
   await lease.inbox.settled();
   await lease.pause('end');
-  return outcome.kind === 'completed' ? { ...outcome, commentsUpTo: lease.inbox.upTo } : outcome;
+  return outcome.kind === 'completed' ? { ...outcome, commentsUpTo: lease.inbox.upTo } : effort.judge(outcome);
 }
 
 /** Lets time pass before every step, so that any fault can occur between any two of them. */

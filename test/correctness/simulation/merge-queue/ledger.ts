@@ -97,7 +97,8 @@ export class QueueLedger {
     if (events.length === 0) return;
     this.#checkTasks();
     if (command.kind === 'report-capacity') this.#checkReleased(command);
-    if (events.some((event) => event.type === 'task' && this.#isNewWork(event))) this.#checkReturnedFirst();
+    for (const { taskId } of events.filter((event) => event.type === 'task').filter((event) => this.#isNewWork(event)))
+      this.#checkReturnedFirst(taskId);
   }
 
   /** A holder reads the effect of each response, so it rebuilds a candidate whose work has left the queue. */
@@ -246,9 +247,11 @@ export class QueueLedger {
     }
   }
 
-  #checkReturnedFirst(): void {
+  /** An attempt can only use the capacity of its own machine. */
+  #checkReturnedFirst(started: string): void {
     const returned = this.#machine()
       .leased()
+      .filter((record) => leaseOf(record)?.machine === leaseOf(this.#task(started))?.machine)
       .find(({ capacity, merge }) => capacity?.isAwaited || merge?.status === 'returned');
     if (returned !== undefined) throw new Violation('Rejected work goes first', `a new task passed ${returned.id}`);
   }

@@ -9,14 +9,14 @@ import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { CommandSession } from '#swarm/client/session.ts';
-import { Worker } from '#work/attempt/worker/worker.ts';
+import { Worker, type WorkerOptions } from '#work/attempt/worker/worker.ts';
 import { QueueKeeper } from '#work/merge-queue/keeper.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { modelAttempts } from './attempt.ts';
 import { LOST_RESPONSE, QUEUE } from './plan.ts';
 import type { SharedLog } from './shared-log.ts';
 import { ModelWorkspace } from './workspace.ts';
-import type { Host, World } from './world.ts';
+import type { Host, MachineFaults, World } from './world.ts';
 
 export interface Surroundings {
   readonly world: World;
@@ -30,12 +30,23 @@ export interface Surroundings {
   losesResponse(): boolean;
 }
 
+interface ProcessOptions {
+  readonly id: string;
+  readonly capacity: number;
+  /** For a worker of a shared run. */
+  readonly member?: {
+    readonly faults: MachineFaults;
+    readonly registration: Pick<WorkerOptions, 'account' | 'executorName' | 'isJoined' | 'machineName' | 'runKey'>;
+  };
+}
+
 const MAX_LATENCY_MS = 20;
 
 export class WorkerProcess implements Host {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly workspace: ModelWorkspace;
+  readonly faults: MachineFaults | undefined;
   readonly #surroundings: Surroundings;
   readonly #machine = new TaskMachine();
   readonly #session: CommandSession;
@@ -46,11 +57,12 @@ export class WorkerProcess implements Host {
   #contactAt: Millis;
   #cutUntil: Millis = 0;
 
-  constructor(surroundings: Surroundings, { capacity, id }: { readonly capacity: number; readonly id: string }) {
+  constructor(surroundings: Surroundings, { capacity, id, member }: ProcessOptions) {
     const { log, tried, world } = surroundings;
     const clock = createNodeClock(world.time, nodeId(id), { offsetMs: 0, rate: 1 });
     const random = (): number => world.chance.fraction();
     this.id = nodeId(id);
+    this.faults = member?.faults;
     this.clock = { ...clock, setTimer: (at, callback) => clock.setTimer(at, () => this.#isAlive && callback()) };
     this.workspace = new ModelWorkspace(world, this, tried);
     this.#surroundings = surroundings;
@@ -64,6 +76,7 @@ export class WorkerProcess implements Host {
       capacity,
       life: `life-${world.time.now}`,
       runKey: world.plan.hasRun ? QUEUE : undefined,
+      ...member?.registration,
       machine: this.#machine,
       session: this,
       runAttempt: modelAttempts({ world, host: this, delays: log.delays, ledger: log.ledger, machine: this.#machine }),

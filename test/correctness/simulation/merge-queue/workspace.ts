@@ -111,6 +111,10 @@ export class ModelWorkspace implements MergeWorkspace {
     await this.#host.step(MAX_VERIFY_MS, signal);
     if (signal.aborted) throw new SwarmError('STOPPED', 'verify was interrupted');
     outages.tryStep('verify', this.#waiter);
+    if (this.#host.faults?.isVerifyBroken()) {
+      const reason = `"${verify}" failed: exit code 127`;
+      return { kind: 'failed', failure: { code: 'VERIFY_FAILED', reason, output: 'npm: command not found' } };
+    }
     const changes = repository.changesOf(commit);
     const files = `${verify}: ${changes.map(({ name }) => name).sort()}`;
     const isFlaky = !this.#tried.has(files) && chance.happens(plan.flakiness);

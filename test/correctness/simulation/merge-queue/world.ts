@@ -2,6 +2,8 @@
 
 import type { Clock } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
+import type { AttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
+import type { ExecutionResult } from '#work/executors/port.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { Outages } from '../outages.ts';
@@ -20,10 +22,20 @@ export interface World {
   fail(error: unknown): void;
 }
 
+/** What is broken on the machine of a worker. */
+export interface MachineFaults {
+  isVerifyBroken(): boolean;
+  /** How a call of the agent ends now; undefined if it works. */
+  agentFailure(): ExecutionResult | undefined;
+  /** Replaces the model of the tester, which sometimes fails for no reason. */
+  tester(host: Host): AttemptRunner;
+}
+
 /** One process of a worker, as its attempts and its workspaces see it. */
 export interface Host {
   readonly id: string;
   readonly clock: Clock;
+  readonly faults?: MachineFaults | undefined;
   /** Lets some time pass, during which any fault may occur. Never resolves if the process is killed. */
   step(maxMs: Millis, signal?: AbortSignal): Promise<void>;
   /** As `step`. @throws SwarmError TIMEOUT during an outage of the remote, or while a ref is locked. */

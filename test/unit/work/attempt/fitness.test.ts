@@ -17,7 +17,7 @@ test.each([
   { why: 'no particular model', executor: 'codex', spec: { model: 'inherit' } },
   { why: 'a command needs none', executor: 'codex', spec: { model: 'opus', run: 'make' } },
 ])('a foreign model: $why', ({ executor, foreign, spec }) => {
-  expect(foreignModel({ prompt: 'Work.', ...spec } as TaskSpec, executor)).toBe(foreign);
+  expect(foreignModel({ prompt: 'Work.', ...spec } as unknown as TaskSpec, executor)).toBe(foreign);
 });
 
 test.each([
@@ -26,7 +26,7 @@ test.each([
   { why: 'a program without usage ran for a minute', result: { durationMs: 60_000 }, isDeclined: false },
   { why: "the user's hook stopped it", result: { code: 'PERMISSION_DENIED' }, isDeclined: false },
   { why: 'a command may have had effects', worker: 'command' as const, result: {}, isDeclined: false },
-])('a failure before any work: $why', async ({ isDeclined, result, worker = 'agent' }) => {
+])('a failure before any work: $why', async ({ isDeclined, result, worker = 'agent' as const }) => {
   const failed = { outcome: 'failed', exitCode: 1, reason: 'why', output: '', durationMs: 50 } as const;
   const effort = new Effort();
   const round = await effort.observe(worker, async () => ({ ...failed, ...result }));
