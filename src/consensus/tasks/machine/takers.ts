@@ -32,7 +32,7 @@ function takersOf(state: MachineState, record: TaskRecord): readonly Instance[] 
 }
 
 /** What speaks against a worker for a task. The task goes to the lowest rank, so it always has a taker. */
-const RANK = { none: 0, failed: 1, standsAside: 2, failedAtOnce: 3, declined: 4 } as const;
+const RANK = { none: 0, unproven: 1, failed: 2, standsAside: 3, failedAtOnce: 4, declined: 5 } as const;
 
 function rankOf(state: MachineState, instance: Instance, record: TaskRecord, at: number): number {
   const { declinedBy, failedOn, failures } = record;
@@ -56,7 +56,7 @@ function rankOfMachine(
   const isAtHome = spec.role === undefined && last?.machine === machine;
   if (!isAtHome && faulty?.some((one) => one.machine === machine)) return RANK.standsAside;
   // A tester would blame the work for a program that its machine lacks.
-  return spec.role?.name === 'tester' && passed !== undefined && passed.machine !== machine ? RANK.failed : RANK.none;
+  return spec.role?.name === 'tester' && passed !== undefined && passed.machine !== machine ? RANK.unproven : RANK.none;
 }
 
 /** The sites of the failures that count against the task's attempts, if their workers are still registered. */
