@@ -23,3 +23,7 @@ test.each([0, 1, 2])('while one worker is healthy, the run finishes with no deci
 test('every kind of event has occurred', () => {
   expect(EVENTS.filter((name) => !seen.has(name))).toEqual([]);
 });
+
+test('a tester that has failed leaves the machine on which the head has passed', async () => {
+  expect((await simulateMachines({ seed: 770082 })).failure).toBeUndefined();
+});
