@@ -17,7 +17,7 @@ export const DELIVERY_MUTANTS: readonly Mutant[] = [
     find: 'holds.every(({ kind }) => accepted.has(kind))',
     replace: 'holds.length === 0 || approved !== undefined',
     killedBy: 'unit/work/attempt/machine/gate.test.ts',
-    test: 'approving held-back content does not accept a loss',
+    test: 'approving held-back content',
   },
   {
     id: 'held-content-is-pushed',
@@ -35,6 +35,6 @@ export const DELIVERY_MUTANTS: readonly Mutant[] = [
     find: 'needsEmptyRequest(task, spec) ?',
     replace: 'needsEmptyRequest(task, { ...spec, verify: undefined } as never) ?',
     killedBy: 'unit/work/attempt/machine/next.test.ts',
-    test: 'a stated reason is verified',
+    test: 'without a change, a stated',
   },
 ];

@@ -106,7 +106,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'batch-mixes-commands',
     bug: 'tasks with different verify commands share a batch',
-    file: 'consensus/tasks/queue/merge-policy.ts',
+    file: 'consensus/tasks/queue/check-key.ts',
     find: '[setup, command, directory,',
     replace: '[setup, directory,',
     killedBy: SIMULATOR,

@@ -105,13 +105,13 @@ test('concurrent writers leave one valid file, and remove that of a killed write
   expect(fs.readdirSync(dirname(cacheFile()))).toEqual(['dispatch.js.bin']);
 });
 
-test('each Node and each set of flags has its own cache, and the latest four are kept', async () => {
+test('each Node and each set of flags has its own cache, and the latest eight are kept', async () => {
   const { run, runtimes } = await installProgram();
-  for (const major of [1, 2, 3]) {
+  for (const major of [1, 2, 3, 4, 5, 6, 7]) {
     expect(await run(`Object.defineProperty(process, 'version', { value: 'v${major}.0.0' })`)).toBe('miss apple');
   }
   expect([await run(), await run('', ['--no-opt']), await run()]).toEqual(['miss apple', 'miss apple', 'hit apple']);
-  expect(runtimes()).toHaveLength(4);
+  expect(runtimes()).toHaveLength(8);
 });
 
 test('cached chunks keep dynamic imports, live bindings and stack traces', async () => {
