@@ -1,9 +1,11 @@
 /** Finds the tasks that need review, in all runs and in the running swarm, and applies decisions to them. */
-import { ifCode, SwarmError } from '#base/errors/errors.ts';
+
+import { SwarmError } from '#base/errors/errors.ts';
 import type { BareId } from '#base/values/ids.ts';
 import { type Choice, type Decision, dependentsOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { isParkedFor } from '#consensus/tasks/task/denial.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import { ifUnanswered } from '#swarm/client/lost-quorum.ts';
 import { isUp } from '#swarm/data-dir/discovery.ts';
 import { findWork, type ShownWork } from '#work/worktree/diff/task-work.ts';
 import type { Project } from '../project.ts';
@@ -162,8 +164,7 @@ export async function openReviewQueue(project: Project, runName: string | undefi
   const running = runs.filter(({ record }) => record.state === 'running');
   if (runName !== undefined) return new ReviewQueue(project, [...running, ...stopped], null);
   const defaultRuns = project.defaultRuns().filter(({ folder }) => isUp(folder));
-  const unanswered = ifCode('NOT_RUNNING', 'NO_QUORUM', 'OUTCOME_UNKNOWN');
-  const current = running.length > 0 ? await project.current().catch(unanswered) : undefined;
+  const current = running.length > 0 ? await project.current().catch(ifUnanswered) : undefined;
   return new ReviewQueue(project, [...defaultRuns, ...running, ...stopped], current?.run.id ?? null);
 }
 

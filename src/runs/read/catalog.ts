@@ -5,7 +5,7 @@ import { ifCode, orElse, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { isUnanswered } from '#swarm/client/lost-quorum.ts';
+import { ifUnanswered, isUnanswered } from '#swarm/client/lost-quorum.ts';
 import { findRun } from '#swarm/client/run-scope.ts';
 import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '#swarm/data-dir/discovery.ts';
 import { isSecured } from '#swarm/data-dir/security-folder.ts';
@@ -72,8 +72,7 @@ export class Catalog {
   /** The ids of the runs in all logs except that of the swarm in `root`, and one whose other machines are down. */
   namesOutside(root: string): Promise<readonly string[]> {
     return this.collect(async (log) => {
-      const unreachable = ifCode('NO_QUORUM', 'OUTCOME_UNKNOWN', 'NOT_RUNNING');
-      const runs = log.folder.root === root ? [] : await log.runs().catch(unreachable);
+      const runs = log.folder.root === root ? [] : await log.runs().catch(ifUnanswered);
       return (runs ?? []).map(({ id }) => id);
     });
   }

@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
+import { sha256Of } from '#base/shell/digest.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
@@ -52,7 +52,7 @@ export function workerSettings(
 
 /** The command line of an `exec:` agent may contain a key, and this name appears in notifications. */
 function shortName({ name }: Executor): string {
-  return name.startsWith('exec:') ? `exec-${createHash('sha256').update(name).digest('hex').slice(0, 6)}` : name;
+  return name.startsWith('exec:') ? `exec-${sha256Of(name).slice(0, 6)}` : name;
 }
 
 /** Settings that all attempts of the swarm share. */
