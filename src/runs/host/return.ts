@@ -50,11 +50,11 @@ async function withLog<T>(key: string, { context }: Execution, use: (client: Tas
 }
 
 /** From the swarm, because the files of a stopped one may be behind the other machines. */
-function readRun(key: string, execution: Execution): Promise<RunJson & { readonly level: number }> {
-  return withLog(key, execution, async (client) => {
+async function readRun(key: string, { context }: Execution): Promise<RunJson & { readonly level: number }> {
+  const entry = await new Catalog(context).run(key);
+  return withRunClient(context, entry, async (client) => {
     const { level } = await client.query({ kind: 'overview' });
-    const { id } = (await new Catalog(execution.context).run(key)).run;
-    return { ...(await logStore(client, id).run()), level };
+    return { ...(await logStore(client, entry.run.id).run()), level };
   });
 }
 
