@@ -1,4 +1,4 @@
-/** Tells a failure of the work from a failure to begin it, whose cause may be the worker. */
+/** Distinguishes a failure of the work from a failure to begin it, whose cause may be the worker. */
 
 import type { Millis } from '#base/values/ids.ts';
 import { isNothing, NO_USAGE } from '#consensus/tasks/task/usage.ts';
