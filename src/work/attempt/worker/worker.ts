@@ -110,8 +110,8 @@ export class Worker {
   #declined: readonly number[] = [];
   /** `withdrawn`: it starts nothing, and keeps the attempts that run. */
   #phase: 'joining' | 'working' | 'withdrawn' | 'leaving' = 'joining';
-  /** The log is not ready for its registration. */
-  #isDeferred = false;
+  /** The request to register. `deferred`: it is sent once the log is ready for it. */
+  #request: 'none' | 'deferred' | 'sent' = 'none';
   #withdrawal: Promise<void> | undefined;
   #unregistration: Promise<boolean> | undefined;
 
@@ -137,8 +137,8 @@ export class Worker {
     const { machine, session } = this.#options;
     const command = this.#registration();
     // A member of an older release does not know such instances. `onApplied` registers it once all do.
-    this.#isDeferred = levelOf(command) > machine.level || this.#isRunStale();
-    if (this.#isDeferred) return;
+    this.#request = levelOf(command) > machine.level || this.#isRunStale() ? 'deferred' : 'sent';
+    if (this.#request === 'deferred') return;
     while (this.#phase === 'joining' && !(await this.#settle(() => session.execute(command)))) {
       // Repeated until there is a quorum. The pause keeps a request that fails at once from blocking the event loop.
       await pause(this.#clock, PAUSE_MS);
@@ -160,7 +160,7 @@ export class Worker {
   }
 
   #joinIfDeferred(): void {
-    if (this.#phase === 'joining' && this.#isDeferred) this.join().catch(this.#options.onTrouble);
+    if (this.#phase === 'joining' && this.#request === 'deferred') this.join().catch(this.#options.onTrouble);
   }
 
   #registration(): CommandOf<'register'> {
@@ -223,6 +223,8 @@ export class Worker {
   onRestored(): void {
     const { machine, instanceId } = this.#options;
     this.#queues.onChanged();
+    // The snapshot may hide both the registration that this worker is waiting for and a later removal.
+    if (this.#request === 'sent') this.#request = 'deferred';
     this.#onInstance(instanceId);
     this.#onLevel();
     const touched = [...this.#running].map(({ taskId }) => taskId);

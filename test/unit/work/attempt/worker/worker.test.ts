@@ -58,6 +58,15 @@ describe('a worker that cannot register', () => {
 
 const DONE: AttemptOutcome = { kind: 'completed' };
 
+test('a worker registers again if a snapshot hides both its registration and its removal', async () => {
+  const { worker, asked } = workerWithAnswers();
+  worker.onRestored();
+  expect(asked()).toBe(0);
+  await worker.join();
+  worker.onRestored();
+  expect(asked()).toBe(2);
+});
+
 /** A worker and its log, which it cannot reach with the first commands of the kinds in `refused`. */
 async function employ(
   runAttempt: (taskId: string, signal: AbortSignal) => Promise<AttemptOutcome>,
