@@ -13,7 +13,11 @@ import type { Ending, Retry, Verdict } from './policy.ts';
 import type { ReviewOrder, ReviewOutcome } from './reviewer/port.ts';
 
 /** What an agent or a command has reported at the end of a round of work. */
-export type Round = Partial<ExecutionResult> & Pick<ExecutionResult, 'output'>;
+export interface Round extends Partial<ExecutionResult> {
+  readonly output: string;
+  /** The summary of this round alone, if that of `result` covers earlier rounds too. */
+  readonly ownSummary?: string;
+}
 
 /** The change of a task: the difference between `start` and `commit`. */
 export interface Change {

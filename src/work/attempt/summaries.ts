@@ -16,8 +16,3 @@ export function joinedSummary(summaries: readonly string[]): string {
   while (totalAt(maxChars) > MAX_NOTE_CHARS) maxChars = Math.floor(maxChars * 0.9);
   return parts.map((text) => shortened(text, maxChars)).join(SEPARATOR);
 }
-
-/** The part of a `joinedSummary` that responds to the latest feedback. */
-export function latestSummary(summary: string): string {
-  return summary.split(SEPARATOR).at(-1) ?? '';
-}

@@ -3,14 +3,7 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { clip, shortened } from '#base/values/text.ts';
 import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import {
-  type AgentResult,
-  type Approval,
-  type EarlierTests,
-  HOLD_KINDS,
-  type Hold,
-} from '#consensus/tasks/task/evidence.ts';
-import { latestSummary } from '../summaries.ts';
+import { type Approval, type EarlierTests, HOLD_KINDS, type Hold } from '#consensus/tasks/task/evidence.ts';
 
 export function holdOf(kind: Hold['kind'], text: string): Hold {
   return { kind, text: clip(text, MAX_LINE_CHARS) };
@@ -43,16 +36,14 @@ export function testsAllowance(
 const MAX_EXPLANATION_CHARS = 160;
 const REVIEWER_HINT = ' (with `review: {when: findings}`, a reviewer agent decides first)';
 
-/** One line for a parked task. If tests are concerned, it has the agent's explanation. */
+/** One line for a parked task. If tests are concerned, it quotes `said`, the agent's explanation. */
 export function holdReason(
   holds: readonly Hold[],
-  { result, suggestsReviewer }: { readonly result?: AgentResult | undefined; readonly suggestsReviewer?: boolean },
+  { said = '', suggestsReviewer }: { readonly said?: string | undefined; readonly suggestsReviewer?: boolean },
 ): string {
   const findings = holds.map(({ text }) => text.replace(/\.$/, '')).join('; ');
   const isAboutTests = holds.some(({ kind }) => kind === 'earlier-tests' || kind === 'test-loss');
-  const words = isAboutTests
-    ? (result?.testChanges ?? latestSummary(result?.summary ?? '')).replace(/\s+/g, ' ').trim()
-    : '';
+  const words = isAboutTests ? said.replace(/\s+/g, ' ').trim() : '';
   const explanation = words === '' ? '' : `; the agent says: ${shortened(words, MAX_EXPLANATION_CHARS)}`;
   const ending = explanation + (suggestsReviewer ? REVIEWER_HINT : '');
   return shortened(findings, MAX_LINE_CHARS - ending.length) + ending;

@@ -44,7 +44,8 @@ export function decideGate(
   const askUser = (...added: readonly Hold[]): Verdict => {
     const pending = [...added, ...holds.filter(({ kind }) => !accepted.has(kind))];
     const suggestsReviewer = spec.review === undefined && held === undefined;
-    const reason = holdReason(pending, { result: state.result, suggestsReviewer });
+    const said = state.result?.testChanges ?? (state.round.ownSummary || state.result?.summary);
+    const reason = holdReason(pending, { said, suggestsReviewer });
     return parked({ code: 'NEEDS_APPROVAL', reason, work: { ...work, checks: checksWith([...added, ...holds]) } });
   };
   const pass = (reviewed: string | undefined): Pass => {

@@ -8,6 +8,7 @@ import { afterSpending } from '../../executors/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { resultIn, resultWith } from '../delivery/worktree-ending.ts';
 import { joinedMessage } from '../delivery/worktree-feedback.ts';
+import type { Round } from '../steps.ts';
 import { joinedSummary } from '../summaries.ts';
 import type { LocalLease } from './local-lease.ts';
 
@@ -43,7 +44,7 @@ export class AgentRounds {
    * Sends `message` to the agent's session, and calls the executor again while new user comments arrive. The result has
    * the total usage of all calls.
    */
-  async run(message?: string): Promise<ExecutionResult> {
+  async run(message?: string): Promise<ExecutionResult & Round> {
     let result = this.#withSummaries(await this.#round(message));
     while (result.outcome === 'completed') {
       const comments = await this.#inputs.lease.takeComments();
@@ -57,14 +58,15 @@ export class AgentRounds {
   }
 
   /** Dependent tasks and the reviewer need to know the whole change, and not only its last correction. */
-  #withSummaries(end: ExecutionResult): ExecutionResult {
+  #withSummaries(end: ExecutionResult): ExecutionResult & Round {
     const { prompt, worktree } = this.#execution;
     if (end.outcome !== 'completed' || prompt === undefined) return end;
     const result = worktree === undefined ? end.result : resultIn(end);
     if (result?.status !== 'done') return end;
     this.#summaries.push(result.summary);
     const summary = joinedSummary(this.#summaries.filter(Boolean));
-    return summary === result.summary ? end : { ...end, result: { ...result, summary } };
+    if (summary === result.summary) return end;
+    return { ...end, result: { ...result, summary }, ownSummary: result.summary };
   }
 
   /** An agent that may be waiting for a user, or may not have finished, is asked for its result, once. */

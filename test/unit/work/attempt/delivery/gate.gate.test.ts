@@ -32,11 +32,16 @@ async function approve(swarm: WorktreeSwarm) {
 
 const kindsOf = (holds: readonly { kind: string }[] = []) => holds.map(({ kind }) => kind);
 
-test.each([6, 5])('an explained loss parks after one round, and one approval merges it (level %i)', async (level) => {
+test.each([
+  { level: 6, reply: { summary: 'Done.', testChanges: 'Halving\nis retired.' } },
+  { level: 5, reply: { summary: 'Halving\nis retired.' } },
+])('an explained loss parks after one round, and one approval merges it (level $level)', async ({ level, reply }) => {
   const swarm = new WorktreeSwarm({ ...plan, level });
-  const result = { status: 'done', summary: 'Done.', testChanges: 'Halving\nis retired.' } as const;
   const { a } = await swarm.work({
-    a: (execution, round) => (round === 1 ? turnsOff(execution, round) : { output: 'Done.', result }),
+    a: async (execution, round) => {
+      if (round === 1) await turnsOff(execution, round);
+      return { output: 'Done.', result: { status: 'done', ...(round === 1 ? { summary: 'Added a switch.' } : reply) } };
+    },
   });
   expect(a).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL', merged: false });
   expect(a?.reason).toMatch(/halves.*; the agent says: Halving is retired\. \(with `review: \{when: findings\}`/);

@@ -22,11 +22,11 @@ test('a task that only adds lines to tests may not rename any', () => {
 });
 
 test('long findings leave room for the explanation', () => {
-  const result = { status: 'done', summary: 'The API has changed.' } as const;
-  const reason = holdReason([{ kind: 'earlier-tests', text: 'x'.repeat(600) }], { result });
+  const said = 'The API has changed.';
+  const reason = holdReason([{ kind: 'earlier-tests', text: 'x'.repeat(600) }], { said });
   expect(reason).toHaveLength(MAX_LINE_CHARS);
   expect(reason).toMatch(/x…; the agent says: The API has changed\.$/);
-  expect(holdReason([{ kind: 'weakened', text: 'tsconfig.json: strict is off.' }], { result })).toBe(
+  expect(holdReason([{ kind: 'weakened', text: 'tsconfig.json: strict is off.' }], { said })).toBe(
     'tsconfig.json: strict is off',
   );
 });
