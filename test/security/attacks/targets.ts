@@ -42,6 +42,8 @@ const ENDS = { from: nodeId('n1'), to: nodeId('n2') };
 /** Error codes that count as a clean refusal of input. */
 const CLEAN: ReadonlySet<ErrorCode> = new Set([
   ...(['MALFORMED', 'BAD_INPUT', 'DATA_DAMAGED', 'DATA_FOREIGN', 'LIMIT_EXCEEDED', 'UNAUTHORIZED'] as const),
+  // Data that claims a later log level or format.
+  'WRONG_PROTOCOL',
 ]);
 
 export function isClean(error: unknown): boolean {
