@@ -9,23 +9,29 @@ import { code, page, table } from './markdown.ts';
 
 const INTRODUCTION = `A task file is one YAML or JSON document of at most ${MAX_TASK_FILE_BYTES / 2 ** 20} MiB. Unknown keys, duplicate keys and YAML aliases are
 errors. A number or boolean in place of a string is read as it is written, and a number may be in quotes.
-Some text [needs quotes](../guides/task-files.md#quoting). Keys marked † are an error unless the task has
+Some text [needs quotes](#quoting). Keys marked † are an error unless the task has
 \`workspace: worktree\`; at the top level, at least one task must have it.
 
-[Task files](../guides/task-files.md) shows how to write and run one. [\`raft-manager.yaml\`](../guides/project.md) has the same
-top level, without \`tasks\`, \`goal\`, \`title\`, \`criteria\` and \`assumptions\`.`;
+[Task files](../guides/task-files.md) shows how to write and run one. [\`raft-manager.yaml\`](project-file.md) can hold
+the top-level keys for all runs, and [precedence](project-file.md#precedence) says which value applies.`;
 
-const PRECEDENCE = `A task's own key overrides a flag of [\`run\`](cli.md#run), and the flag overrides the top level, which overrides the project
-file. Lists and maps other than \`env\` and \`envFrom\` are replaced. The exceptions:
+const QUOTING = `YAML changes some unquoted text. Single quotes, or a block below \`|\`, keep all of it: \`verify: '! grep -q TODO a.txt'\`.
 
-- \`--no-review\`, \`--sandbox\` and \`--sandbox-host\` also override the keys of every task. \`--sandbox strict\` without
-  \`--sandbox-host\` rejects a file that has \`sandboxHosts\`.
-- \`--review\`, and \`review: true\` in a task, keep the reviewer that the top level names.
-- \`--tester\`, \`tester: true\` and \`planner: true\` likewise keep the agent that a file names.`;
+| text | YAML would | result |
+|---|---|---|
+| \`verify: ! grep -q TODO a.txt\`, \`prompt: &mut is wrong\` | drop the first word as a tag or an anchor | an error that shows the quoted form |
+| \`prompt: Fix issue #12\`, \`run: echo "a #1"\` | drop the rest as a comment | an error |
+| other text, paths and variables that end at \` #\` | the same | a warning, unless there are two spaces before the \`#\` and one after it |
+| commands on several lines, without \`\\|\` | join them into one | a warning |
+| a command with a no-break space or another invisible character, also from \`\\b\` in double quotes | pass it to the shell | a warning |`;
 
 const SCHEMA = `[\`${SCHEMA_NAME}\`](${SCHEMA_NAME}) describes these keys as JSON Schema draft-07, and \`raft-manager schema\` prints it.
-See [editor support](../guides/task-files.md#editor-support). The schema checks the form of each value.
-\`raft-manager run FILE --dry-run\` also checks ids, dependencies, the keys marked † and the repository.`;
+The schema checks the form of each value. \`raft-manager run FILE --dry-run\` also checks ids, dependencies, the keys marked † and
+the repository.
+
+Editors with yaml-language-server find the schema through a first line \`# yaml-language-server: $schema=PATH\`, which \`plan\` and
+\`task import --to\` write. It points into \`node_modules/raft-manager\` if that exists, or else to a copy that these commands and
+\`run\` keep up to date. A comment that names another schema, or \`$schema=none\`, is kept.`;
 
 export function taskFilePage(): string {
   return page('src/definitions/task-file/keys.ts', [
@@ -44,9 +50,9 @@ export function taskFilePage(): string {
     '### Reviewer',
     'The keys of `review` if it is a map.',
     keyTable(REVIEWER),
-    '## Precedence',
-    PRECEDENCE,
-    '## JSON Schema',
+    '## Quoting',
+    QUOTING,
+    '## Editor support',
     SCHEMA,
   ]);
 }

@@ -85,7 +85,7 @@ export const GOAL = {
   criteria: {
     type: CRITERIA,
     description: `What can be observed once the goal is reached, each in up to ${MAX_STATEMENT_CHARS} characters. The default ids are \`c1\`, \`c2\` and so on.`,
-    page: 'guides/goal.md',
+    page: 'reference/goal.md#the-goal-check',
     aliases: ['acceptance', 'acceptanceCriteria', 'successCriteria'],
     isFreeText: true,
   },

@@ -60,13 +60,13 @@ export const FILE_ONLY = {
     type: types.EXECUTOR,
     default: 'the installed client for prompts if there is a `goal` or a project file, otherwise `command`',
     description: 'The agent that works on prompts. `--executor` and the executor of an agent file take precedence.',
-    page: 'guides/executors.md',
+    page: 'reference/executors.md',
   },
   into: {
     type: types.LINE,
     default: 'the work stays on the result branch',
     description: 'The branch that the result is merged into when all tasks are completed.',
-    page: 'guides/landing.md',
+    page: 'reference/landing.md',
     worktree: 'setting',
     aliases: ['branch'],
     flag: ['--into <branch>', 'merge the result into this branch (default: leave it on the result branch)'],
@@ -101,7 +101,7 @@ export const FILE_ONLY = {
     type: types.integer(1, MAX_MERGE_BATCH),
     default: 'adaptive, starting at 32',
     description: 'The most tasks that the merge queue verifies together. With 1, each task is verified by itself.',
-    page: 'internals/merge-queue.md',
+    page: 'reference/checks.md#the-merge-queue',
     worktree: 'setting',
     flag: ['--batch <n>', 'maximum number of tasks to verify together; 1 verifies every commit'],
     surfaces: ['api', 'mcpRun'],
@@ -123,7 +123,7 @@ export const FILE_ONLY = {
     type: types.BOOLEAN,
     default: '`false`',
     description: 'Whether the result is pushed and opened as a pull request, with `into` as its base.',
-    page: 'guides/landing.md',
+    page: 'reference/landing.md',
     worktree: 'setting',
     aliases: ['pullRequest'],
     flag: ['--pr', 'push the result and open or update a pull request with gh; --into sets its base'],
@@ -134,7 +134,7 @@ export const FILE_ONLY = {
     type: types.BOOLEAN,
     default: '`false`',
     description: 'Whether the pull request is repaired and answered until it is merged or closed. It requires `pr`.',
-    page: 'guides/pull-requests.md',
+    page: 'reference/following.md',
     worktree: 'setting',
     flag: ['--follow', 'with --pr: repair the pull request and answer its comments until it is merged or closed'],
     negatedFlag: ['--no-follow', 'do not follow the pull request, even if a file asks for that'],
@@ -144,7 +144,7 @@ export const FILE_ONLY = {
   followBots: {
     type: types.list('logins', MAX_CAPABILITIES),
     description: 'The GitHub apps whose comments on a followed pull request reach an agent, such as `coderabbitai`.',
-    page: 'guides/pull-requests.md#whose-feedback-counts',
+    page: 'reference/following.md#whose-feedback-counts',
     flag: ['--follow-bot <login>', 'GitHub app whose comments on a followed pull request reach an agent; repeatable'],
     surfaces: ['api', 'board'],
   },
@@ -152,7 +152,7 @@ export const FILE_ONLY = {
     type: types.NOTIFY_TARGET,
     default: '`false`',
     description: 'Where notifications go. The URL of a webhook is a secret, so name a variable that has it.',
-    page: 'reference/notifications.md',
+    page: 'reference/runs.md#notifications',
     aliases: ['notifications', 'webhook'],
   },
   keepAwake: {
@@ -160,7 +160,7 @@ export const FILE_ONLY = {
     default: '`true`',
     description:
       'Whether a machine is kept from idle sleep while it hosts or helps the run, or follows its pull request.',
-    page: 'guides/unattended.md#sleep',
+    page: 'reference/runs.md#sleep',
   },
   // The flags of the next four keys are declared with those that swarms have too.
   agents: {
@@ -184,7 +184,7 @@ export const FILE_ONLY = {
     default: '`false`',
     description:
       'Whether the budget of the run also stops running agents, as with `--hard-budget`. It requires a budget.',
-    page: 'guides/costs.md',
+    page: 'reference/budgets.md',
     surfaces: ['api', 'board', 'mcpRun'],
   },
   $schema: {
@@ -219,7 +219,7 @@ export const SHARED = {
     default: '`shared`',
     description:
       '`shared` works in the directory where the run starts. `worktree` works in a separate git worktree, whose changes are committed, verified and merged.',
-    page: 'guides/worktrees.md',
+    page: 'reference/worktrees.md',
     aliases: ['worktree'],
     flag: ['--workspace <kind>', 'run tasks in the shared project directory (the default), or each in a git worktree'],
     surfaces: ['api', 'board', 'mcpRun', 'mcpTask'],
@@ -228,7 +228,7 @@ export const SHARED = {
     type: types.DIRECTORY,
     default: 'where the run starts',
     description: 'Where the task, `setup` and `verify` run, from the top of the repository. `/` is the top.',
-    page: 'guides/repositories.md',
+    page: 'reference/worktrees.md#monorepos',
     worktree: 'setting',
     aliases: ['cwd', 'dir', 'working-directory'],
     isFreeText: true,
@@ -258,7 +258,7 @@ export const SHARED = {
   verify: {
     type: types.WORK,
     description: 'A shell command that must pass in a clean checkout before the work is merged, such as `npm test`.',
-    page: 'guides/checks.md',
+    page: 'reference/checks.md',
     worktree: 'setting',
     aliases: ['test', 'tests', 'check'],
     isFreeText: true,
@@ -303,7 +303,7 @@ export const SHARED = {
     default: '`false`',
     description:
       'Whether a reviewer agent must approve the work before it is merged. A map also chooses the reviewer, and when it is called.',
-    page: 'guides/checks.md#the-reviewer',
+    page: 'reference/checks.md#the-reviewer',
     worktree: 'check',
     aliases: ['reviewer'],
     flag: ['--review', 'have a reviewer agent approve the work of each task before it is merged'],
@@ -325,7 +325,7 @@ export const SHARED = {
     default: 'that of the agent file, otherwise `off`',
     description:
       "`auto` confines the agent's commands that no rule allows. `strict` confines everything that the task executes.",
-    page: 'guides/sandbox.md',
+    page: 'reference/sandbox-policy.md',
     flag: ['--sandbox <mode>', 'how the commands of every task are confined; overrides the task file'],
     surfaces: ['api', 'boardPlan', 'mcpRun', 'plan'],
     forms: { mcpRun: { kind: 'choice', choices: ['strict'] } },
@@ -344,7 +344,7 @@ export const SHARED = {
     default: `\`${DEFAULT_STALL_MS / 60_000}m\`; \`off\` for \`exec:\` and scripts`,
     description:
       'An agent or reviewer without progress for this long is interrupted, and continues. A script without output fails.',
-    page: 'reference/stalls.md',
+    page: 'reference/outages.md#stalls',
     field: 'stallMs',
     surfaces: ['api', 'mcpTask'],
   },
@@ -393,7 +393,7 @@ export const TASK_ONLY = {
     default: "the worker's own",
     description:
       'A trusted agent whose instructions, model and hooks the task gets, within the permissions of its worker.',
-    page: 'reference/named-agents.md',
+    page: 'reference/agent-files.md#named-agents',
     field: 'agentName',
     flag: ['--agent <name>', 'give the task the instructions, model and hooks of this trusted agent'],
     surfaces: ['mcpTask', 'planner'],
@@ -462,7 +462,7 @@ export const TASK_ONLY = {
   source: {
     type: types.LINE,
     description: 'The item that the task was imported from, such as `acme/app#12`. `task import` sets it.',
-    page: 'guides/import.md',
+    page: 'reference/imports.md',
     isFreeText: true,
     surfaces: ['mcpTask'],
   },
