@@ -1,34 +1,92 @@
 /** Renders docs/reference/cli.md from the commander program. */
 import type { Command, Option } from 'commander';
+import { pathOf } from '#surfaces/cli/help.ts';
 import { code, fromHelp, page, table } from './markdown.ts';
 
-/** An option that at least this many commands have is described at the top. */
-const COMMON_FROM = 12;
 /** Options that a command shares with an earlier one are described again if that takes fewer characters than this. */
 const REFERENCE_FROM = 60;
 
-const INTRODUCTION = `\`raft-manager COMMAND --help\` prints the same text, with examples. A \`<time>\` is seconds, or a number with
-\`ms\`, \`s\`, \`m\` or \`h\`. See also the [task file](task-file.md), [environment variables](environment.md), and
-[exit and error codes](errors.md).`;
+const INTRODUCTION = `\`raft-manager help --all COMMAND\` prints the same text, with examples, and \`raft-manager --version\` prints the version.
+See also the [task file](task-file.md), [environment variables](environment.md), and [exit and error codes](errors.md).`;
 
-/** The flags and the description of an option. */
+const CONVENTIONS = `A command takes the options that it lists, and those of the groups that it names. Its own description of an option
+or argument replaces the one here. A \`<time>\` is seconds, or a number with \`ms\`, \`s\`, \`m\` or \`h\`.`;
+
+/** Options that are described once, in the words of the command `from`. */
+interface Group {
+  readonly name: string;
+  readonly from: string;
+  /** Long flags, separated by spaces. */
+  readonly flags: string;
+}
+
+const COMMON: Group = { name: 'common options', from: 'status', flags: '--json --dir --timeout' };
+
+const GROUPS: readonly Group[] = [
+  COMMON,
+  {
+    name: 'run options',
+    from: 'run',
+    flags:
+      '--detach --notify --keep --report --retries --outage-limit --tester --no-tester --verify-jobs --worktrees --remote --no-remote',
+  },
+  {
+    name: 'landing options',
+    from: 'run',
+    flags: '--into --no-into --with-base --pr --no-pr --no-pre-push --follow --no-follow --follow-bot',
+  },
+  {
+    name: 'task options',
+    from: 'run',
+    flags:
+      '--workspace --setup --verify --test-report --test-changes --check-changes --review --no-review --review-when --sandbox --sandbox-host --history --batch',
+  },
+  { name: 'agent options', from: 'run', flags: '--agents --agent-file --executor --model --max-turns' },
+  { name: 'budget options', from: 'run', flags: '--budget-usd --budget-tokens --hard-budget' },
+  {
+    name: 'swarm options',
+    from: 'run',
+    flags: '--worker --engine --compact-etcd --host --advertise --port --lease --verify-every --require-hooks',
+  },
+  { name: 'review options', from: 'review', flags: '--run --detach' },
+  { name: 'import options', from: 'task import github', flags: '--run --to --print --dry-run --prune --write-back' },
+  { name: 'document options', from: 'crdt set', flags: '--via --strong' },
+];
+
+/** Arguments that at least this many commands describe alike are described once. */
+const COMMON_ARGUMENT_FROM = 8;
+
+/** The flags or the name of an option or argument, and its description. */
 type Row = readonly [string, string];
+
+/** A section that describes options. */
+interface Source {
+  readonly link: string;
+  /** All its options, if it is a group. */
+  readonly options?: readonly Option[];
+}
+
+/** What the page has described so far. */
+interface Described {
+  /** Where each option is described, by the key of its `Row`. */
+  readonly options: Map<string, Source>;
+  /** Keys of `Row`s. */
+  readonly arguments: ReadonlySet<string>;
+  readonly notes: Set<string>;
+}
 
 export function cliPage(program: Command): string {
   const commands = subcommands(program).flatMap(withDescendants);
-  const common = commonRows(commands);
-  const described: Described = {
-    common: new Set(common.map((row) => row.join())),
-    options: new Map(),
-    notes: new Set(),
-  };
+  const args = commonArguments(commands);
+  const described: Described = { options: new Map(), arguments: new Set(args.map(String)), notes: new Set() };
   return page('src/surfaces/cli', [
     '# Command line',
     INTRODUCTION,
     overview(program),
-    '## Common options',
-    'The synopsis of a command shows which of these it takes. `raft-manager --version` prints the version.',
-    list(common),
+    '## Shared options and arguments',
+    CONVENTIONS,
+    list(args),
+    ...GROUPS.flatMap((group) => groupSection(group, commands, described)),
     ...commands.flatMap((command) => section(command, described)),
   ]);
 }
@@ -45,13 +103,12 @@ function withDescendants(command: Command): readonly Command[] {
   return [command, ...subcommands(command).flatMap(withDescendants)];
 }
 
-/** `task add` */
-function pathOf(command: Command): string {
-  return command.parent?.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name();
+function anchorOf(heading: string): string {
+  return `#${heading.replaceAll(' ', '-')}`;
 }
 
 function linkTo(command: Command): string {
-  return `[${code(pathOf(command))}](#${pathOf(command).replaceAll(' ', '-')})`;
+  return `[${code(pathOf(command))}](${anchorOf(pathOf(command))})`;
 }
 
 function overview(program: Command): string {
@@ -76,64 +133,95 @@ function rowOf(option: Option, command: Command): Row {
   return [code(option.flags), option.mandatory ? `${description} (required)` : description];
 }
 
-function commonRows(commands: readonly Command[]): readonly Row[] {
-  const rows = commands.flatMap((command) => optionsOf(command).map((option) => rowOf(option, command)));
-  const distinct = new Map(rows.map((row) => [row.join(), row]));
-  return [...distinct]
-    .filter(([key]) => rows.filter((row) => row.join() === key).length >= COMMON_FROM)
+function argumentRows(command: Command): readonly Row[] {
+  return command.registeredArguments
+    .filter(({ description }) => description !== '')
+    .map((argument) => [code(argument.name()), fromHelp(command.createHelp().argumentDescription(argument))]);
+}
+
+function commonArguments(commands: readonly Command[]): readonly Row[] {
+  const rows = commands.flatMap(argumentRows);
+  return [...new Map(rows.map((row) => [row.join(), row]))]
+    .filter(([key]) => rows.filter((row) => row.join() === key).length >= COMMON_ARGUMENT_FROM)
     .map(([, row]) => row);
 }
 
-/** What the page has described so far. */
-interface Described {
-  /** Keys of `Row`s. */
-  readonly common: ReadonlySet<string>;
-  /** The first command that has each option, by the key of its `Row`. */
-  readonly options: Map<string, Command>;
-  readonly notes: Set<string>;
+function groupSection(group: Group, commands: readonly Command[], described: Described): readonly string[] {
+  const command = commands.find((one) => pathOf(one) === group.from);
+  if (command === undefined) throw new Error(`the ${group.name} name an unknown command: ${group.from}`);
+  const options = group.flags.split(' ').map((flag) => {
+    const option = command.options.find(({ long }) => long === flag);
+    if (option === undefined) throw new Error(`the ${group.name} have ${flag}, but "${group.from}" does not`);
+    return option;
+  });
+  const rows = options.map((option) => rowOf(option, command));
+  const source = { link: `[${group.name}](${anchorOf(group.name)})`, options };
+  for (const row of rows) described.options.set(row.join(), source);
+  const scope = group === COMMON ? 'Every command without subcommands takes these, unless it says otherwise.' : '';
+  return [`### ${capitalized(group.name)}`, scope, list(rows)];
 }
 
 function section(command: Command, described: Described): readonly string[] {
-  const common = optionsOf(command).filter((option) => described.common.has(rowOf(option, command).join()));
-  const own = optionsOf(command).filter((option) => !common.includes(option));
-  const usage = command.usage().replace('[options]', own.length === 0 ? '' : '$&');
-  const synopsis = ['raft-manager', pathOf(command), usage.trim(), ...common.map(({ long }) => `[${long}]`)];
-  const summary = fromHelp(command.description().replace(/^./, (first) => first.toUpperCase()));
+  const synopsis = ['raft-manager', pathOf(command), command.usage().replace('[options]', '').trim()];
   const notes = notesOf(command).filter((note) => !described.notes.has(note) || note.startsWith('Exit code'));
   for (const note of notes) described.notes.add(note);
-  const help = command.createHelp();
-  const args = command.registeredArguments
-    .filter(({ description }) => description !== '')
-    .map((argument): Row => [code(argument.name()), fromHelp(help.argumentDescription(argument))]);
+  const args = argumentRows(command).filter((row) => !described.arguments.has(row.join()));
   return [
     `${command.parent?.parent ? '###' : '##'} ${pathOf(command)}`,
-    code(synopsis.filter((part) => part !== '').join(' ')),
-    `${summary}.`,
+    code(synopsis.join(' ').trim()),
+    `${fromHelp(capitalized(command.description()))}.`,
     ...notes,
-    list([...args, ...optionRows(command, own, described.options)]),
+    [list(args), ...optionItems(command, described.options)].filter((items) => items !== '').join('\n'),
   ];
 }
 
-/** Options that an earlier command has too become one reference to it. Adds the others to `first`. */
-function optionRows(command: Command, options: readonly Option[], first: Described['options']): readonly Row[] {
-  const referenceOf = (option: Option): string | undefined => {
-    const earlier = first.get(rowOf(option, command).join());
-    const condition = option.helpGroupHeading?.match(/\(.*\)/)?.map(fromHelp) ?? [];
-    return earlier && [`as for ${linkTo(earlier)}`, ...condition].join(' ');
-  };
-  const references = [...new Set(options.flatMap((option) => referenceOf(option) ?? []))]
-    .map((reference) => ({ reference, shared: options.filter((option) => referenceOf(option) === reference) }))
-    .filter(({ shared }) => shared.map((option) => rowOf(option, command)[1]).join('').length >= REFERENCE_FROM);
-  const rows = options
-    .filter((option) => !references.some(({ shared }) => shared.includes(option)))
-    .map((option) => rowOf(option, command));
-  for (const row of rows) if (!first.has(row.join())) first.set(row.join(), command);
-  return [
-    ...rows,
-    ...references.map(
-      ({ reference, shared }): Row => [shared.map(({ long = '' }) => code(long)).join(', '), reference],
-    ),
-  ];
+/** Describes the options that are new, and adds them to `sources`. The others become one reference per source. */
+function optionItems(command: Command, sources: Described['options']): readonly string[] {
+  const implied = command.commands.length === 0 ? COMMON.flags.split(' ') : [];
+  const own: Source = { link: linkTo(command) };
+  const rows: Row[] = [];
+  const references: string[] = [];
+  for (const [source, options] of bySource(command, sources, implied)) {
+    const reference = source && referenceTo(source, options, command);
+    if (reference === undefined) rows.push(...options.map((option) => rowOf(option, command)));
+    else references.push(`- ${reference}`);
+  }
+  for (const row of rows) if (!sources.has(row.join())) sources.set(row.join(), own);
+  const lacking = missingFrom(command, implied);
+  if (lacking.length > 0) references.push(`- does not take ${lacking.map(code).join(', ')}`);
+  return [list(rows), ...references];
+}
+
+/** The options of a command by where they are described, without the `implied` flags of a group. */
+function bySource(
+  command: Command,
+  sources: Described['options'],
+  implied: readonly string[],
+): ReadonlyMap<Source | undefined, readonly Option[]> {
+  const found = new Map<Source | undefined, Option[]>();
+  for (const option of optionsOf(command)) {
+    const source = sources.get(rowOf(option, command).join());
+    if (source?.options !== undefined && implied.includes(option.long ?? '')) continue;
+    found.set(source, [...(found.get(source) ?? []), option]);
+  }
+  return found;
+}
+
+/** Undefined if it is as short to describe `shared` again. */
+function referenceTo({ link, options }: Source, shared: readonly Option[], command: Command): string | undefined {
+  const missing = missingFrom(command, options?.map(({ long = '' }) => long) ?? []);
+  if (options !== undefined && missing.length === 0) return link;
+  if (options !== undefined && missing.length < shared.length) return `${link}, except ${missing.map(code).join(', ')}`;
+  if (shared.map((option) => rowOf(option, command)[1]).join('').length < REFERENCE_FROM) return undefined;
+  return `${shared.map(({ long = '' }) => code(long)).join(', ')}: see ${link}`;
+}
+
+function missingFrom(command: Command, flags: readonly string[]): readonly string[] {
+  return flags.filter((flag) => !optionsOf(command).some(({ long }) => long === flag));
+}
+
+function capitalized(text: string): string {
+  return text.replace(/^./, (first) => first.toUpperCase());
 }
 
 function list(rows: readonly Row[]): string {

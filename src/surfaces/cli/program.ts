@@ -1,5 +1,6 @@
-import { Command, Help } from 'commander';
+import { Command } from 'commander';
 import { printable } from './exit.ts';
+import { addHelpCommand, EVERYDAY, shortenHelp } from './help.ts';
 import { packageVersion } from './own-package.ts';
 
 interface ListedCommand {
@@ -11,9 +12,6 @@ interface ListedCommand {
   /** The function that gives the command its arguments, options and action. */
   load(): Promise<(command: Command) => void>;
 }
-
-/** The only group that the help lists without `--all`. */
-const EVERYDAY = 'Everyday commands:';
 
 /** In the order of the help. A command's file loads all that it works with, so only the called one is loaded. */
 const COMMANDS: Readonly<Record<string, ListedCommand>> = {
@@ -265,23 +263,14 @@ Exit codes: 0 success, 1 failure, 2 invalid input or usage, 3 no quorum or no sw
     if (args === undefined || completes || name === called) (await load())(command);
     else if (takes !== undefined) command.arguments(takes);
   }
+  addHelpCommand(program);
   if (completes) (await import('./completion.ts')).addCompletion(program);
   else program.command('completion').arguments('<shell>').description('print a shell completion script');
   const completion = program.commands.find((command) => command.name() === 'completion');
   // The bash of macOS reads nothing from `source <(…)`.
   completion?.addHelpText('after', '\nExample, for ~/.bashrc:\n  eval "$(raft-manager completion bash)"');
-  const listsAll = args?.includes('--all') ?? true;
-  // Added last, or subcommands would inherit them.
-  return inherit(program)
-    .helpCommand(true)
-    .configureHelp(listsAll ? {} : { formatHelp: everydayHelp });
-}
-
-/** Hiding the other commands would also remove them from completion, suggestions and the reference. */
-function everydayHelp(program: Command, help: Help): string {
-  help.visibleCommands = () => program.commands.filter((command) => command.helpGroup() === EVERYDAY);
-  help.subcommandTerm = (command) => command.name();
-  return `${Help.prototype.formatHelp.call(help, program, help)}\n"raft-manager help --all" lists all commands, and "help COMMAND" explains one.\n`;
+  if (args?.includes('--all') === false) shortenHelp(program);
+  return inherit(program);
 }
 
 /** Subcommands throw like their parent instead of ending the process on their own. */

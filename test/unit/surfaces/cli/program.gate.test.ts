@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { schemaText } from '#definitions/task-file/json-schema.ts';
 import { printable } from '#surfaces/cli/exit.ts';
+import { EVERYDAY_FLAGS, pathOf } from '#surfaces/cli/help.ts';
 import { instanceOptions } from '#surfaces/cli/own-package.ts';
 import { createProgram } from '#surfaces/cli/program.ts';
 
@@ -19,7 +20,7 @@ test.each([
 ])('$args loads $called and no other command', async ({ args, called }) => {
   const { commands } = await createProgram(args);
   const isLoaded = commands.filter((command) => command.options.length + command.commands.length > 0);
-  expect(isLoaded.map((command) => command.name())).toEqual(called === undefined ? [] : [called]);
+  expect(isLoaded.map((command) => command.name())).toEqual(called === undefined ? ['help'] : [called, 'help']);
 });
 
 test.each([
@@ -40,6 +41,51 @@ test('the help lists only the everyday commands', async () => {
   const help = (await createProgram([])).helpInformation();
   const names = [...help.matchAll(/^ {2}([a-z]+) /gm)].map(([, name]) => name);
   expect(names.join(' ')).toBe('plan run status review land stop runs task board config trust doctor');
+});
+
+const withDescendants = (command: Command): readonly Command[] => [
+  command,
+  ...command.commands.flatMap(withDescendants),
+];
+const flagsIn = (help: string) =>
+  [...help.matchAll(/^ {2}(--[a-z-]+)(?: [<[]\S+)? {2}/gm)].map(([, flag]) => flag).sort();
+
+/** What the parser prints on both streams before it gives up. */
+async function printed(...args: readonly string[]): Promise<string> {
+  let text = '';
+  const write = (part: string): void => {
+    text += part;
+  };
+  const program = await createProgram(args);
+  for (const command of withDescendants(program)) command.configureOutput({ writeOut: write, writeErr: write });
+  await expect(program.parseAsync(args, { from: 'user' })).rejects.toThrow();
+  return text;
+}
+
+test('no help shows more than 15 flags unless asked, and each names the command that shows the rest', async () => {
+  const shortened: string[] = [];
+  for (const command of withDescendants(await createProgram()).slice(1)) {
+    const path = pathOf(command);
+    const all = command.options.flatMap(({ hidden, long }) => (hidden ? [] : long)).sort();
+    const help = await printed(...path.split(' '), '--help');
+    expect(flagsIn(help), path).toEqual(EVERYDAY_FLAGS[path]?.split(' ').sort() ?? all);
+    expect(flagsIn(help).length, path).toBeLessThanOrEqual(15);
+    const [, remedy] = /\n"raft-manager (help --all .+)" shows \d+ more options\.\n$/.exec(help) ?? [];
+    if (remedy === undefined) continue;
+    shortened.push(path);
+    expect(flagsIn(await printed(...remedy.split(' '))), path).toEqual(all);
+  }
+  expect(shortened.sort()).toEqual(Object.keys(EVERYDAY_FLAGS).sort());
+});
+
+test.each([
+  { why: 'help finds a nested command', args: 'help task add', text: 'Usage: raft-manager task add' },
+  { why: 'the flag may come last', args: 'help plan --all', text: '--compact-etcd' },
+  { why: 'help names an unknown command', args: 'help --all task ad', text: "unknown command 'ad'" },
+  { why: 'an omitted flag is suggested', args: 'run --compact-etc', text: 'Did you mean --compact-etcd?' },
+  { why: 'an omitted command is suggested', args: 'qourum', text: 'Did you mean quorum?' },
+])('$why', async ({ args, text }) => {
+  expect(await printed(...args.split(' '))).toContain(text);
 });
 
 interface HelpPage {
@@ -75,7 +121,7 @@ test('every page of the help has an example, which needs no clone of this reposi
 test('every command prints JSON if asked, except the demo and those whose output is for a program anyway', async () => {
   const commands = helpPages(await createProgram()).filter(({ hasCommands }) => !hasCommands);
   const without = commands.filter(({ flags }) => !flags.includes('--json')).map(({ name }) => name);
-  expect(without).toEqual(['demo', 'mcp', 'schema', 'run-host', 'node', 'completion']);
+  expect(without).toEqual(['demo', 'mcp', 'schema', 'run-host', 'node', 'help', 'completion']);
 });
 
 test.each([
