@@ -1,9 +1,11 @@
 import { findNodeAtLocation, getNodeValue, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
+// Not `z.locales.en`, for which the bundle would contain all languages.
+import { en } from 'zod/locales';
 import * as z from 'zod/mini';
 import { parseJson } from '#base/protocol/stored-format.ts';
 
 // Every command reads files of the state folder, and zod/mini loads in a third of the time of zod, without messages.
-z.config(z.locales.en());
+z.config(en());
 
 /** The value of a JSON text, or the place of its first error. Lines and columns count from 1. */
 export type JsonText<T> =
