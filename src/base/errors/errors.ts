@@ -58,6 +58,7 @@ export const RETRY_SAFETY = {
   GOAL_UNMET: 'useless',
   PERMISSION_DENIED: 'useless',
   AGENT_UNAVAILABLE: 'useless',
+  UNFIT_FOR_RUN: 'useless',
   COMMIT_REFUSED: 'useless',
   VERIFY_FAILED: 'useless',
   BASE_FAILING: 'useless',

@@ -222,7 +222,8 @@ class Waits {
   }
 
   #heldAccount(): string | undefined {
-    return this.#facts.machine.holds.find(({ until }) => until > this.#facts.now)?.account;
+    const paused = this.#facts.machine.holds.filter(({ code }) => code === 'USAGE_LIMIT' || code === 'LOGIN');
+    return paused.find(({ until }) => until > this.#facts.now)?.account;
   }
 
   /** Since when it waits for what it waits for now, as far as the log knows. */

@@ -264,7 +264,7 @@ export class Board {
     this.#setFoot({ coordinator, members, isConnected });
     if (!isConnected) return;
     const overview = await live.query({ kind: 'overview' });
-    const holds = (overview.holds ?? []).map(({ account, reason, until }) => ({ account, until, reason }));
+    const { holds = [] } = overview;
     // The overview of the default run has the queues of all runs.
     const others = new Set(this.#foot.runs.map(({ id }) => id).filter((id) => id !== this.#options.runId));
     const queues = (overview.queues ?? []).filter(({ name }) => !others.has(name)).map(footQueueOf);

@@ -34,6 +34,7 @@
  * font-src 'self'; connect-src 'self'`.
  */
 
+import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 import type { GoalJson, TaskRole } from '#consensus/tasks/goal/goal.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { GoalSection } from '#views/goal-report.ts';
@@ -185,8 +186,8 @@ export interface Foot {
   readonly costUsd: number | null;
   readonly costIsPartial: boolean;
   readonly budget: Budget;
-  /** Paused accounts, for example after a usage limit. `until` is in epoch ms. */
-  readonly holds: readonly { readonly account: string; readonly until: number; readonly reason: string }[];
+  /** Paused accounts, for example after a usage limit, and workers that stand aside. */
+  readonly holds: readonly (AccountHold & { readonly account: string })[];
   readonly queues: readonly MergeQueue[];
   /** False while no node is reachable. The cards then show the last known state. */
   readonly isConnected: boolean;

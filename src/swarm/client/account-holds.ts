@@ -3,13 +3,13 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { dayOf, momentOf } from '#base/time/local-time.ts';
 import type { AccountHold } from '#consensus/tasks/commands/command.ts';
+import { holdText } from '#views/hold-text.ts';
 
 export type Hold = AccountHold & { readonly account: string };
 
 /** `claude-code@laptop is paused until 14:00: reason`, in local time. `now`: wall clock in ms. */
-export function holdWords({ account, code, reason, until }: Hold, now: number): string {
-  const state = code === 'FAILING' ? 'stands aside' : 'is paused';
-  return `${plain(account)} ${state} until ${localTime(until, now)}: ${plain(reason)}`;
+export function holdWords(hold: Hold, now: number): string {
+  return plain(holdText(hold, (at) => localTime(at, now)));
 }
 
 /** One line for each account that is still paused. */

@@ -130,7 +130,8 @@ export function overviewOfRun(overview: Overview, run: RunJson): Overview {
   const { budget, counts, id, paused, queue, usage } = run;
   const instances = overview.instances.filter((instance) => worksFor(instance, run));
   const queues = queue != null && overview.queues?.some(({ name }) => name === id) === true ? [queue] : [];
-  return { ...overview, budget, counts, instances, paused, queues, usage, usageWithoutRuns: usage };
+  const holds = overview.holds && { holds: overview.holds.filter(({ runId = id }) => runId === id) };
+  return { ...overview, ...holds, budget, counts, instances, paused, queues, usage, usageWithoutRuns: usage };
 }
 
 /** Undefined if the notice concerns only other runs. */
@@ -150,6 +151,8 @@ function concerns(runId: string, event: TaskEvent): boolean {
     case 'paused':
     case 'resumed':
       return event.runId === runId;
+    case 'account':
+      return (event.runId ?? runId) === runId;
     case 'queue':
       return event.queue === runId;
     // Reservations hold across runs.

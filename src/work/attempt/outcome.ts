@@ -30,8 +30,6 @@ interface HandedBack extends Partial<AttemptResult> {
   readonly reason: string;
   /** The account of the executor cannot work for now. */
   readonly hold?: AccountHold;
-  /** The fence of the shared run whose tasks this machine cannot do. */
-  readonly declines?: number;
 }
 
 /** The lease is over, so nothing can be recorded. */

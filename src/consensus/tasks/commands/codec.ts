@@ -136,7 +136,11 @@ const work = record<WorktreeResult>(
 const ungrantable = list(record<Ungrantable>({ command: text, cause: text }));
 const reported = { exitCode: integer, usage, result: agentResult, denied: texts, ungrantable };
 const measured = { ...reported, work };
-const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), until: natural, reason: text });
+const hold = record<Omit<command.AccountHold, 'runId'>>({
+  code: oneOf('USAGE_LIMIT', 'LOGIN'),
+  until: natural,
+  reason: text,
+});
 
 const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive), hardBudget: truth };
 const runFence = { runId: text, fence: positive };

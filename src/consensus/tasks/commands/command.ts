@@ -75,9 +75,13 @@ export interface TaskSpec<Id extends TaskId = TaskId> extends SandboxSpec {
 
 /** The account behind an executor cannot work for now, which is no failure of the task. */
 export interface AccountHold {
-  /** `FAILING`: its workers have failed several tasks in a row, and get only those that no other can take. */
-  readonly code: 'USAGE_LIMIT' | 'LOGIN' | 'FAILING';
-  /** Wall clock in ms at which it may work again. For a login: when to try again. */
+  /**
+   * - `FAILING`: its workers have failed several tasks in a row, and get only those that no other can take.
+   * - `UNFIT`: its workers lack what the run `runId` needs, and get none of its work.
+   */
+  readonly code: 'USAGE_LIMIT' | 'LOGIN' | 'FAILING' | 'UNFIT';
+  readonly runId?: string;
+  /** Wall clock in ms at which it may work again. For a login: when to try again. For `UNFIT`: the latest valid date. */
   readonly until: number;
   /** For people: what happened, and what to do. */
   readonly reason: string;
@@ -228,7 +232,7 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   readonly release: TaskFence<Id> & {
     readonly reason: string;
     readonly usage?: Usage;
-    /** Applies to the account of the instance; never `FAILING`. Below level 8, the task waits as long. */
+    /** Applies to the account of the instance; never `FAILING` or `UNFIT`. Below level 8, the task waits as long. */
     readonly hold?: AccountHold;
   };
   readonly cancel: { readonly taskId: Id; readonly reason: string };

@@ -68,7 +68,12 @@ export type TaskEvent<Id extends TaskId = TaskId> =
   /** `change`: the new phase, or what else has changed. */
   | { readonly type: 'run'; readonly runId: string; readonly change: RunPhase | 'landed' | 'reported' | 'deleted' }
   /** An account cannot work for now; undefined: it may again, earlier than expected. */
-  | { readonly type: 'account'; readonly account: string; readonly hold: AccountHold | undefined }
+  | {
+      readonly type: 'account';
+      readonly account: string;
+      readonly hold: AccountHold | undefined;
+      readonly runId?: string;
+    }
   | { readonly type: 'paused'; readonly reason: string; readonly runId?: string }
   | { readonly type: 'resumed'; readonly runId?: string }
   | { readonly type: 'configured' }

@@ -1,8 +1,7 @@
 import { present } from '#base/values/present.ts';
-import type { AccountHold, CommandOf, Refusal, TaskResult } from '../commands/command.ts';
+import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import { hasEnded, runExhaustion, usageWithoutRuns } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
-import { queueTask } from '../task/dependencies.ts';
 import type { TaskRecord } from '../task/task.ts';
 import {
   addUsage,
@@ -15,12 +14,12 @@ import {
   type UsageLimits,
   usageSince,
 } from '../task/usage.ts';
-import { accept, type Change, type Held, putRun, putTask, refuse, unknownRun } from './change.ts';
-import { namedAccount } from './sites.ts';
+import { accept, type Change, putRun, refuse, unknownRun } from './change.ts';
+import { endHolds } from './holds.ts';
+import { endExclusions } from './stand-aside.ts';
 import type { MachineState } from './state.ts';
-import { withoutDeclines } from './takers.ts';
 
-// What holds back new work: a pause, budgets, and accounts on hold.
+// What holds back new work: a pause, and budgets.
 
 /** Starts no new work until `resume`; running attempts continue. If already paused, replaces the reason. */
 export function pause(change: Change, { reason, runId }: CommandOf<'pause'>): TaskResult<'pause'> {
@@ -44,6 +43,7 @@ export function resume(change: Change, { runId }: CommandOf<'resume'>): TaskResu
   for (const { paused, ...run } of affectedRuns(state, runId)) {
     if (paused !== undefined) events.push({ type: 'resumed', runId: run.id });
     putRun(change, run);
+    endExclusions(change, run);
   }
   if (runId === undefined) {
     if (state.paused !== undefined) events.push({ type: 'resumed' });
@@ -167,78 +167,4 @@ function emitBudgetEvents({ state, events }: Change, before: BudgetStates): void
     const exhausted = exhaustionOf(state, runId);
     if ((exhausted !== undefined) !== wasExhausted) events.push({ type: 'budget', exhausted, ...present({ runId }) });
   }
-}
-
-// Accounts that cannot work for now: a usage limit is reached, or a login has expired.
-
-/** After a hold, one more task may start at each interval. If the limit still holds, only one task fails. */
-const RESTART_INTERVAL_MS = 5_000;
-/** Time after the end of a hold from which the account has no limit. */
-const RESTART_MS = 5 * 60_000;
-
-/**
- * Puts the account on hold that an attempt is using: its reviewer's, its role's or its instance's. Returns its name.
- * Claimants have no account.
- */
-export function holdAccount(change: Change, { lease, record }: Held, hold: AccountHold): string | undefined {
-  const { state } = change;
-  const ofReviewer = record.stage === 'review' ? record.spec.worktree?.review?.executor : undefined;
-  const named = ofReviewer ?? record.spec.role?.executor;
-  const account =
-    named === undefined ? state.instances.get(lease.holder)?.account : namedAccount(state, named, lease.machine);
-  if (account !== undefined) putHold(change, account, hold);
-  return account;
-}
-
-/** A longer hold on the account stays. */
-export function putHold({ state, at, hash, events }: Change, account: string, hold: AccountHold): void {
-  for (const [name, { until }] of state.holds) if (until + RESTART_MS < at) state.holds.delete(name);
-  const known = state.holds.get(account);
-  if (known !== undefined && known.code !== 'FAILING' && known.until >= hold.until) return;
-  const { code, until, reason } = hold;
-  state.holds.set(account, { account, code, until, reason });
-  hash.value(hold);
-  events.push({ type: 'account', account, hold: { code, until, reason } });
-}
-
-export function dropHold({ state, hash, events }: Change, account: string): void {
-  state.holds.delete(account);
-  hash.value(account);
-  events.push({ type: 'account', account, hold: undefined });
-}
-
-/** Ends all holds, and the pauses of tasks that were released because of them. Workers retry what they have declined. */
-export function endHolds(change: Change): void {
-  const { state } = change;
-  for (const account of [...state.holds.keys()]) dropHold(change, account);
-  for (const { id } of [...state.index.paused()]) {
-    const record = state.tasks.get(id);
-    const isHeld = record?.last?.outcome === 'released';
-    if (isHeld) queueTask(change, record, { notBefore: 0, reason: '' });
-  }
-  for (const record of state.tasks.values()) {
-    if ((record.declinedBy ?? record.failedOn) !== undefined) putTask(change, withoutDeclines(record));
-  }
-}
-
-/** Number of further prompts that the account may work on at `at`; undefined: no limit. */
-export function roomOf(state: MachineState, account: string | undefined, at: number): number | undefined {
-  const hold = account === undefined ? undefined : state.holds.get(account);
-  if (hold === undefined || hold.code === 'FAILING' || at >= hold.until + RESTART_MS) return undefined;
-  if (at < hold.until) return 0;
-  let active = 0;
-  for (const { id, account: theirs } of state.instances.values()) {
-    if (theirs === account) active += state.index.merges.loadOf(id);
-  }
-  return Math.max(0, 1 + Math.floor((at - hold.until) / RESTART_INTERVAL_MS) - active);
-}
-
-/** The next time after `at` at which an account may work on more prompts than at `at`. */
-export function nextRoomAt(state: MachineState, at: number): number | undefined {
-  const times = [...state.holds.values()].flatMap(({ until }) => {
-    if (at < until) return until;
-    if (at >= until + RESTART_MS) return [];
-    return until + (1 + Math.floor((at - until) / RESTART_INTERVAL_MS)) * RESTART_INTERVAL_MS;
-  });
-  return times.length === 0 ? undefined : Math.min(...times);
 }

@@ -48,6 +48,7 @@ import { expireReservation, releaseReservation, reserve } from './reservation.ts
 import { assign, claim, claimKey, hasWork, nextWakeUp, plan, readyTasks } from './scheduler.ts';
 import { admit, expireSession, openSession, recordAnswer } from './session.ts';
 import { captureImage, ImageReader } from './snapshot.ts';
+import { dropEndedExclusions } from './stand-aside.ts';
 import {
   emptyState,
   type Instance,
@@ -386,6 +387,7 @@ function perform(change: Change, command: TaskCommand): TaskResult {
   grantCapacity(change);
   updateRepairTurns(change);
   endIdleDelays(change);
+  dropEndedExclusions(change);
   forgetOldest(change);
   return result;
 }

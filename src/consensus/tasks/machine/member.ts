@@ -6,7 +6,7 @@ import { loseLease, returnLease } from '../task/lease.ts';
 import { leaseOf } from '../task/task.ts';
 import { accept, type Change, dropInstance, type Held, putInstance, refuse } from './change.ts';
 import { releaseHeldBy } from './reservation.ts';
-import { sitesOf } from './sites.ts';
+import { HANDOVER_LEVEL, sitesOf } from './sites.ts';
 import { clearSite } from './stand-aside.ts';
 import type { Member } from './state.ts';
 
@@ -53,7 +53,7 @@ function putMember({ state, hash, events }: Change, member: Member, change: 'enr
 export function register(change: Change, command: CommandOf<'register'>): TaskResult<'register'> {
   const { state, index } = change;
   const { instanceId, agent, capabilities, capacity, life, account, runKey, steering } = command;
-  const { clone, declined, executor, isJoined, machine } = command;
+  const { clone, executor, isJoined, machine } = command;
   const known = state.instances.get(instanceId);
   if (known === undefined && state.instances.size >= MAX_INSTANCES) {
     return refuse('LIMIT_EXCEEDED', `${MAX_INSTANCES} instances are registered, which is the most there may be`);
@@ -65,6 +65,7 @@ export function register(change: Change, command: CommandOf<'register'>): TaskRe
   const registeredIndex = known === undefined || isNewLife ? index : known.registeredIndex;
   const instance = { id: instanceId, agent, capabilities, capacity, life, registeredIndex };
   const failed = isNewLife ? undefined : known?.failed;
+  const declined = exclusionsOf(change, command);
   const optional = present({ account, runKey, steering, machine, isJoined, declined, executor, clone, failed });
   putInstance(change, { ...instance, ...optional });
   // A user who has repaired a machine restarts its workers.
@@ -73,6 +74,13 @@ export function register(change: Change, command: CommandOf<'register'>): TaskRe
     if (capacity > 0) forgetFaults(change, machine);
   }
   return accept({ instanceId, returned });
+}
+
+/** From level 8 the log excludes a helper from a run, which lasts until its process is restarted. */
+function exclusionsOf({ state }: Change, { declined, instanceId, life }: CommandOf<'register'>) {
+  const known = state.instances.get(instanceId);
+  if (state.level < HANDOVER_LEVEL || known?.life !== life || known.declined === undefined) return declined;
+  return [...new Set([...known.declined, ...(declined ?? [])])];
 }
 
 export function unregister(change: Change, command: CommandOf<'unregister'>): TaskResult<'unregister'> {

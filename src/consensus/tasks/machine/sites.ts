@@ -18,8 +18,13 @@ export function sitesOf(instance: Instance): readonly string[] {
   return [siteName(instance, instance.executor), siteName(instance, 'command')];
 }
 
-function siteName({ clone, machine = 'unnamed' }: Instance, program = 'agent'): string {
-  return clone === undefined ? `${program}@${machine}` : `${program}@${machine}:${clone}`;
+function siteName(instance: Instance, program = 'agent'): string {
+  return `${program}@${cloneName(instance)}`;
+}
+
+/** Names the workers that have the same clone on the same machine. */
+export function cloneName({ clone, machine = 'unnamed' }: Instance): string {
+  return clone === undefined ? machine : `${machine}:${clone}`;
 }
 
 /** The account of the executor that a reviewer or a role names. Each machine has its own login. */
@@ -37,7 +42,7 @@ export function holdOn(
   if (state.holds.size === 0) return undefined;
   for (const account of accountsFor(state, instance, record)) {
     const hold = state.holds.get(account);
-    if (hold !== undefined && hold.code !== 'FAILING' && at < hold.until) return hold.code;
+    if ((hold?.code === 'USAGE_LIMIT' || hold?.code === 'LOGIN') && at < hold.until) return hold.code;
   }
   return undefined;
 }

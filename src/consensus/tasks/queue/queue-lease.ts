@@ -8,8 +8,16 @@ import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
 import type { BaseOutcome, QueueFence } from '../commands/queue-command.ts';
 import { accept, type Change, findHeld, putQueue, putTask, refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
+import { isExcluded } from '../run/sharing.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
-import { afterBaseFailure, afterBasePass, machineOfHolder, mustHandOver, preferredTo } from './machines.ts';
+import {
+  afterBaseFailure,
+  afterBasePass,
+  MACHINE_CHECKS_LEVEL,
+  machineOfHolder,
+  mustHandOver,
+  preferredTo,
+} from './machines.ts';
 import { BASE_FAILS, isInQueue, type MergeRequest, type QueueRecord } from './queue-record.ts';
 
 export type HeldQueue = QueueRecord & Required<Pick<QueueRecord, 'lease'>>;
@@ -35,6 +43,10 @@ export function takeQueue(change: Change, command: CommandOf<'take-queue'>): Tas
   if (queue.lease !== undefined && queue.lease.holder !== holder) {
     return refuse('RESERVED', `the merge queue of ${name} is held by ${queue.lease.holder}`);
   }
+  const [instance, run] = [state.instances.get(holder), state.runs.get(name)];
+  if (state.level >= MACHINE_CHECKS_LEVEL && instance && run && isExcluded(instance, run)) {
+    return refuse('RESERVED', `${holder} is excluded from run ${name}`);
+  }
   const { lease: _earlier, ...vacant } = queue;
   const preferred = preferredTo(state, vacant, machineOfHolder(state, queue, holder));
   if (preferred.length > 0 && !isLastResort) {
@@ -42,7 +54,7 @@ export function takeQueue(change: Change, command: CommandOf<'take-queue'>): Tas
   }
   // After an outage they may still verify what fails here.
   const skipped = preferred.length > 0 && !isOutageReason(queue.waitsFor) && { skipped: preferred };
-  const leaseMs = Math.min(MAX_QUEUE_LEASE_MS, state.runs.get(name)?.plan.leaseMs ?? state.settings.leaseMs);
+  const leaseMs = Math.min(MAX_QUEUE_LEASE_MS, run?.plan.leaseMs ?? state.settings.leaseMs);
   markVerifying(change, name, []);
   putQueue(change, { ...queue, lease: { holder, fence, renewedAt: fence, durationMs: leaseMs, ...skipped } }, {});
   return accept({ queue: name, fence, leaseMs });

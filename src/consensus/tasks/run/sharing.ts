@@ -31,7 +31,10 @@ export interface WorkerRole {
   readonly runKey?: string;
   /** It has joined from another clone than the one that founded the swarm. */
   readonly isJoined?: true;
-  /** The fences of the shared runs whose tasks it cannot do. A resumed run has a new fence, and tries it again. */
+  /**
+   * The fences of the shared runs from which it is excluded. A resumed run has a new fence, and tries it again. The worker
+   * registers them at log level 7; from level 8, the log keeps them (`machine/stand-aside.ts`).
+   */
   readonly declined?: readonly number[];
 }
 
@@ -53,8 +56,13 @@ export function worksFor(worker: WorkerRole, run: StaffedRun | undefined): boole
 }
 
 /** Whether it works for `run` without belonging to its host. */
-export function helps({ declined, isJoined, runKey }: WorkerRole, run: StaffedRun): boolean {
+export function helps(worker: WorkerRole, run: StaffedRun): boolean {
   const { sharing } = 'plan' in run ? run.plan : run;
-  if (runKey !== undefined || sharing === undefined || declined?.includes(run.fence)) return false;
-  return isJoined === true || sharing.helpers === 'all';
+  if (worker.runKey !== undefined || sharing === undefined || isExcluded(worker, run)) return false;
+  return worker.isJoined === true || sharing.helpers === 'all';
+}
+
+/** Whether it has turned out to be unfit for `run`: it gets no task and no merge queue, and does not stand in for the host. */
+export function isExcluded({ declined }: WorkerRole, { fence }: Pick<StaffedRun, 'fence'>): boolean {
+  return declined?.includes(fence) === true;
 }

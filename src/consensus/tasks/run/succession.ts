@@ -7,6 +7,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, TaskResult } from '../commands/command.ts';
 import { accept, type Change, putRun, refuse, unknownRun } from '../machine/change.ts';
+import { keepExclusions } from '../machine/stand-aside.ts';
 import type { Instance } from '../machine/state.ts';
 import type { RunRecord } from './run-record.ts';
 import { helps, hostLeaseMs, startingMachineOf } from './sharing.ts';
@@ -106,6 +107,7 @@ export function takeRun(change: Change, command: CommandOf<'take-run'>): TaskRes
   const plan = { ...run.plan, sharing: { host, helpers, ...present({ standsInFor }) } };
   const { at: changedAt, index } = change;
   const taken = { plan, phase: 'running', fence: index, renewedAt: index, changedIndex: index, changedAt } as const;
+  keepExclusions(change, known, index);
   putRun(change, { ...run, ...taken }, 'running');
   return accept({ runId, fence: index });
 }

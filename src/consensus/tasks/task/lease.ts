@@ -6,7 +6,7 @@ import { accept, type Change, dropQueue, findHeld, type Held, putTask, refuse } 
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { releaseUnder, renewReservation } from '../machine/reservation.ts';
 import { HANDOVER_LEVEL, holdOn, siteOf } from '../machine/sites.ts';
-import { leavesToOthers, withoutDeclines } from '../machine/takers.ts';
+import { demandOf, leavesToOthers, mayTake, withoutDeclines } from '../machine/takers.ts';
 import { requestersOf } from '../queue/queue-lease.ts';
 import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from '../queue/queue-record.ts';
 import type { Attempt } from './attempt-record.ts';
@@ -110,7 +110,7 @@ export function returnLease(
 
 /**
  * Ends an attempt whose worker could not start the work. The task goes to the other workers at no cost. If none is left,
- * the attempt has failed.
+ * the attempt has failed, unless the worker is excluded from the run: the task then waits for one that is fit.
  */
 export function declineLease(change: Change, held: Held, failure: Failure): 'queued' | 'failed' | 'parked' {
   const { at, state } = change;
@@ -120,7 +120,7 @@ export function declineLease(change: Change, held: Held, failure: Failure): 'que
     const site = siteOf(instance, held.record);
     const list = next === 'retry' ? 'failedOn' : 'declinedBy';
     const record = { ...held.record, [list]: [...new Set([...(held.record[list] ?? []), site])] };
-    if (leavesToOthers(state, instance, record, at)) {
+    if (!mayTake(state, instance, demandOf(record)) || leavesToOthers(state, instance, record, at)) {
       const ended = endLease(change, { ...held, record }, { outcome: 'released', result, ...present({ code }) });
       if (outlivesAttempt(change, ended)) return 'queued';
       const why = clip(`${site} leaves it to other workers: ${reason}`, MAX_LINE_CHARS);

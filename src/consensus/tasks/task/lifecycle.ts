@@ -9,10 +9,11 @@ import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf, Refusal, TaskFence, TaskResult, TaskSpec } from '../commands/command.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from '../machine/change.ts';
-import { countUsage, holdAccount, taskExhaustion } from '../machine/controls.ts';
+import { countUsage, taskExhaustion } from '../machine/controls.ts';
+import { holdAccount } from '../machine/holds.ts';
 import { grantedBefore, grantNext } from '../machine/scheduler.ts';
 import { HANDOVER_LEVEL } from '../machine/sites.ts';
-import { countFailure, countSuccess } from '../machine/stand-aside.ts';
+import { countFailure, countSuccess, excludeFromRun, UNFIT_FOR_RUN } from '../machine/stand-aside.ts';
 import type { MachineState } from '../machine/state.ts';
 import { withoutDeclines } from '../machine/takers.ts';
 import { whyDecided } from '../queue/merge-request.ts';
@@ -107,6 +108,7 @@ export function fail(change: Change, command: CommandOf<'fail'>): TaskResult<'fa
   }
   const held = findHeld(change.state, command);
   if (!held.ok) return held;
+  if (isDeclined && command.code === UNFIT_FOR_RUN) excludeFromRun(change, held, command.reason);
   // Any other failure that is not retried has its cause in the task.
   if (command.next === 'retry' || command.code === 'BILLING') countFailure(change, held, command.reason);
   const state = (isDeclined ? declineLease : failLease)(change, held, { ...command, result: command });

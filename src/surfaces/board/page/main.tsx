@@ -1,5 +1,6 @@
 import { computed, effect, signal } from '@preact/signals';
 import { type JSX, render } from 'preact';
+import { holdText } from '#views/hold-text.ts';
 import type { Foot } from '../wire.ts';
 import { Board } from './board.tsx';
 import { Dialogs } from './dialogs.tsx';
@@ -218,9 +219,9 @@ function SwarmState({ line }: { line: Foot }): JSX.Element {
       </span>
       <span class={areAllUp ? '' : 'lost'}>{visible(membersText(members))}</span>
       <span>{lag === 0 ? 'no lag' : `lag of ${lag} ${lag === 1 ? 'entry' : 'entries'}`}</span>
-      {holds.map(({ account, reason, until }) => (
-        <span class="lost" key={account}>
-          {visible(`${account} is paused until ${clock(until, now.peek())}: ${reason}`)}
+      {holds.map((hold) => (
+        <span class="lost" key={hold.account}>
+          {visible(holdText(hold, (at) => clock(at, now.peek())))}
         </span>
       ))}
     </>

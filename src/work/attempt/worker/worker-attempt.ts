@@ -7,6 +7,7 @@ import { clip } from '#base/values/text.ts';
 import type { HookRecord } from '#consensus/tasks/commands/command.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
+import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { budgetOver, budgetOwner } from '#consensus/tasks/run/run.ts';
 import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
@@ -168,7 +169,7 @@ class WorkerAttempt {
 
   async #runWithHooks(): Promise<AttemptOutcome> {
     const { hooks } = this.#options;
-    const refused = (await this.#declination()) ?? (await this.#refusal());
+    const refused = (await this.#refusalOfHelper()) ?? (await this.#refusal());
     if (refused !== undefined) return refused;
     const { env, envFrom, role, worktree } = this.#record.spec;
     const task = worktree && { ...toDetail(this.#record), env, worktree, ...present({ envFrom }) };
@@ -229,20 +230,20 @@ class WorkerAttempt {
     if (this.#attempt !== undefined) await pushUnfinished(this.#attempt);
   }
 
-  /** A worker that only helps a run leaves what it cannot do to the others, at no cost to the task. */
-  async #declination(): Promise<AttemptOutcome | undefined> {
+  /** What only a helper checks, because a host has checked its own machine before the run. */
+  async #refusalOfHelper(): Promise<Failed | undefined> {
     const { environment, instanceId, machine } = this.#options;
     const { runId = '', spec } = this.#record;
-    const [instance, run] = [machine.instances.get(instanceId), machine.runs.get(runId)];
-    if (instance === undefined || run === undefined || instance.runKey !== undefined) return undefined;
+    const instance = machine.instances.get(instanceId);
+    if (instance === undefined || !machine.runs.has(runId) || instance.runKey !== undefined) return undefined;
     const forRun = await whyUnfitForRun(spec, this.#options, this.#lease.signal);
     const cause = forRun ?? (await whyNoClient(spec, this.#options));
     if (forRun === undefined && this.#mayHandOver) return cause === undefined ? undefined : failed(cause);
     // Below that level it cannot decline a single task.
     const lacking = cause ?? lackingVariable(environment, spec.envFrom ?? []);
-    if (lacking === undefined) return undefined;
-    const reason = clip(`${instanceId} on ${instance.machine} leaves this run to others: ${lacking}`, MAX_LINE_CHARS);
-    return { kind: 'handed-back', reason, declines: run.fence };
+    return lacking === undefined
+      ? undefined
+      : failed(clip(lacking, MAX_LINE_CHARS), { code: UNFIT_FOR_RUN, next: 'park' });
   }
 
   /** The end of an attempt that this worker cannot start. */

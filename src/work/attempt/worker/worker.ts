@@ -1,9 +1,11 @@
 import type { SwarmError } from '#base/errors/errors.ts';
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { bootTimeOf, pause, systemClock } from '#base/time/clock.ts';
 import { retry, tolerate } from '#base/time/request-retry.ts';
 import type { FullId, Millis, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
+import { clip } from '#base/values/text.ts';
 import type {
   AttemptResult,
   CommandOf,
@@ -23,9 +25,11 @@ import {
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
+import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import type { Reservation } from '#consensus/tasks/machine/state.ts';
 import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import { type Lease, leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
+import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { withUnpriced } from '#consensus/tasks/task/usage.ts';
 import type { QueueKeeper } from '../../merge-queue/keeper.ts';
@@ -106,7 +110,7 @@ export class Worker {
   readonly #queues: LocalQueues;
   readonly #keeper: QueueKeeper | undefined;
   readonly #running = new Set<RunningAttempt>();
-  /** See `WorkerRole`. */
+  /** See `#declineAtLevel7`. */
   #declined: readonly number[] = [];
   /** `withdrawn`: it starts nothing, and keeps the attempts that run. */
   #phase: 'joining' | 'working' | 'withdrawn' | 'leaving' = 'joining';
@@ -364,11 +368,12 @@ export class Worker {
       case 'completed':
         return this.#complete(task, outcome, signal);
       case 'failed':
+        if (outcome.code === UNFIT_FOR_RUN && !outcome.isDeclined)
+          return this.#declineAtLevel7(task, outcome.reason, signal);
         await this.#send(failCommand(task, this.#compatible(outcome)), signal);
         return;
       case 'handed-back': {
         const { hold, reason, usage } = outcome;
-        if (outcome.declines !== undefined) await this.#decline(outcome.declines, reason);
         const measured = usage === undefined ? {} : this.#compatible({ usage });
         // An older member would not understand it: the task begins again at once, and reaches the limit again.
         const accountHold = hold === undefined || this.#options.machine.level < WORKTREE_LEVEL ? {} : { hold };
@@ -383,13 +388,16 @@ export class Worker {
     }
   }
 
-  /** Before the task is handed back, so that it is not assigned here again. */
-  async #decline(fence: number, reason: string): Promise<void> {
-    const { machine, onTrouble, session } = this.#options;
+  /** Such a log cannot exclude a helper from a run, so it excludes itself before it hands the task back. */
+  async #declineAtLevel7(task: TaskFence, cause: string, signal: AbortSignal): Promise<void> {
+    const { instanceId, machine, machineName, onTrouble, session } = this.#options;
+    const reason = clip(`${instanceId} on ${machineName} leaves this run to others: ${cause}`, MAX_LINE_CHARS);
     onTrouble(new Error(reason));
-    const running = [...machine.runs.values()].filter(({ phase }) => phase === 'running').map((run) => run.fence);
-    this.#declined = running.filter((one) => one === fence || this.#declined.includes(one));
+    const { run: runId } = splitTaskId(task.taskId);
+    const running = [...machine.runs.values()].filter(({ phase }) => phase === 'running');
+    this.#declined = running.flatMap(({ fence, id }) => (id === runId || this.#declined.includes(fence) ? fence : []));
     if (this.#phase === 'working') await this.#settle(() => session.execute(this.#registration()));
+    await this.#report(task, { kind: 'handed-back', reason }, signal);
   }
 
   async #complete(

@@ -27,6 +27,15 @@ test('a helper without the remote leaves the run to the others, at no cost to th
   expect(swarm.calls).toHaveLength(3);
 });
 
+test('from level 8, such a helper stands aside with its reason', async () => {
+  const swarm = new WorktreeSwarm({ ...SHARED, level: 8 });
+  swarm.repository.in(join(swarm.repository.folder, 'clone-2'), 'remote', 'rename', 'origin', 'upstream');
+  const done = { state: 'completed', failures: 0, machine: 'host-agent-1' };
+  expect(await swarm.work({ one: writesFile, two: writesFile })).toMatchObject({ one: done, two: done });
+  const reason = expect.stringContaining('remote "origin" is not');
+  expect(swarm.log.machine.holds).toMatchObject([{ code: 'UNFIT', reason, runId: 'r1' }]);
+});
+
 test('submitted work that only a lost machine had is done again, and does not block the queue', async () => {
   const swarm = new WorktreeSwarm({ ...SHARED, verify: 'true' });
   let lost: Promise<void> | undefined;

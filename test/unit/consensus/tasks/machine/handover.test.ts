@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
+import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import { leaseOf, PROMPT_WORK, toJson, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';
@@ -294,5 +295,66 @@ describe('a worker that fails three tasks in a row', () => {
     const log = new Swarm(['claude.beta', 'claude.alpha']);
     for (const id of ['claude.beta', 'claude.alpha']) log.failThreeOn(id);
     expect(log.machine.holds).toMatchObject([{ account: 'claude@beta' }]);
+  });
+});
+
+describe('a helper that is unfit for a run', () => {
+  const SHARED = { plan: { ...PLAN, sharing: { host: 'alpha', helpers: 'all' } } };
+  const takeQueue = (holder: string) => ({ kind: 'take-queue', queue: 'r', holder }) as const;
+
+  /** No other machine is left, and the helper holds the merge queue. */
+  function excluded(): Swarm {
+    const log = new Swarm([]);
+    log.start('r', SHARED);
+    for (const id of ['claude.beta', 'codex.beta']) log.employ(id, { isJoined: true });
+    log.add('r/a', { worktree: WORKTREE, retries: 0 });
+    log.ok({ kind: 'start-queue', queue: 'r', head: WORKTREE.base });
+    log.ok(takeQueue('claude.beta'));
+    log.failOn('claude.beta', 'r/a', { ...AT_ONCE, code: UNFIT_FOR_RUN, next: 'park', reason: 'no sandbox' });
+    return log;
+  }
+
+  function standIn(log: Swarm): void {
+    const { fence } = log.run('r');
+    log.ok({ kind: 'expire-run', runId: 'r', fence, renewedAt: fence });
+    log.ok({ kind: 'take-run', runId: 'r', fence, host: 'gamma', helpers: 'all', isStandIn: true });
+  }
+
+  test('stands aside at no cost to the task, and says why, on every replica', () => {
+    const log = excluded();
+    expect(toJson(log.task('r/a'))).toMatchObject({ state: 'queued', failures: 0 });
+    expect(log.machine.holds).toMatchObject([{ account: 'beta (run r)', code: 'UNFIT', reason: 'no sandbox' }]);
+    expect(log.machine.nextWakeUp(log.at)).toBeUndefined();
+    expect(bytesOf(restored([...iterated(log.machine.capture())]))).toBe(bytesOf(replay(log.entries)));
+  });
+
+  test('loses the merge queue, and is no last resort for it', () => {
+    const log = excluded();
+    expect(log.machine.queues.get('r')?.lease).toBeUndefined();
+    expect(log.code({ ...takeQueue('codex.beta'), isLastResort: true })).toBe('RESERVED');
+  });
+
+  test.each<{ why: string; event: (log: Swarm) => unknown; isExcluded: boolean }>([
+    { why: 'a night passes', event: (log) => (log.at += 600 * MINUTE), isExcluded: true },
+    { why: 'another run starts', event: (log) => log.start('other'), isExcluded: true },
+    { why: 'a member stands in for the host', event: standIn, isExcluded: true },
+    { why: 'it registers again', event: (log) => log.employ('claude.beta', { isJoined: true }), isExcluded: true },
+    { why: 'the user resumes the swarm', event: (log) => log.ok({ kind: 'resume' }), isExcluded: false },
+    { why: 'the user resumes the run', event: (log) => log.start('r', SHARED), isExcluded: false },
+    {
+      why: 'it is restarted',
+      event: (log) => ['claude.beta', 'codex.beta'].map((id) => log.employ(id, { isJoined: true, life: 'second' })),
+      isExcluded: false,
+    },
+  ])('is excluded after $why: $isExcluded', ({ event, isExcluded }) => {
+    const log = excluded();
+    event(log);
+    expect([log.takerOf('r/a') === undefined, log.machine.holds.length === 1]).toEqual([isExcluded, isExcluded]);
+  });
+
+  test('is no longer shown when the run has stopped', () => {
+    const log = excluded();
+    log.ok({ kind: 'stop-run', runId: 'r', fence: log.run('r').fence });
+    expect(log.machine.holds).toEqual([]);
   });
 });
