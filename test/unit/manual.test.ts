@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { Nodes } from 'mdast';
 import { expect, test } from 'vitest';
+import { SCENES } from '../support/guides/scenes.ts';
 import { nodesOf } from '../support/markdown.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -66,4 +67,8 @@ test('messages, comments, agents and skills name pages that exist', () => {
     .flatMap((path) => (read(path).match(/\bdocs\/[a-z/-]+\.md/g) ?? []).map((page) => ({ path, page })))
     .filter(({ page }) => !MANUAL.includes(page));
   expect(missing).toEqual([]);
+});
+
+test('a test runs the examples of every guide', () => {
+  expect(readdirSync(join(ROOT, 'docs/guides')).toSorted()).toEqual(Object.keys(SCENES));
 });

@@ -1,21 +1,8 @@
-import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { PageReader, stepsOf } from '../../support/cli/page-steps.ts';
 import { plannedProject } from '../../support/cli/planned-project.ts';
-import { allGone, openProject, ROOT } from '../../support/process/harness.ts';
-import { ownFolder } from '../../support/shell/playground.ts';
+import { openProject } from '../../support/process/harness.ts';
 import { TestRepository, write } from '../../support/worktree/repository.ts';
-
-test('the commands of docs/guides/own-agents.md print what it shows', async () => {
-  const home = ownFolder();
-  symlinkSync(join(ROOT, 'bin/raft-manager'), join(home, 'raft-manager'));
-  const project = openProject({ HOME: home, PATH: `${home}:${process.env.PATH}`, RAFT_MANAGER_DIR: undefined });
-  const reader = new PageReader(project, home);
-  for (const step of stepsOf(readFileSync(join(ROOT, 'docs/guides/own-agents.md'), 'utf8'))) await reader.follow(step);
-  expect(reader.failed).toEqual([]);
-  await allGone(project);
-});
 
 const CODER = '.claude/agents/coder.md';
 

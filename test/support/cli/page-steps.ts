@@ -1,9 +1,10 @@
-/** Runs the shell blocks of a page of the manual, and compares their output with what the page shows. */
+/** Runs the examples of a page of the manual, and compares their output with what the page shows. */
+import { dirname } from 'node:path';
 import { expect } from 'vitest';
 import { nodesOf } from '../markdown.ts';
 import { eventually, type Project } from '../process/harness.ts';
 
-/** An `sh` block, and the lines of the `text` block that follows it. */
+/** What the reader types, and the lines of output that the page shows for it. */
 export interface Step {
   readonly script: string;
   readonly shown: readonly string[];
@@ -12,23 +13,45 @@ export interface Step {
 /** As the last line of the output: the reader presses Ctrl-C there. */
 const INTERRUPT = '^C';
 
-/** @throws Error for a code block that is neither a script nor its output, because nothing would check it. */
+/** After the language of a block that no test can run, such as an installation from a registry. */
+export const UNTESTED = 'untested';
+
+/**
+ * The steps in the code blocks of a page:
+ *
+ * - `console`: commands after `$ `, each followed by its output;
+ * - `sh`: a script, whose output may follow in a `text` block;
+ * - any language with `title="PATH"`: a file that the reader saves.
+ *
+ * @throws Error for any other block that is not marked as untested, because nothing would check it.
+ */
 export function stepsOf(page: string): readonly Step[] {
   const blocks = nodesOf(page).filter((node) => node.type === 'code');
-  return blocks.flatMap(({ lang, position, value }, at) => {
-    if (lang === 'text' && blocks[at - 1]?.lang === 'sh') return [];
-    if (lang !== 'sh') throw new Error(`line ${position?.start.line}: expected an sh block, or a text block after one`);
+  return blocks.flatMap(({ lang, meta, position, value }, at): Step | Step[] => {
+    if (meta === UNTESTED || (lang === 'text' && blocks[at - 1]?.lang === 'sh')) return [];
+    const path = /^title="([\w./-]+)"$/.exec(meta ?? '')?.[1];
+    if (path !== undefined)
+      return { script: `mkdir -p ${dirname(path)}\ncat >${path} <<'END'\n${value}\nEND`, shown: [] };
+    if (lang === 'console' && value.startsWith('$ ')) return value.slice(2).split('\n$ ').map(commandStep);
+    if (lang !== 'sh') throw new Error(`line ${position?.start.line}: expected commands, their output or a file`);
     const next = blocks[at + 1];
     return { script: value, shown: next?.lang === 'text' ? next.value.split('\n') : [] };
   });
 }
 
-/** Removes what differs between runs: the date in a run's id, commit ids, amounts, and the width of columns. */
+function commandStep(text: string): Step {
+  const [script = '', ...shown] = text.split('\n');
+  return { script, shown };
+}
+
+/** Removes what differs between runs: ids, amounts, durations, times, the chosen instance, and the width of columns. */
 function normalized(line: string): string {
   return line
-    .replaceAll(/-\d{4}-\d{4}\b/g, '-DATE')
+    .replaceAll(/-\d{4}-\d{4}(?:-\d+)?\b/g, '-DATE')
     .replaceAll(/\b[0-9a-f]{8,40}\b/g, 'HASH')
     .replaceAll(/\$\d+\.\d+/g, 'COST')
+    .replaceAll(/\b(?:\d+(?::\d\d)+|\d+(?:\.\d)?m?s)\b/g, 'TIME')
+    .replaceAll(/\b(coder|raft-manager)-\d+(?:\.\d+)?\b/g, '$1-N')
     .replaceAll(/\s+/g, ' ')
     .trim();
 }

@@ -1,0 +1,3 @@
+import { testGuides } from '../../support/guides/reader.ts';
+
+testGuides('full');
