@@ -46,11 +46,10 @@ export function subjectOfRejection({
 
 /**
  * Whether the same files on `head` would fail again. The checks have repeated the failure once to rule out a flaky test.
- * On a failing base, the outcome also depends on the other work in the queue. After a `combination` has failed, the worktree
- * has received other work, with which the gate has yet to see it and may decide differently.
+ * On a failing base, the outcome also depends on the other work in the queue.
  */
-export function isConclusive({ about, code, rejection }: Retry, head: string): boolean {
-  if (about === 'combination' || (code !== 'VERIFY_FAILED' && code !== 'SETUP_FAILED')) return false;
+export function isConclusive({ code, rejection }: Retry, head: string): boolean {
+  if (code !== 'VERIFY_FAILED' && code !== 'SETUP_FAILED') return false;
   return rejection === undefined || (rejection.head === head && !rejection.isBaseRed && !rejection.isUnchecked);
 }
 

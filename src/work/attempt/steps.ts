@@ -118,8 +118,8 @@ export interface Steps {
   /** Merges the head into the worktree. Returns false if that leaves `conflict` to the agent. */
   catchUp(order: { readonly conflict: Retry }): Promise<boolean>;
   /**
-   * Shows `notice`, waits for a free agent, brings the worktree up to date, and stores that a revision begins. A conflict
-   * leaves no `fingerprint`.
+   * Shows `notice`, waits for a free agent, brings the worktree up to date, and stores that a revision begins. There is
+   * no `fingerprint` after a conflict, or if the same files may pass.
    */
   feedback(order: {
     readonly cause: Exclude<Verdict, Ending>;

@@ -11,8 +11,8 @@ import { confinementKey } from '#consensus/tasks/queue/check-key.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { isTestFile } from '../checks/earlier-tests/test-files.ts';
-import { compareTrees } from '../checks/weakened/trees.ts';
-import { excludingOmitted, omittedPaths } from '../git/omitted-paths.ts';
+import { hidesTestOutput } from '../checks/weakened/find.ts';
+import { excludingOmitted } from '../git/omitted-paths.ts';
 import { gitAt, type RunPlace, treeOf } from '../git/place.ts';
 import { recordFolder } from '../worktree/record.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
@@ -99,11 +99,7 @@ export class StoredTestHistory implements TestHistory {
   }
 
   async mayHideOutput({ commit, task }: Checked): Promise<boolean> {
-    const place = await this.#place();
-    const { before } = await compareTrees(place, { from: commit, to: commit }, await omittedPaths(place.repository));
-    // The parsers would slow down the start of every instance.
-    const { expectsHiddenOutput } = await import('../checks/weakened/compare.ts');
-    return expectsHiddenOutput(before, task.worktree);
+    return hidesTestOutput(await this.#place(), commit, task.worktree);
   }
 
   async withheld(

@@ -10,6 +10,7 @@ import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import { hidesTestOutput } from '../../checks/weakened/find.ts';
 import { gitIn, isMergedInto } from '../../git/place.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { withVariableAdvice } from '../../merge-queue/withheld-variables.ts';
@@ -300,7 +301,7 @@ export class WorktreeSteps implements Steps {
   }
 
   async feedback({ cause, notice }: Effect<'feedback'>) {
-    const { capacity, report, worktree } = this.#attempt;
+    const { capacity, report, spec, worktree } = this.#attempt;
     const rejection = cause.kind === 'retry' ? cause.rejection : undefined;
     if (notice !== undefined) report(notice);
     if (rejection) await this.awaitTurn();
@@ -312,10 +313,11 @@ export class WorktreeSteps implements Steps {
     const correction = this.#correction;
     this.#correction = undefined;
     const hasCommit = cause.kind === 'retry' && cause.work?.commit !== undefined && conflicts.length === 0;
-    return {
-      message: joinedMessage(correction, ...texts),
-      fingerprint: hasCommit ? await this.fingerprint() : undefined,
-    };
+    const message = joinedMessage(correction, ...texts);
+    const fingerprint = hasCommit ? await this.fingerprint() : undefined;
+    if (fingerprint === undefined || !hasCommit || cause.about !== 'combination') return { message, fingerprint };
+    // The queue returns work whose tests it cannot count. That work may pass once the gate has seen it with the other work.
+    return (await hidesTestOutput(worktree.place, fingerprint.head, spec)) ? { message } : { message, fingerprint };
   }
 
   async beginAgain({ notice }: Effect<'beginAgain'>) {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { omittedPaths } from '../../git/omitted-paths.ts';
-import type { Worktree } from '../../git/place.ts';
+import type { RunPlace, Worktree } from '../../git/place.ts';
 import { baselineOf } from '../../worktree/commit/baseline.ts';
 import type { Verification, Weakening } from './compare.ts';
 import { compareTrees } from './trees.ts';
@@ -30,4 +30,11 @@ export async function findWeakenedChecks(
   if (!repairsCi) return findings;
   const inCi = await (await import('./ci.ts')).findWeakenedCi(comparison);
   return [...new Map([...findings, ...inCi].map((one) => [one.text, one])).values()];
+}
+
+/** Whether the files of `commit` tell a task runner to hide the output of the tests, which then cannot be counted. */
+export async function hidesTestOutput(place: RunPlace, commit: string, spec: Verification): Promise<boolean> {
+  const { before } = await compareTrees(place, { from: commit, to: commit }, await omittedPaths(place.repository));
+  const { expectsHiddenOutput } = await import('./compare.ts');
+  return expectsHiddenOutput(before, spec);
 }

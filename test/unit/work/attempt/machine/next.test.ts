@@ -200,6 +200,7 @@ describe('the same files after a failure', () => {
   /** `checks`: how often the work is inspected. An attempt has four rounds at most. */
   test.each<{ why: string; facts?: GivenFacts; script: Script; checks: number }>([
     { why: 'nor after a failure at the gate', script: { inspect: [{ ...CLEAN, failure }] }, checks: 1 },
+    { why: 'nor after a failure together with other work', script: { compare: [true] }, checks: 1 },
     { why: 'other files are', script: { fingerprint: [{ ...SAME, tree: 'other' }] }, checks: 4 },
     { why: 'so are these on a new head', script: { fingerprint: [{ ...SAME, head: 'later' }] }, checks: 4 },
     { why: 'or after a comment', script: { fingerprint: [{ ...SAME, commentsUpTo: 7 }] }, checks: 4 },
