@@ -54,6 +54,8 @@ async function applyReview(run: Run, review: Review): Promise<boolean> {
 /** As `decideTask`, but a task that needs no review is cancelled or retried as by `changeTask`. */
 export async function decideOrChangeTask(found: FoundTask, decision: Decision, by: string): Promise<void> {
   if (waitsForPerson(found.task, 'run')) await decideTask(found, decision, by);
+  else if (decision.choice === 'drop')
+    await changeTask(found, { kind: 'cancel', taskId: found.id, reason: `cancelled by ${by}` });
   else await changeTask(found, commandFor(found.id, decision, by));
 }
 

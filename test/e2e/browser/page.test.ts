@@ -221,6 +221,65 @@ describe('the keyboard', () => {
   });
 });
 
+describe('nothing is decided', () => {
+  const retryOf = (page: Page, id: string) => cardOf(page, id).getByRole('button', { name: 'Retry' });
+
+  test('by the second click of a double click', async () => {
+    const server = await serve([question]);
+    const page = await open(server.url);
+    await retryOf(page, 'login').hover();
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    await cardOf(page, 'login').getByRole('button', { name: 'Approve' }).click();
+    await page.getByText('Approved: Fix the login').waitFor();
+    expect(server.asked.map(({ body }) => body)).toEqual([{ choice: 'approve' }]);
+  });
+
+  test('by a key that is still held', async () => {
+    const server = await serve([question]);
+    const page = await open(server.url);
+    await cardOf(page, 'login').waitFor();
+    await page.keyboard.down('Enter');
+    await retryOf(page, 'login').focus();
+    await page.keyboard.down('Enter');
+    await page.keyboard.up('Enter');
+    await page.keyboard.press('a');
+    await page.getByText('Approved: Fix the login').waitFor();
+    expect(server.asked.map(({ body }) => body)).toEqual([{ choice: 'approve' }]);
+  });
+
+  test('by a click on a button that an update has just moved under the pointer', async () => {
+    const server = await serve([question, { ...question, id: 'other', since: Date.now() }]);
+    const page = await open(server.url);
+    await page.clock.install();
+    await retryOf(page, 'login').hover();
+    await page.clock.pauseAt(Date.now() + 60_000);
+    server.tell({ type: 'cards', changed: [], removed: ['login'] });
+    await expect.poll(() => page.clock.runFor(100).then(() => cardOf(page, 'login').count())).toBe(0);
+    await page.mouse.down();
+    await page.mouse.up();
+    await page.clock.resume();
+    await cardOf(page, 'other').getByRole('button', { name: 'Approve' }).click();
+    await page.getByText('Approved: Fix the login').waitFor();
+    expect(server.asked.map(({ body }) => body)).toEqual([{ choice: 'approve' }]);
+  });
+});
+
+test('a stopped run with a question shows no progress, and leads to the task, which can be dropped', async () => {
+  const server = await serve([question]);
+  const runs = [runEntry('a', { state: 'needs-review', actions: ['resume', 'cancel'] })];
+  server.tell({ type: 'foot', foot: { ...ENDED, runs } });
+  const page = await open(server.url);
+  await page.getByRole('button', { name: 'Review tasks' }).click();
+  await page.getByRole('heading', { name: 'Fix the login' }).waitFor();
+  expect(await page.locator('.run-actions .primary').allTextContents()).toEqual(['Review tasks']);
+  const bar = page.locator('[data-figure="Progress"] .bar span');
+  expect(await bar.evaluateAll((all) => all.map((one) => one.clientWidth))).toEqual([0]);
+  await page.keyboard.press('d');
+  await page.getByRole('button', { name: 'Drop task' }).click();
+  await page.getByText('Dropped: Fix the login').waitFor();
+});
+
 test('a lost connection is said, and what happened meanwhile is shown after it', async () => {
   const server = await serve([question]);
   const page = await open(server.url);
@@ -265,11 +324,10 @@ test('a task that fails verify says so, and suggests an answer', async () => {
   const server = await serve([{ ...question, code: 'VERIFY_FAILED', reason: '"make" failed: exit code 1' }]);
   const page = await open(server.url);
   await cardOf(page, 'login').locator('.face').click();
-  await page.getByRole('tab', { name: 'Evidence' }).click();
   await page.getByRole('tabpanel').getByText('"make" failed: exit code 1').waitFor();
   const panel = page.locator('.panel');
   await panel.getByText('Approve only verifies again').waitFor();
-  expect(await panel.locator('[data-choice]').allTextContents()).toEqual(['Answer', 'Approve', 'Retry', 'Cancel']);
+  expect(await panel.locator('[data-choice]').allTextContents()).toEqual(['Answer', 'Approve', 'Retry', 'Drop']);
   expect(await panel.locator('[data-suggested="true"]').allTextContents()).toEqual(['Answer']);
 });
 

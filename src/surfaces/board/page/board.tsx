@@ -109,27 +109,12 @@ function QueueNotes(): JSX.Element {
 
 /** The number of review cards rendered initially, and added whenever the user scrolls near the end. */
 const REVIEW_PAGE_SIZE = 30;
-/** How long clicks are ignored after cards move, because a click would hit the wrong card. */
-const MOVING_MS = 350;
 
 /** The tasks that need review, with their questions. */
 function ReviewList({ list }: { list: readonly Card[] }): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
   const limit = useSignal(REVIEW_PAGE_SIZE);
   const selectedIndex = list.findIndex(({ id }) => id === selected.value);
-  const before = useRef(list);
-  useLayoutEffect(() => {
-    const hasMoved = before.current.some(({ id }, index) => list[index]?.id !== id);
-    before.current = list;
-    const { current } = box;
-    if (!hasMoved || current === null) return;
-    current.dataset.moving = '';
-    const timer = setTimeout(() => delete current.dataset.moving, MOVING_MS);
-    return () => {
-      clearTimeout(timer);
-      delete current.dataset.moving;
-    };
-  }, [list.map(({ id }) => id).join('\n')]);
   useLayoutEffect(() => {
     if (selectedIndex >= 0) box.current?.querySelectorAll('li')[selectedIndex]?.scrollIntoView({ block: 'nearest' });
   }, [selected.value]);

@@ -6,7 +6,7 @@ import { counted } from '#base/values/text.ts';
 import { hasFailedVerification } from '#views/failed-verification.ts';
 import type { Card, Choice } from '../wire.ts';
 import { amount, cost, duration, statusText, visible } from './format.ts';
-import { CHOICE_KEYS, choose, focusPanel } from './keys.ts';
+import { CHOICE_KEYS, choose, DROP_KEY, focusPanel } from './keys.ts';
 import { currentColumn, now, open, openDialog, opened, pending, select, selected } from './state.ts';
 import { REVERTED, statusOf } from './status.ts';
 import { StatusLabel } from './status-label.tsx';
@@ -130,7 +130,11 @@ const CHOICES: Readonly<Record<Choice, string>> = {
   cancel: 'Cancel',
 };
 
-export const CHECK_CHOICES = { ...CHOICES, approve: 'Accept the result', cancel: 'Drop' };
+/** The label of a button. As in the terminal, a task that needs review is dropped, and any other is cancelled. */
+export function labelOf({ column, role }: Card, choice: Choice): string {
+  if (choice === 'approve' && role === 'tester') return 'Accept the result';
+  return choice === 'cancel' && (column === 'needs-you' || role === 'tester') ? 'Drop' : CHOICES[choice];
+}
 
 export const APPROVAL_EFFECT = 'Approve only verifies again; a failure goes back to the agent.';
 
@@ -142,6 +146,8 @@ export function Decisions({ card, without = [] }: { card: Card; without?: readon
   const choices = card.choices.filter((choice) => !without.includes(choice));
   if (isFailing) choices.sort((one, other) => Number(other === 'answer') - Number(one === 'answer'));
   if (choices.length === 0) return null;
+  const suggested = isFailing || isCheck || !card.choices.includes('approve') ? 'answer' : 'approve';
+  const keyOf = (choice: Choice): string => (labelOf(card, choice) === 'Drop' ? DROP_KEY : CHOICE_KEYS[choice]);
   return (
     // biome-ignore lint/a11y/useSemanticElements: a fieldset cannot be laid out in a row everywhere
     <div class="decisions" role="group" aria-label="Task actions" aria-busy={pending.value.has(card.id)}>
@@ -150,14 +156,14 @@ export function Decisions({ card, without = [] }: { card: Card; without?: readon
           type="button"
           key={choice}
           data-choice={choice}
-          data-suggested={choice === (isFailing || isCheck ? 'answer' : 'approve')}
+          data-suggested={choice === suggested}
           title={isFailing && choice === 'approve' ? APPROVAL_EFFECT : undefined}
           aria-disabled={pending.value.has(card.id)}
-          aria-keyshortcuts={CHOICE_KEYS[choice]}
-          data-key={CHOICE_KEYS[choice]}
+          aria-keyshortcuts={keyOf(choice)}
+          data-key={keyOf(choice)}
           onClick={() => choose(card, choice)}
         >
-          {(isCheck ? CHECK_CHOICES : CHOICES)[choice]}
+          {labelOf(card, choice)}
         </button>
       ))}
       {isCheck && card.column === 'needs-you' && (

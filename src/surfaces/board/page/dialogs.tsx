@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import type { Card, Choice } from '../wire.ts';
 import { AddTask } from './add-task.tsx';
 import { dependentsOf } from './arrange.ts';
-import { CHECK_CHOICES } from './card.tsx';
+import { labelOf } from './card.tsx';
 import { visible } from './format.ts';
 import { FollowUpDialog, RevertDialog } from './history-dialogs.tsx';
 import { HELP, hasLetterKeys, setLetterKeys } from './keys.ts';
@@ -41,8 +41,9 @@ export function Dialogs(): JSX.Element | null {
 
 function CancelTask({ card }: { card: Card }): JSX.Element {
   const waiting = dependentsOf(card.id, cards.value.values());
+  const verb = labelOf(card, 'cancel');
   return (
-    <Modal name="Cancel this task?">
+    <Modal name={`${verb} this task?`}>
       <p class="quoted" dir="auto">
         {visible(card.title)}
       </p>
@@ -67,7 +68,7 @@ function CancelTask({ card }: { card: Card }): JSX.Element {
           </ul>
         </>
       )}
-      <Confirmation card={card} choice="cancel" no="Keep task" yes="Cancel task" />
+      <Confirmation card={card} choice="cancel" no="Keep task" yes={`${verb} task`} />
     </Modal>
   );
 }
@@ -82,7 +83,7 @@ function DecideCheck({ card, choice }: { card: Card; choice: keyof typeof CHECK_
     <Modal name={choice === 'approve' ? 'Accept the result as it is?' : 'Drop the check?'}>
       <GoalWarning />
       <p>{CHECK_EFFECTS[choice]}</p>
-      <Confirmation card={card} choice={choice} no="Close" yes={CHECK_CHOICES[choice]} />
+      <Confirmation card={card} choice={choice} no="Close" yes={labelOf(card, choice)} />
     </Modal>
   );
 }

@@ -31,6 +31,9 @@ export const CHOICE_KEYS: Readonly<Record<Choice, string>> = {
   cancel: 'c',
 };
 
+/** Does the same as the key of `cancel`. */
+export const DROP_KEY = 'd';
+
 /** The entries of the help dialog that `?` opens. */
 export const HELP: readonly { readonly keys: readonly string[]; readonly description: string }[] = [
   { keys: ['j', 'k'], description: 'next or previous task (also arrow keys)' },
@@ -42,7 +45,7 @@ export const HELP: readonly { readonly keys: readonly string[]; readonly descrip
   { keys: ['g'], description: 'show the denied commands, to grant them' },
   { keys: ['n'], description: 'answer or send a message' },
   { keys: ['r'], description: 'retry' },
-  { keys: ['c'], description: 'cancel' },
+  { keys: ['d', 'c'], description: 'drop or cancel' },
   { keys: ['f'], description: 'follow up on the open task' },
   { keys: ['u'], description: 'revert the open task' },
   { keys: ['+', '-'], description: 'raise or lower the priority' },
@@ -73,6 +76,7 @@ const ACTIONS: Readonly<Record<string, () => void>> = {
   ...Object.fromEntries(
     Object.entries(CHOICE_KEYS).map(([choice, key]) => [key, () => withTask((card) => choose(card, choice as Choice))]),
   ),
+  [DROP_KEY]: () => withTask((card) => choose(card, 'cancel')),
   '+': () => withTask((card) => raise(card, 1)),
   '-': () => withTask((card) => raise(card, -1)),
   t: () => openDialog('add'),

@@ -2,6 +2,7 @@ import { computed, effect, signal } from '@preact/signals';
 import { type JSX, render } from 'preact';
 import { holdText } from '#views/hold-text.ts';
 import type { Foot } from '../wire.ts';
+import { preventAccidents } from './accidents.ts';
 import { Board } from './board.tsx';
 import { Dialogs } from './dialogs.tsx';
 import { clock, duration, membersText, visible } from './format.ts';
@@ -252,6 +253,7 @@ readAddress();
 addEventListener('hashchange', readAddress);
 addEventListener('popstate', readAddress);
 addEventListener('keydown', onKey);
+preventAccidents();
 void follow();
 const mount = (): void => render(<App />, document.body);
 // Let the browser paint the empty page first. A hidden tab gets no animation frames, so render immediately there.

@@ -7,7 +7,7 @@ import type { ResumeRequest, RunEntry } from '../wire.ts';
 import { capitalized, visible } from './format.ts';
 import { closeDialog, DialogError, Modal, useSubmission } from './modal.tsx';
 import { request } from './requests.ts';
-import { changeRun, currentRun, foot, nameOf, notice, type RunChoice, runPath, showSuccess } from './state.ts';
+import { changeRun, counts, currentRun, foot, nameOf, notice, type RunChoice, runPath, showSuccess } from './state.ts';
 
 export const RUN_DIALOGS: Readonly<Record<RunChoice, Readonly<Record<'busy' | 'effect' | 'name', string>>>> = {
   resume: {
@@ -78,6 +78,7 @@ export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry })
           {visible(run.title ?? nameOf(run.id))}
         </p>
         <p>{effect}</p>
+        <ReviewWarning action={action} />
         {action === 'land' && (
           <Field id="land-into" name="Target branch (defaults to the current branch)" text={into} />
         )}
@@ -105,6 +106,13 @@ export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry })
 export function GoalWarning(): JSX.Element | null {
   if (!isGoalOpen({ status: currentRun.value?.goalStatus ?? 'off' })) return null;
   return <DialogError text={`${capitalized(foot.value?.goal?.headline ?? '')}.`} />;
+}
+
+function ReviewWarning({ action }: { action: RunChoice }): JSX.Element | null {
+  if (action !== 'resume' || counts.value['needs-you'] === 0) return null;
+  return (
+    <DialogError text="Tasks that need review get no answer. To answer one, close this dialog and open the task." />
+  );
 }
 
 function limitOf(text: string): number | null {

@@ -4,13 +4,28 @@ import { computed } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { type RunTiming, timingLines } from '#views/timing.ts';
 import type { Budget, RunEntry } from '../wire.ts';
+import { arrange } from './arrange.ts';
 import { Fold, Verbatim } from './fold.tsx';
 import { amount, capitalized, clock, cost, dollars, duration, visible } from './format.ts';
 import { GoalList } from './goal.tsx';
+import { focusPanel } from './keys.ts';
 import { FollowedPullRequest } from './pull-request.tsx';
 import { useFetch } from './requests.ts';
 import { RUN_DIALOGS } from './run-dialog.tsx';
-import { cards, currentRun, dialog, foot, nameOf, now, opened, type RunChoice, setPaused } from './state.ts';
+import {
+  cards,
+  counts,
+  currentRun,
+  dialog,
+  foot,
+  nameOf,
+  now,
+  open,
+  opened,
+  type RunChoice,
+  select,
+  setPaused,
+} from './state.ts';
 import { runStatusOf, type StatusKind, statusOf } from './status.ts';
 import { StatusLabel } from './status-label.tsx';
 
@@ -57,14 +72,14 @@ export function RunHead(): JSX.Element | null {
 function Goal({ run }: { run: RunEntry }): JSX.Element | null {
   const { headline, sections = [], text } = foot.value?.goal ?? {};
   if (sections.length === 0) return null;
-  const counts = sections.flatMap(({ heading, items, key }) =>
+  const sizes = sections.flatMap(({ heading, items, key }) =>
     key === 'criteria' ? [] : `${heading}: ${items.length}`,
   );
   const name = capitalized(headline ?? 'report');
   // An open task needs the height.
   const isOpen = opened.value === undefined;
   return (
-    <Fold key={isOpen} name={name} detail={counts.join(' · ')} isOpen={isOpen} isError={run.goalStatus === 'unmet'}>
+    <Fold key={isOpen} name={name} detail={sizes.join(' · ')} isOpen={isOpen} isError={run.goalStatus === 'unmet'}>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be scrollable with the keyboard */}
       <section class="goal" aria-label="Report" tabIndex={0}>
         {sections.map((section) => (
@@ -100,8 +115,16 @@ function Actions({ isPaused, run }: { run: RunEntry; isPaused: boolean }): JSX.E
   const choices = run.actions.flatMap((action): readonly RunChoice[] =>
     action === 'land' && run.result?.pullRequest == null ? ['land', 'pr'] : [action],
   );
+  // Resuming would retry these tasks without a decision.
+  const needsReview = choices.includes('resume') && counts.value['needs-you'] > 0;
+  const primary = needsReview ? undefined : choices.includes('pr') ? 'land' : 'resume';
   return (
     <div class="run-actions">
+      {needsReview && (
+        <button type="button" class="primary" onClick={reviewTasks}>
+          Review tasks
+        </button>
+      )}
       {foot.value?.ended === null && foot.value.isConnected && (
         <button type="button" aria-keyshortcuts="p" data-key="p" onClick={() => void setPaused(!isPaused)}>
           {isPaused ? 'Resume scheduling' : 'Pause'}
@@ -111,7 +134,7 @@ function Actions({ isPaused, run }: { run: RunEntry; isPaused: boolean }): JSX.E
         <button
           type="button"
           key={action}
-          class={action === 'resume' || (action === 'land' && choices.includes('pr')) ? 'primary' : undefined}
+          class={action === primary ? 'primary' : undefined}
           onClick={() => {
             dialog.value = { kind: 'run', action, run };
           }}
@@ -121,6 +144,15 @@ function Actions({ isPaused, run }: { run: RunEntry; isPaused: boolean }): JSX.E
       ))}
     </div>
   );
+}
+
+/** Opens the first task that needs review, even if the filter hides it. */
+function reviewTasks(): void {
+  const [first] = arrange(cards.value.values(), '')['needs-you'];
+  if (first === undefined) return;
+  select(first);
+  open(first.id);
+  focusPanel();
 }
 
 function Figure({ children, name }: { name: string; children: ComponentChildren }): JSX.Element {
@@ -143,8 +175,6 @@ export function Bar({ shares }: { shares: readonly (readonly [StatusKind, number
   );
 }
 
-const SEGMENTS: readonly StatusKind[] = ['done', 'merging', 'running', 'review', 'failed', 'stopped'];
-
 const tally = computed(() => {
   const found = new Map<StatusKind, number>();
   for (const card of cards.value.values()) {
@@ -162,7 +192,7 @@ function Progress(): JSX.Element {
       <b>{count('done')}</b> of {total} completed
       {count('failed') > 0 && `, ${count('failed')} failed`}
       {count('stopped') > 0 && `, ${count('stopped')} cancelled`}
-      <Bar shares={SEGMENTS.map((kind) => [kind, count(kind) / total])} />
+      <Bar shares={[['done', count('done') / total]]} />
     </Figure>
   );
 }

@@ -1,5 +1,6 @@
 /** The state of the page and the user actions on it. Components read the signals and call the functions. */
 import { batch, computed, effect, signal } from '@preact/signals';
+import { hasFailedVerification } from '#views/failed-verification.ts';
 import type { Comment, Decision, Message, Revision, ToldCard } from '../task-wire.ts';
 import type {
   AddedTask,
@@ -311,6 +312,7 @@ export function open(id: string, view: View = opened.value?.view ?? defaultView(
 
 function defaultView(card: Card | undefined): View {
   if (card?.verdict !== undefined && card.column !== 'at-work') return 'about';
+  if (card !== undefined && hasFailedVerification(card)) return 'evidence';
   if (card?.column === 'merging') return 'output';
   if (card?.column === 'needs-you' && card.branch !== null && card.choices.includes('approve')) return 'changes';
   return card?.column === 'at-work' || (card?.column === 'needs-you' && card.attempt > 0) ? 'conversation' : 'about';
@@ -339,7 +341,8 @@ const DECIDED: Readonly<Record<Choice, string>> = {
 
 /** Resolves to false if the request fails. */
 export function decide(card: Card, choice: Choice, text?: string): Promise<boolean> {
-  return change(card, '/decide', text === undefined ? { choice } : { choice, text }, DECIDED[choice]);
+  const done = choice === 'cancel' && card.column === 'needs-you' ? 'Dropped' : DECIDED[choice];
+  return change(card, '/decide', text === undefined ? { choice } : { choice, text }, done);
 }
 
 export function grant(card: Card, body: Required<Pick<Decision, 'commands' | 'scope'>>): Promise<boolean> {
