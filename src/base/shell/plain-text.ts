@@ -1,8 +1,10 @@
 /** Makes untrusted text safe to print. */
-import { stripVTControlCharacters } from 'node:util';
+import { withoutSequences } from '../values/terminal-sequences.ts';
 
-/** The joiner inside emoji is the one format character that people see. */
-const INVISIBLE = /(?!\u200D)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+/** Emoji, Persian and Indic scripts need the joiners, and Arabic number signs are visible. */
+const INVISIBLE = /(?![\u0600-\u0605\u06DD\u200C]|\u200D)[\p{Cc}\p{Cf}]/gu;
+/** They separate words, so they become spaces. */
+const SEPARATORS = /[\t\v\f\u0085\u2028\u2029]/g;
 /** Most lines are, and a transcript can have a million. */
 const PRINTABLE_ASCII = /^[ -~]*$/;
 
@@ -12,9 +14,11 @@ const PRINTABLE_ASCII = /^[ -~]*$/;
  */
 export function plain(text: string): string {
   if (PRINTABLE_ASCII.test(text)) return text;
-  const lastStates = text.split('\n').map(finalState);
-  return stripVTControlCharacters(lastStates.join(' '))
-    .replace(/\t/g, ' ')
+  return withoutSequences(text)
+    .split('\n')
+    .map(finalState)
+    .join(' ')
+    .replace(SEPARATORS, ' ')
     .replace(INVISIBLE, '')
     .replace(/\p{Cs}/gu, '\uFFFD');
 }

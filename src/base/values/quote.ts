@@ -1,9 +1,7 @@
 /** Quotes text of several lines for a model. Everything here takes linear time. */
+import { withoutSequences } from './terminal-sequences.ts';
 import { unicodeEscape, withoutMiddle } from './text.ts';
 
-/** Control sequences, strings such as links, short escapes (ECMA-48), and the carriage return that ends a line. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they start these sequences.
-const TERMINAL = /\x1b(?:\[[0-?]*[ -/]*[@-~]|[\]P_][^\x07\x1b\n]*(?:\x07|\x1b\\)|[()][0B]|[78=>Mc])|\r(?=\n)/g;
 /** Except for the joiners and selectors inside emoji and non-Latin words. */
 const INVISIBLE =
   /(?![\t\n]|(?<=[^\p{ASCII}\p{DI}]\uFE0F?)(?:\u200C|\u200D|\uFE0F))[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{DI}]/gu;
@@ -19,7 +17,7 @@ const ACTIVE = /(?<!\\)@(?!@?(?:\s|$))|(?<=={3} {0,8})(?:BEGIN|END)\b/g;
  */
 export function asBlock(label: string, text: string, { maxChars = Infinity } = {}): string {
   // The cut may remove the backslash of an escape.
-  const body = withEscapes(withoutMiddle(withEscapes(text.replaceAll(TERMINAL, '')), maxChars));
+  const body = withEscapes(withoutMiddle(withEscapes(withoutSequences(text).replaceAll('\r\n', '\n')), maxChars));
   const tag = unusedTag(body);
   return `===== BEGIN ${label} ${tag}\n${body}\n===== END ${label} ${tag}`;
 }

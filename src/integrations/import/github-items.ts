@@ -163,5 +163,5 @@ function visibleText(text: string): string {
   return text
     .replace(/<!--[\s\S]*?(?:-->|$)/g, '')
     .replace(/^ {0,3}\[[^\]\n]*\]:.*$/gm, '')
-    .replace(/[\p{Cf}\p{Co}\u{E0000}-\u{E0FFF}]/gu, (character) => (character === '\u200D' ? character : ''));
+    .replace(/[\p{Cf}\p{Co}\u{E0000}-\u{E0FFF}]/gu, (character) => (/\u200C|\u200D/.test(character) ? character : ''));
 }

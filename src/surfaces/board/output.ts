@@ -1,5 +1,5 @@
-import { stripVTControlCharacters } from 'node:util';
 import { finalState } from '#base/shell/plain-text.ts';
+import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskTranscript } from '#runs/read/transcript.ts';
 import type { LogLine, Notice, Swarm } from '#swarm/port.ts';
@@ -21,7 +21,7 @@ const CALL = '→ ';
  */
 export function outputLines(text: string): readonly string[] {
   const lines = text.replace(/\n$/, '').split('\n');
-  return lines.map((line) => stripVTControlCharacters(finalState(line)));
+  return lines.map((line) => finalState(withoutSequences(line)));
 }
 
 /** The output lines of the log entry at `index`. */

@@ -28,7 +28,7 @@ export function reportError(error: unknown): void {
   process.exitCode = exitCodeOf(error);
   // Commander has printed its own message already.
   if (isCommanderError(error)) return;
-  process.stderr.write(`raft-manager: ${printable(wordsFor(error))}\n`);
+  process.stderr.write(`raft-manager: ${printable(wordsFor(error).replaceAll('\r\n', '\n'))}\n`);
 }
 
 /** Prints a warning to stderr. */
@@ -36,7 +36,8 @@ export function warn(message: string): void {
   process.stderr.write(`raft-manager: ${message}\n`);
 }
 
-const UNPRINTABLE = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
+/** Except for the joiners inside emoji and non-Latin words. */
+const UNPRINTABLE = /(?!(?<=[^\p{ASCII}\p{Cf}])(?:\u200C|\u200D))[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 
 /** A message in which no argument can drive the terminal, turn text around, or look like another line. */
 export function printable(message: string, args: readonly string[] = process.argv.slice(2)): string {

@@ -1,5 +1,5 @@
-import { stripVTControlCharacters } from 'node:util';
 import { withoutExitCode } from '#base/errors/reasons.ts';
+import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { MERGE_DIRECTORY_PATTERN } from '../worktree/open/directory-names.ts';
 
 /** A failed verification. */
@@ -46,7 +46,7 @@ const CHECKOUT = new RegExp(String.raw`(?<![^\s'"(=])[^\s'"(=]*/${MERGE_DIRECTOR
 function relevantLines(output: string): readonly string[] {
   return output
     .split(/[\r\n]/)
-    .map((line) => stripVTControlCharacters(line.slice(0, 4 * MAX_LINE_LENGTH)).trim())
+    .map((line) => withoutSequences(line.slice(0, 4 * MAX_LINE_LENGTH)).trim())
     .map((line) => line.replace(CHECKOUT, '<checkout>').slice(0, MAX_LINE_LENGTH))
     .filter((line) => line !== '' && !IRRELEVANT.some((pattern) => pattern.test(line)));
 }
@@ -97,7 +97,7 @@ export function failingAssertions(output: string): string {
   const kept: string[] = [];
   let preceding: string[] = [];
   let remaining = 0;
-  for (const line of stripVTControlCharacters(output).split(/[\r\n]/)) {
+  for (const line of withoutSequences(output).split(/[\r\n]/)) {
     const text = line.trim().slice(0, MAX_LINE_LENGTH);
     const matches = (pattern: RegExp): boolean => pattern.test(text);
     if (text === '' || matches(STACK_FRAME)) continue;

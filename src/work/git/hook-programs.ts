@@ -1,7 +1,7 @@
 /** Recognizes git hooks that cannot work in a worktree, because a program is missing there. */
 import { existsSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
-import { stripVTControlCharacters } from 'node:util';
+import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { COMMIT_HOOKS, hooksDirectory, readIfPresent } from './git-hooks.ts';
 
@@ -81,6 +81,6 @@ const MISSING = [
 
 /** The line of a hook's output that reports a missing program or package; undefined if there is none. */
 export function missingProgramIn(output: string): string | undefined {
-  const text = stripVTControlCharacters(output).replaceAll('\r', '');
+  const text = withoutSequences(output).replaceAll('\r', '');
   return MISSING.map((pattern) => pattern.exec(text)?.[0].trim()).find((line) => line !== undefined);
 }

@@ -18,6 +18,6 @@ export function lineOf(error: unknown): string {
 }
 
 export function firstLine(text: string): string {
-  const [line = ''] = text.trim().split('\n');
+  const [line = ''] = text.trim().split(/\r?\n/);
   return line.slice(0, 200);
 }

@@ -1,11 +1,11 @@
 /** Repeats a check that has failed while another task held a TCP port that it needs. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { stripVTControlCharacters } from 'node:util';
 import { ifCode } from '#base/errors/errors.ts';
 import { heldPortReason } from '#base/errors/reasons.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { OutageWait } from '#base/time/outage-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
+import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { clip } from '#base/values/text.ts';
 import { gitIn, type Worktree } from '../git/place.ts';
 import { makeClean } from '../worktree/open/clean-checkout.ts';
@@ -76,7 +76,7 @@ class PortErrors {
     this.#lastLine = lines.at(-1)?.slice(-MAX_LINE_LENGTH) ?? '';
     for (const line of lines.filter((one) => IN_USE.test(one))) {
       this.isReported = true;
-      for (const [port] of stripVTControlCharacters(line).matchAll(PORT)) this.ports.add(Number(port));
+      for (const [port] of withoutSequences(line).matchAll(PORT)) this.ports.add(Number(port));
     }
   }
 }

@@ -27,10 +27,10 @@ const ENTITIES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Characters that are not visible, or that change the order of the others. Not the joiner inside emoji, and not line breaks and
+ * Characters that are not visible, or that change the order of the others. Not the joiners inside emoji and words, and not line breaks and
  * tabs.
  */
-const HIDDEN = /(?![\n\t\u200D])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
+const HIDDEN = /(?![\n\t\u200C]|\u200D)[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
 /** Text for an element or a quoted attribute. Hidden characters are shown by their number, such as `‹U+202E›`. */
 function escaped(text: string): string {

@@ -74,7 +74,7 @@ export function assignmentLines({ tasks }: GoalPlan): readonly string[] {
     const { agent, assignment } = group[0] ?? {};
     if (assignment === undefined) return [];
     const hooks = hooksOf(assignment).map(([phase, script]): Setting => {
-      const [first = '', ...rest] = script.trim().split('\n');
+      const [first = '', ...rest] = script.trim().split(/\r?\n/);
       return ['', `${phase} hook: ${visibleCommand(first)}${rest.length === 0 ? '' : `  (${rest.length + 1} lines)`}`];
     });
     const facts = `${modelText(assignment)}, ${hooks.length === 0 ? 'no hooks, ' : ''}from ${assignment.file}`;

@@ -290,6 +290,6 @@ function fenceOf({ action, fence: given, taskId: id }: Update): TaskFence {
 
 /** The reason is the first line; the output has the whole text. */
 function firstLine(text: string): string {
-  const [first = ''] = text.trim().split('\n');
+  const [first = ''] = text.trim().split(/\r?\n/);
   return first === '' ? 'no reason given' : first.slice(0, 300);
 }

@@ -1,6 +1,7 @@
 /** Decides whether a failure of the earlier tests is caused by the task's changes to them. */
-import { stripVTControlCharacters } from 'node:util';
+
 import { isStepTimeout } from '#base/errors/reasons.ts';
+import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { failsAlike } from '../failure-signature.ts';
 import type { TestResults } from '../test-results/results.ts';
 
@@ -107,7 +108,7 @@ const NO_TESTS = /\bNo (?:tests|test files) found\b|\bno tests ran\b|^Ran 0 test
 export function foundNoTests(trial: Trial): boolean {
   const { failure, tests } = trial;
   if (tests === undefined || tests.isPartial || hasRunTests(trial)) return false;
-  return failure === undefined || NO_TESTS.test(stripVTControlCharacters(failure.output));
+  return failure === undefined || NO_TESTS.test(withoutSequences(failure.output));
 }
 
 /** Reports of tools that check the form of tests or their coverage, which the task's own tests have to satisfy. */
@@ -123,6 +124,6 @@ const STYLE: readonly RegExp[] = [
 function failsOnlyStyle({ failure, tests }: Trial): boolean {
   if (failure === undefined || tests === undefined || tests.counts.failed > 0 || tests.counts.passed === 0)
     return false;
-  const output = stripVTControlCharacters(failure.output);
+  const output = withoutSequences(failure.output);
   return STYLE.some((pattern) => pattern.test(output));
 }

@@ -1,4 +1,4 @@
-import { stripVTControlCharacters } from 'node:util';
+import { withoutSequences } from '#base/values/terminal-sequences.ts';
 
 /** The rest of a longer line is discarded. */
 const MAX_LINE_CHARS = 4096;
@@ -31,7 +31,7 @@ export class LineSplitter {
   }
 
   #flush(): void {
-    const line = (this.#pending.includes('\u001B') ? stripVTControlCharacters(this.#pending) : this.#pending).trimEnd();
+    const line = (this.#pending.includes('\u001B') ? withoutSequences(this.#pending) : this.#pending).trimEnd();
     this.#pending = '';
     // V8 searches forwards much faster than backwards.
     this.#onLine(line.includes('\r') ? line.slice(line.lastIndexOf('\r') + 1) : line);

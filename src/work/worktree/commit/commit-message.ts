@@ -1,5 +1,5 @@
-import { stripVTControlCharacters } from 'node:util';
 import type { BareId } from '#base/values/ids.ts';
+import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { clip, oneLine, shortened } from '#base/values/text.ts';
 import { isMarkerLine, MAX_COMMIT_CHARS, readFinalMessage } from '#definitions/agents/final-message.ts';
 import { type IssueScope, withoutClosing } from './closing-keywords.ts';
@@ -25,7 +25,7 @@ const FENCE = /^\s*```/;
 
 /** `text` without escape sequences and hidden characters, with `\n` as the only line break. */
 function withoutControls(text: string): string {
-  return stripVTControlCharacters(text)
+  return withoutSequences(text)
     .replace(/\r\n?|[\u2028\u2029]/g, '\n')
     .replace(HIDDEN, '');
 }

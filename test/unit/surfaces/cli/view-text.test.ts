@@ -26,7 +26,7 @@ describe('plain', () => {
     { why: 'a bell and backspaces', text: 'secret\u0007\b\b', shown: 'secret' },
     { why: 'text that turns around', text: 'a\u202Eb\u2066c', shown: 'abc' },
     { why: 'a zero-width blank', text: 'a\u200Bb\uFEFF', shown: 'ab' },
-    { why: 'line breaks', text: 'a\nb\u2028c', shown: 'a bc' },
+    { why: 'line breaks', text: 'a\nb\u2028c', shown: 'a b c' },
     { why: 'a tab', text: 'a\tb', shown: 'a b' },
     { why: 'a progress bar drawn over itself', text: '10%\r50%\r100%', shown: '100%' },
     { why: 'Windows line ends, but no words', text: 'no such\r\nfile\r\n', shown: 'no such file ' },
