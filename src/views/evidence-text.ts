@@ -36,7 +36,7 @@ export type CheckedTask = Pick<
 const NOTABLE = { isNotable: true } as const;
 const MAX_NAMES = 5;
 
-const BY_EXIT_CODE = 'not counted (unknown runner or hidden output); judged by exit code';
+const BY_EXIT_CODE = 'passed by exit code; no test count was found in the output';
 
 /** A test that has lost its assertions passes every check. The text is fixed, so that a summary says it once. */
 export const EDITED_TESTS: EvidenceLine = {
@@ -137,7 +137,7 @@ function verificationLines(verification: Verification): readonly EvidenceLine[] 
 /** `12 passed, 1 skipped (before: 10 passed)` */
 export function testsText(tests: TestCounts | undefined, before: TestCounts | undefined): string {
   if (tests === undefined) return BY_EXIT_CODE;
-  return `${countsText(tests)} (before: ${before === undefined ? 'not counted' : countsText(before)})`;
+  return `${countsText(tests)} (before: ${before === undefined ? 'unknown' : countsText(before)})`;
 }
 
 /** `12 passed, 1 skipped`, `1 package passed` or `12 tests and 2 packages passed` */

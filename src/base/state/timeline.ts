@@ -15,11 +15,12 @@ import { stateAround } from './user-folder.ts';
  * - `unknown-inputs`: `setup` runs because nothing says what it reads.
  * - `seat`: `verify` waits for another one on this machine.
  * - `queued`, `batch`, `returned`: work waits in the merge queue, is being merged, or waits for an agent to revise it.
+ * - `paused`: an account is paused, as at its usage limit. `stall`: the moment at which a stalled agent is interrupted.
  */
 export type Activity =
   | ('host' | 'worktree' | 'claim' | 'work' | 'review' | 'hook')
   | ('setup' | 'unknown-inputs' | 'verify' | 'seat')
-  | ('queued' | 'batch' | 'returned' | 'person' | 'outage');
+  | ('queued' | 'batch' | 'returned' | 'person' | 'outage' | 'paused' | 'stall');
 
 export interface Period {
   readonly activity: Activity;

@@ -31,7 +31,7 @@ const MAX_CHARS = { comment: 10_000, thread: 4_000, diff: 5_000, report: 16_000,
 export function repairTitle({ checks, comments, hasConflict }: Repair): string {
   const parts = [
     ...(hasConflict ? ['resolve conflicts with the base'] : []),
-    ...(checks.length > 0 ? [`fix ${counted(checks.length, 'failed check')}`] : []),
+    ...(checks.length > 0 ? [`address ${counted(checks.length, 'CI failure')}`] : []),
     ...(comments.length > 0 ? [`address ${counted(comments.length, 'comment')}`] : []),
   ];
   return parts.join(', ').replace(/^./, (first) => first.toUpperCase());

@@ -24,7 +24,9 @@ export type RunEvent =
   | { readonly type: 'stopped' }
   /** The instances were killed, because `haltSignal` was aborted. */
   | { readonly type: 'halted' }
-  /** Progress of landing, and the output of its `verify`. */
-  | { readonly type: 'verify-output'; readonly text: string };
+  /** Progress of landing, or with `isCheck` the output of its `setup` and `verify`. */
+  | { readonly type: 'verify-output'; readonly text: string; readonly isCheck?: true }
+  /** Repeats the end of that output after a failure. */
+  | { readonly type: 'verify-failed'; readonly output: string };
 
 export type RunListener = (event: RunEvent) => void;

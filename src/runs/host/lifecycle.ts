@@ -14,7 +14,7 @@ import type { RunContext } from '../context.ts';
 import { releaseRun } from './clean-up.ts';
 import { takeRunLock } from './lock.ts';
 import type { PlannedRun } from './plan.ts';
-import { endOf, type RunReport, saveFailureOutput } from './report.ts';
+import { endOf, type RunReport } from './report.ts';
 import { hostUntilReport } from './return.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
 import { withForgeLogin } from './stand-in.ts';
@@ -63,7 +63,6 @@ export async function executeRun(
     }).finally(() => host.onEvent({ type: 'stopped' }));
     saveRunCosts(folder, report.tasks.flatMap(spendingOf));
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
-    else saveFailureOutput(folder, report.tasks);
     // A user who interrupts a run needs no notification of its end.
     await notifier?.end(stop.signal.aborted ? undefined : endOf(report));
     if (stop.signal.aborted || !isToFollow(run, report, context)) return report;

@@ -1,6 +1,4 @@
 /** The outcome of a run, in the forms that all surfaces share. */
-import { join } from 'node:path';
-import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { elapsed } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
 import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
@@ -9,7 +7,6 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '#consensus/tasks/task/task.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import type { RunEnd } from '#integrations/notifications/message.ts';
-import { writeWhole } from '#swarm/data-dir/files.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { costUsdOf } from '#views/cost-rows.ts';
 import { goalHeadline } from '#views/goal-report.ts';
@@ -137,20 +134,6 @@ export function countStates(tasks: readonly TaskJson[]): StateCounts {
   const counts = noTasks();
   for (const { state } of tasks) counts[state] += 1;
   return counts;
-}
-
-/** The file that has the output of a failed task and its hooks. */
-export function failureOutputFile({ root }: SwarmFolder, taskId: string): string {
-  return join(root, 'output', `${taskId}.txt`);
-}
-
-/** Writes the `failureOutputFile` of each failed task. */
-export function saveFailureOutput(folder: SwarmFolder, tasks: readonly TaskJson[]): void {
-  for (const { id, hooks, output, state } of tasks) {
-    if (state !== 'failed') continue;
-    const texts = [...hooks.flatMap(({ stdout, stderr }) => [stdout, stderr]), output];
-    writeWhole(failureOutputFile(folder, id), texts.filter((text) => text !== '').join('\n'), 0o600);
-  }
 }
 
 /** For all tasks together. A browser cannot usefully display more. */

@@ -14,11 +14,23 @@ export function recordWaits(path: string): RunListener {
     if (activity === undefined) waits.delete(task);
     else waits.set(task, { activity, end: openTimeline(path, task)(activity) });
   };
+  const pauses = new Map<string, () => void>();
+  const onAccount = ({ account, hold }: { readonly account: string; readonly hold?: unknown }): void => {
+    pauses.get(account)?.();
+    if (hold === undefined) pauses.delete(account);
+    else pauses.set(account, openTimeline(path)('paused'));
+  };
   return (event) => {
+    for (const change of accountChangesIn(event)) onAccount(change);
     if (event.type === 'stopped') endHost();
     if (event.type === 'outage') enter(undefined, event.reason === undefined ? undefined : 'outage');
     for (const task of tasksIn(event)) enter(task.id, waitOf(task));
   };
+}
+
+function accountChangesIn(event: RunEvent) {
+  const changes = event.type === 'notice' && event.notice.type === 'applied' ? event.notice.events : [];
+  return changes.filter((change) => change.type === 'account');
 }
 
 function tasksIn(event: RunEvent): readonly TaskJson[] {

@@ -198,9 +198,20 @@ export class HeldResult {
     const lacking = lackingVariable(environment, task.envFrom ?? []);
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the result: ${lacking}`);
     const signal = AbortSignal.any([this.#options.signal, this.#queue.signal]);
-    const onOutput = (text: string): void => onEvent({ type: 'verify-output', text });
+    const onOutput = (text: string): void => onEvent({ type: 'verify-output', text, isCheck: true });
     const { show: onWait } = hostWaitOptions(this.#options);
-    return verifyCommit(commit, { environment, onOutput, onWait, place, signal, stateDir, task, verifyJobs });
+    const verdict = await verifyCommit(commit, {
+      environment,
+      onOutput,
+      onWait,
+      place,
+      signal,
+      stateDir,
+      task,
+      verifyJobs,
+    });
+    if (verdict.kind === 'failed') onEvent({ type: 'verify-failed', output: verdict.output });
+    return verdict;
   }
 
   /** Moves the head, and then the branches. The run keeps `notices`. */

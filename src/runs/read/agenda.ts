@@ -10,7 +10,7 @@ export interface Agenda {
   /** The unfinished and followed runs, and the latest that have ended, newest first. */
   readonly runs: readonly RunJson[];
   /** The tasks that need a decision, with full ids. */
-  readonly waiting: readonly Pick<TaskJson, 'id' | 'reason' | 'role' | 'runId' | 'state'>[];
+  readonly waiting: readonly TaskJson[];
 }
 
 const MAX_ENDED_RUNS = 5;

@@ -98,7 +98,5 @@ export async function testerWarnings(
 export function noReviewerWarning({ defaults, tasks }: Pick<TaskFile, 'defaults' | 'tasks'>): readonly string[] {
   const isDecided = defaults.review !== undefined || tasks.some(({ worktree }) => worktree?.review !== undefined);
   if (isDecided || !tasks.some((task) => isPrompt(task) && task.worktree !== undefined)) return [];
-  return [
-    'this run has no reviewer, so a task that changes tests or checks may wait for you; set `review: {when: findings}` (--review-when findings), or `review: false` to decide yourself',
-  ];
+  return ['this run has no reviewer, so test changes may wait for you; use --review-when findings'];
 }

@@ -7,20 +7,22 @@ import type { RunEvent } from '#runs/host/events.ts';
 import { followSummary } from '#views/follow.ts';
 import { EXIT, Interrupts } from './exit.ts';
 import { printLine } from './reach.ts';
+import { LogFilter } from './view/log-filter.ts';
 import { openRunDisplay, type RunDisplay } from './view/run-display.ts';
 
 /** Calls `follow` with this process as the host, and prints a line for each change. Exit code 1 unless it was merged. */
 export async function followInTerminal(
   follow: (host: FollowHost) => Promise<FollowStatus>,
-  { json }: { readonly json?: boolean },
+  { json, verbose }: { readonly json?: boolean; readonly verbose?: true },
 ): Promise<FollowStatus> {
   const quiet = json === true;
+  const filter = new LogFilter(verbose ? 'all' : 'events');
   const interrupts = new Interrupts();
   let display: RunDisplay | undefined;
   let shown: string | undefined;
   const onEvent = (event: RunEvent): void => {
     const origin = { swarm: 'repair', startedAt: Date.now(), withDefaultRetries: new Set<string>() };
-    display ??= openRunDisplay({ ...origin, quiet, fetchStatus: async () => undefined });
+    display ??= openRunDisplay({ ...origin, filter, quiet, fetchStatus: async () => undefined });
     display.onEvent(event);
     if (event.type === 'stopped') display = undefined;
   };

@@ -76,9 +76,17 @@ export function tableLines<Row>(rows: readonly Row[], columns: readonly Column<R
   return table(rows, columns, tableOptions());
 }
 
+/** The height of a terminal by convention, for output that is read later. */
+const DEFAULT_ROWS = 24;
+
+/** `tableOptions` with the height that an ending has to fit; `--verbose` lifts that limit. */
+export function screenOptions({ verbose }: { readonly verbose?: true }): TableOptions & { readonly rows?: number } {
+  return { ...tableOptions(), ...(!verbose && { rows: process.stdout.rows || DEFAULT_ROWS }) };
+}
+
 /** The maximum width and the colour setting for tables on stdout. */
 export function tableOptions(): TableOptions {
   const { columns, isTTY } = process.stdout;
   const paint = paintFor({ isTTY: isTTY === true, env: process.env });
-  return { paint, ...(columns === undefined ? {} : { columns }) };
+  return { paint, ...(columns ? { columns } : {}) };
 }

@@ -15,7 +15,7 @@ import { ownTerminal, type ReviewEnd, reviewTasks } from './review-dialogue.ts';
 import { readProject, runContext } from './run-context.ts';
 import { claimantName } from './task-requests.ts';
 import { checkHints } from './view/goal.ts';
-import { decidedLines, headerLines, listedLines, outputLines, reasonOf } from './view/review.ts';
+import { decidedLines, headerLines, listedLines, outputLines, reminderLines } from './view/review.ts';
 import { section } from './view/task-record.ts';
 
 interface ReviewOptions extends RunChoice {
@@ -76,8 +76,7 @@ function reviewInteractively(queue: ReviewQueue): Promise<ReviewEnd> {
       terminal.print([
         ...outputLines(task, readFailedOutput(item)),
         ...section('options', checkHints(task)),
-        '',
-        reasonOf(task),
+        ...reminderLines(task),
       ]);
     },
     async decide(item, decision) {

@@ -10,8 +10,13 @@ export function withRunFlags(command: Command): Command {
   return command
     .addOption(detachOption('run in the background; the run outlives this terminal').conflicts('report'))
     .addOption(notifyOption('when a task needs review, an account is paused or the run ends'))
+    .addOption(verboseOption())
     .option('--keep', "keep the run's data directory after it finishes")
     .option('--report <file>', 'write an HTML report with the timeline, costs and changes');
+}
+
+export function verboseOption(): Option {
+  return new Option('--verbose', 'also show the output of passing checks, elections and the whole report');
 }
 
 export function notifyOption(occasions: string): Option {

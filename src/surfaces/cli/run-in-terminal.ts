@@ -6,7 +6,6 @@ import { plain } from '#base/shell/plain-text.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { publicRun } from '#consensus/tasks/run/run.ts';
 import { agentFilesOfRun, reportFoundFiles } from '#runs/config/agent-files.ts';
 import type { RunContext } from '#runs/context.ts';
@@ -14,19 +13,19 @@ import { detachRun } from '#runs/host/detach.ts';
 import type { RunEvent } from '#runs/host/events.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
 import type { PlannedRun } from '#runs/host/plan.ts';
-import { failureOutputFile, hasSucceeded, type RunReport, reportJson } from '#runs/host/report.ts';
+import { hasSucceeded, type RunReport, reportJson } from '#runs/host/report.ts';
 import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
 import type { Review } from '#runs/host/start.ts';
 import { Project } from '#runs/project.ts';
-import { runFolders } from '#swarm/data-dir/discovery.ts';
+import { readDelay } from '#runs/read/timing/delays.ts';
 import { writeWhole } from '#swarm/data-dir/files.ts';
-import { isUnfinished, keyOfRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import { followInTerminal } from './follow-in-terminal.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
 import { ownCommand } from './own-package.ts';
-import { clusterStatusOf, printLine, printResult, tableOptions } from './reach.ts';
+import { clusterStatusOf, printLine, printResult, screenOptions } from './reach.ts';
 import { followEndLines } from './view/follow.ts';
+import { logFilter } from './view/log-filter.ts';
 import { openRunDisplay } from './view/run-display.ts';
 import { reportLines } from './view/run-report.ts';
 import { detachedLines } from './view/runs.ts';
@@ -36,6 +35,7 @@ export interface RunFlags extends PlaceOptions, BudgetOptions {
   readonly keep?: true;
   readonly notify?: string;
   readonly report?: string;
+  readonly verbose?: true;
 }
 
 interface Invocation {
@@ -95,12 +95,6 @@ async function followAfter(report: RunReport, { context, flags }: Invocation): P
   }
 }
 
-/** `run --resume` picks the latest stopped run, so the run is named if the project has another unfinished one. */
-function resumeCommand({ id, key }: Pick<RunJson, 'id' | 'key'>, { project }: RunContext): string {
-  const isAlone = !runFolders(project).some((folder) => keyOfRun(folder) !== key && isUnfinished(folder));
-  return `${ownCommand()} ${isAlone ? 'run --resume' : `runs resume ${id}`}`;
-}
-
 /** Calls `execute` with this process as the host. A run that does not succeed sets exit code 1. */
 export async function hostInTerminal(
   run: PlannedRun,
@@ -114,13 +108,14 @@ export async function hostInTerminal(
     startedAt: Date.now(),
     withDefaultRetries: new Set(run.tasks.filter(({ retries }) => retries === undefined).map(({ id }) => id)),
     quiet: invocation.flags.json === true,
+    filter: logFilter(invocation.flags, invocation.context.project),
     fetchStatus: async () => swarm && clusterStatusOf(swarm, STATUS_TIMEOUT_MS),
   });
   const interrupts = new Interrupts();
   const halt = new AbortController();
   const onSecondInterrupt = (): void => {
     display.close();
-    warn(`stopped immediately; resume with "${resumeCommand({ id: runId, key: run.key }, invocation.context)}"`);
+    warn(`stopped immediately; resume with "${ownCommand()} runs resume ${runId}"`);
     halt.abort();
   };
   const onEvent = (event: RunEvent): void => {
@@ -141,9 +136,13 @@ export async function hostInTerminal(
 }
 
 async function printReport(report: RunReport, { context, flags }: Invocation): Promise<void> {
-  const { file, id, key } = report.run;
-  const outputFile = (taskId: string): string => failureOutputFile(runFolderOf(context.project, key), taskId);
-  const options = { resume: resumeCommand(report.run, context), outputFile, ...tableOptions() };
+  const { file, id } = report.run;
+  const options = {
+    command: ownCommand(),
+    delay: readDelay(context.project.state, report.run, report.tasks),
+    showsCluster: logFilter(flags, context.project).showsCluster,
+    ...screenOptions(flags),
+  };
   if (!(flags.json && report.toFollow))
     printResult(flags, reportJson(report), () => ['', ...reportLines(report, options)]);
   if (flags.report === undefined) return;

@@ -124,6 +124,12 @@ export function loneRunOf(folder: SwarmFolder): string | undefined {
   return holderOf(folder.supervisor) === undefined ? undefined : key;
 }
 
+/** Whether the user has set up the swarm of a project with `up`, `invite` or `join`, rather than a run for itself. */
+export function hasOwnSwarm(project: ProjectFolder): boolean {
+  const { implicit, roster } = standingSwarm(project);
+  return existsSync(roster) && !existsSync(implicit);
+}
+
 /** True while a process here runs a node of the swarm, or starts its nodes again. */
 export function hasLiveProcess(folder: SwarmFolder): boolean {
   return (holderOf(folder.supervisor) ?? holderOf(folder.keeper)) !== undefined || hasLiveNode(folder);

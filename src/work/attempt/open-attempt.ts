@@ -31,6 +31,7 @@ import { openWorktree, type TaskWorktree } from '../worktree/worktree.ts';
 import { AttemptCapacity } from './capacity.ts';
 import { missingIncludeText } from './delivery/worktree-feedback.ts';
 import type { AttemptHost, TaskLease } from './port.ts';
+import type { OutputSource } from './progress-feed.ts';
 import { chooseReviewer } from './reviewer/choice.ts';
 import type { Reviewer } from './reviewer/port.ts';
 import { TaskReviewer } from './reviewer/task-reviewer.ts';
@@ -72,7 +73,7 @@ export interface Attempt
   /** Whether the user asked for exactly this change, so that the tests it removes need no approval. */
   isRequested?(commit: string): Promise<boolean>;
   /** Writes to the progress output and the transcript. */
-  report(text: string): void;
+  report(text: string, source?: OutputSource): void;
 }
 
 /**
@@ -122,9 +123,9 @@ export function beginAttempt(opened: OpenedAttempt): Attempt {
       source: task.source ?? undefined,
     },
     environment: attemptEnvironment(lease, host, task, worktree),
-    report(text: string): void {
-      transcript?.record({ type: 'check', text });
-      lease.showProgress(text);
+    report(text: string, source?: OutputSource): void {
+      if (source !== 'failure') transcript?.record({ type: 'check', text });
+      lease.showProgress(text, source);
     },
   };
   return { ...attempt, reviewer: task.worktree.review && reviewerOf(attempt, task) };
@@ -196,7 +197,10 @@ function reviewerOf(attempt: Omit<Attempt, 'reviewer'>, task: WorktreeTask): Rev
     onHold: host.claimant === undefined ? 'release' : 'escalate',
     async agent() {
       const { executor, ...agent } = await chooseReviewer(spec, { ...host, repository: worktree.place.repository });
-      const watched = outlastingStalls(executor, { stallMs: task.stallMs });
+      const watched = outlastingStalls(executor, {
+        stallMs: task.stallMs,
+        onStall: () => attempt.timeline?.('stall')(),
+      });
       const patient = outlastingOutages(watched, { show });
       return { ...agent, executor: { name: executor.name, ...withinHardBudget(patient, host.hardBudget) } };
     },

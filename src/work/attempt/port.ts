@@ -10,6 +10,7 @@ import type { Measure } from '../merge-queue/measure.ts';
 import type { MergeLock } from '../merge-queue/merge-lock.ts';
 import type { QueueLog } from '../merge-queue/port.ts';
 import type { Confinement } from '../worktree/steps/confinement.ts';
+import type { OutputSource } from './progress-feed.ts';
 import type { ReviewedWorker } from './reviewer/choice.ts';
 
 /** The lease on a task, and the log as its holder sees it: `LocalLease` on an instance, `RemoteLease` through a client. */
@@ -34,7 +35,7 @@ export interface TaskLease {
   /** Adds a note to the task. */
   note(text: string): Promise<void>;
   /** Shows output to watchers. */
-  showProgress(text: string): void;
+  showProgress(text: string, source?: OutputSource): void;
   /** Sends that output without the usual delay. */
   flushProgress(): Promise<void>;
 }

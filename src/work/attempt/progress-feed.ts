@@ -3,10 +3,18 @@ import type { Clock } from '#base/time/clock.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskFence } from '#consensus/tasks/commands/command.ts';
-import { USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { present } from '#base/values/present.ts';
+import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
+import { OUTPUT_SOURCE_LEVEL, USAGE_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { CommandLog } from '../merge-queue/port.ts';
+
+export type OutputSource = CommandFields['progress']['source'];
+
+interface Part {
+  readonly text: string;
+  readonly source: OutputSource;
+}
 
 interface ProgressFeedOptions {
   readonly machine: Pick<TaskMachine, 'level'>;
@@ -37,6 +45,9 @@ export class ProgressFeed {
   readonly #options: ProgressFeedOptions;
   readonly #task: TaskFence;
   readonly #pending = new PendingOutput();
+  #source: OutputSource;
+  /** Unsent output of the sources before `#source`. */
+  readonly #earlier: Part[] = [];
   #cancel: (() => void) | undefined;
   #sending: Promise<void> | undefined;
   #closed = false;
@@ -46,8 +57,13 @@ export class ProgressFeed {
     this.#task = task;
   }
 
-  add(text: string): void {
-    if (this.#closed || text === '') return;
+  /** A log below `OUTPUT_SOURCE_LEVEL` gets all output as the task's own, and needs no repetition of a failure. */
+  add(text: string, given?: OutputSource): void {
+    const source = this.#options.machine.level < OUTPUT_SOURCE_LEVEL ? undefined : given;
+    if (this.#closed || text === '' || (given === 'failure' && source === undefined)) return;
+    if (source !== this.#source || source === 'failure')
+      this.#earlier.push({ text: this.#pending.take(), source: this.#source });
+    this.#source = source;
     this.#pending.add(text);
     this.#schedule();
   }
@@ -65,7 +81,7 @@ export class ProgressFeed {
     if (signal.aborted) return;
     await this.#sending;
     const rest = this.#pending.take();
-    if (!output.includes(rest.trim())) await this.#send(rest, LAST_PROGRESS_TIMEOUT_MS);
+    await this.#send(this.#source === undefined && output.includes(rest.trim()) ? '' : rest, LAST_PROGRESS_TIMEOUT_MS);
   }
 
   #schedule(): void {
@@ -84,18 +100,28 @@ export class ProgressFeed {
     if (!this.#pending.isEmpty) this.#schedule();
   }
 
+  /** Sends `text`, which is of the current source, after the earlier parts. */
   async #send(text: string, timeoutMs: Millis): Promise<void> {
     const { machine, session } = this.#options;
-    if (machine.level < USAGE_LEVEL || text === '') return;
-    // The worker learns from its lease whether it is lost. Missing progress does no harm.
-    await tolerate(() => session.execute({ kind: 'progress', ...this.#task, text }, { timeoutMs }));
+    const parts = [...this.#earlier.splice(0), { text, source: this.#source }].filter((part) => part.text !== '');
+    if (machine.level < USAGE_LEVEL) return;
+    for (const part of parts) {
+      const command = {
+        kind: 'progress',
+        ...this.#task,
+        text: part.text,
+        ...present({ source: part.source }),
+      } as const;
+      // The worker learns from its lease whether it is lost. Missing progress does no harm.
+      await tolerate(() => session.execute(command, { timeoutMs }));
+    }
   }
 
   /** Takes whole lines; all of the text when it has no line end yet. */
   #take(): string {
     const text = this.#pending.take();
     const end = text.lastIndexOf('\n') + 1;
-    if (end === 0) return text;
+    if (end === 0 || this.#source === 'failure') return text;
     this.#pending.add(text.slice(end));
     return text.slice(0, end);
   }

@@ -22,6 +22,8 @@ interface StallOptions {
   readonly stallMs: Millis | undefined;
   /** Default: that of the process. */
   readonly clock?: Clock | undefined;
+  /** Called when a stalled agent was interrupted, and continues. */
+  readonly onStall?: (() => void) | undefined;
 }
 
 type Watched = Pick<Executor, 'execute' | 'streams'>;
@@ -36,12 +38,12 @@ export function outlastingStalls(executor: Watched, options: StallOptions): Pick
       const hasEvents = executor.streams === true && execution.run === undefined;
       const { clock = systemClock, stallMs = hasEvents ? DEFAULT_STALL_MS : 0 } = options;
       if (stallMs === 0) return executor.execute(execution);
-      return continueAfterStalls(executor, execution, { clock, hasEvents, stallMs });
+      return continueAfterStalls(executor, execution, { clock, hasEvents, onStall: options.onStall, stallMs });
     },
   };
 }
 
-interface Watch {
+interface Watch extends Pick<StallOptions, 'onStall'> {
   readonly clock: Clock;
   readonly stallMs: Millis;
   /** Otherwise output is the sign of progress. */
@@ -66,6 +68,7 @@ async function continueAfterStalls(executor: Watched, execution: Execution, watc
         reason: `${stalled}${times}; if the work is only slow, raise \`stall\` or set it to \`off\``,
       };
     }
+    watch.onStall?.();
     const text = `${stalled}; interrupted the agent, and continuing`;
     execution.history?.record({ type: 'notice', text });
     execution.onOutput?.(`${text}\n`);

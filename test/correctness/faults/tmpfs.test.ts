@@ -180,7 +180,9 @@ describe.runIf(mayMount)('a swarm whose file system has become read-only', () =>
     });
     const { exitCode, stdout } = await project.run(['doctor']);
     expect(exitCode).toBe(1);
-    expect(stdout).toMatch(/^WRONG read-only: .*\n.*remount it read-write.*\n.*instances: 3; wrong: 1, notes: 0\n$/);
+    expect(stdout).toMatch(
+      /^WRONG read-only: .*\n.*remount it read-write.*\n.* 3 instances in .*\n1 problem found; .*\n$/,
+    );
     expect(await project.run(['log', '--raw', 'raft-manager-1'])).toMatchObject({ exitCode: 0 });
   });
 });

@@ -86,7 +86,7 @@ test('Ctrl-C twice ends everything at once, the processes of tasks included', as
   await eventually('the run to take note', () => run.stdout().includes('stopping'));
   run.signal('SIGINT');
   const { exitCode, stderr } = await run.ended;
-  expect({ exitCode, stderr }).toEqual({ exitCode: 1, stderr: expect.stringContaining('--resume') });
+  expect({ exitCode, stderr }).toEqual({ exitCode: 1, stderr: expect.stringContaining('raft-manager runs resume ') });
   await allGone(project);
   expect(linesOf(project, 'ended')).toEqual([]);
   await expectResumeToComplete(project);

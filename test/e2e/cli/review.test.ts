@@ -30,7 +30,7 @@ test('a run ends with a task that waits for a person, and goes on with the decis
   const run = await project.run(['run', 'plan.yaml', '--agents', '1'], { cwd });
   expect(run).toMatchObject({
     exitCode: 1,
-    stdout: expect.stringContaining('→ to review and resume: raft-manager review'),
+    stdout: expect.stringContaining('next: raft-manager review'),
   });
   const waiting = await project.run(['review', '--json'], { cwd });
   expect(JSON.parse(waiting.stdout)).toMatchObject([
@@ -53,7 +53,10 @@ test('Ctrl-C loses nothing of the work in a worktree, and --resume continues it'
   const run = project.start(['run', 'plan.yaml', '--agents', '1'], { cwd });
   await eventually('the task to be at work', () => project.read('begun') !== '');
   run.signal('SIGINT');
-  expect(await run.ended).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('raft-manager run --resume') });
+  expect(await run.ended).toMatchObject({
+    exitCode: 1,
+    stdout: expect.stringContaining('next: raft-manager runs resume '),
+  });
   project.write('go', '');
   expect(await project.run(['run', '--resume'], { cwd })).toMatchObject({ exitCode: 0 });
   expect(git('show', 'done:work.txt')).toBe('x\nx\n');

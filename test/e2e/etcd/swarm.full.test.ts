@@ -18,9 +18,9 @@ test('the example of a release is completed, and leaves nothing in etcd', async 
   const project = openProject();
   const run = project.start(['run', 'examples/release.yaml', '--engine', etcd.engine], { cwd: ROOT });
   const { exitCode, stdout } = await run.ended;
-  expect({ exitCode, last: stdout.trim().split('\n').at(-1) }).toEqual({
+  expect({ exitCode, stdout }).toEqual({
     exitCode: 0,
-    last: expect.stringMatching(/^16 completed in /),
+    stdout: expect.stringMatching(/^16 completed in /m),
   });
   const everything = { key: Buffer.from('raft-manager/').toString('base64'), range_end: 'AA==', count_only: true };
   expect((await etcd.operate('kv/range', everything)).count).toBeUndefined();

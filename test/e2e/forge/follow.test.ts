@@ -61,7 +61,7 @@ test('a failed check, a conflict and comments of all kinds go into one round, an
   ]);
   expect(it.subjects.toSorted()).toEqual([
     'Address 2 comments',
-    'Resolve conflicts with the base, fix 1 failed check',
+    'Resolve conflicts with the base, address 1 CI failure',
     'Write the file of a',
     'Write the file of b',
   ]);
@@ -91,7 +91,7 @@ test('a failed check, a conflict and comments of all kinds go into one round, an
 
   const [id = ''] = (await it.runs()).flatMap((one) => (one.follow ? one.id : []));
   expect(await ok(project, ['runs', 'show', id])).toMatch(
-    /checks +1 passed\n +comments +1 left to you, 2 ignored as untrusted, 1 answered, 2 addressed\n +me: left to you +https:/,
+    /checks +1 passed\n +comments +1 left to you, 2 ignored as untrusted, 1 answered, 2 addressed\n +me: left to you, because no agent could settle it +https:/,
   );
   expect((await project.run(['status'])).stdout).toContain(`the pull request of run ${id}: followed; checks: 1 passed`);
   expect(await project.run(['runs', 'follow'])).toMatchObject({ stderr: expect.stringContaining('is being followed') });

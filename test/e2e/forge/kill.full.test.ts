@@ -83,7 +83,7 @@ test('after a kill at every step, each job is rerun once, each repair is pushed 
     ),
   ).toEqual([['outcome=addressed'], ['outcome=answered']]);
   expect(model.git('log', '--format=%s', model.headOf())?.split('\n')).toEqual([
-    'Fix 1 failed check, address 2 comments',
+    'Address 1 CI failure, address 2 comments',
     'Write a',
     'work',
   ]);

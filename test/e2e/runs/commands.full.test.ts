@@ -32,7 +32,7 @@ test('two stopped runs with the same task id are told apart, with no swarm runni
   const { runs } = JSON.parse(status.stdout) as { runs: RunJson[] };
   const [two = '', one = ''] = idsOf(runs);
   expect([status.exitCode, ...runs.map(({ state }) => state)]).toEqual([3, 'needs-review', 'needs-review']);
-  expect(first.stdout).toContain('then resume: raft-manager run --resume\n');
+  expect(first.stdout).toContain(`then resume: raft-manager runs resume ${one}\n`);
   expect(second.stdout).toContain(`then resume: raft-manager runs resume ${two}\n`);
 
   expect(idsOf(await json(project, ['task', 'list']))).toEqual([`${one}/fix`, `${two}/fix`]);
@@ -51,7 +51,7 @@ test('two stopped runs with the same task id are told apart, with no swarm runni
 
   // The bare id now means the task of the only unfinished run.
   await ok(project, ['task', 'retry', 'fix']);
-  expect(await ok(project, ['task', 'watch', '--run', two])).toMatch(new RegExp(`run ${two}: finished$`));
+  expect(await ok(project, ['task', 'watch', '--run', two])).toMatch(new RegExp(`^run ${two}: finished$`, 'm'));
   expect(project.read('ledger')).toBe('one\ntwo\none\ntwo\n');
   await ok(project, ['runs', 'delete', one]);
   expect(idsOf(await json(project, ['runs']))).toEqual([two]);
@@ -68,17 +68,13 @@ test('"task watch --run" names a task that failed before the watch started, and 
   const { id } = await json<RunJson>(project, ['run', 'plan.json', '--agents', '1', '--detach']);
   await eventually('the second task to start', () => existsSync(join(project.folder, 'started')));
   const watch = project.start(['task', 'watch', '--run', id]);
-  await eventually('the watch to connect', () => watch.stdout().includes('coordinator'));
+  await eventually('the watch to connect', () => watch.stdout().includes('watching run'));
   project.write('go', '');
 
   const { exitCode, stderr, stdout } = await watch.ended;
-  expect(
-    stdout
-      .match(/^failed +\w+/gm)
-      ?.map((line) => line.split(/ +/)[1])
-      .sort(),
-  ).toEqual(['early', 'late']);
-  expect([exitCode, stderr]).toEqual([1, `raft-manager: to continue, run "raft-manager review --run ${id}"\n`]);
+  expect(stdout).toMatch(/^needs you\n {2}early \(failed\): exit code 3\n {2}late \(failed\): exit code 4\n/m);
+  expect(stdout).toContain(`next: fix the cause, then resume: raft-manager runs resume ${id}\n`);
+  expect([exitCode, stderr]).toEqual([1, '']);
 });
 
 /** A webhook on the loopback interface. */

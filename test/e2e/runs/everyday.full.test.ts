@@ -41,7 +41,7 @@ test('a plan is run, stopped, resumed, decided on and landed without naming its 
   for (const name of ['RAFT_MANAGER_RUN', WORK_VARIABLE]) delete env[name];
 
   await project.run(['task', 'drop', 'leak']);
-  expect((await project.run(['runs', 'watch'])).stderr).toContain(`land ${id}`);
+  expect((await project.run(['runs', 'watch'])).stdout).toContain(`land ${id}`);
   expect(await json(project, ['land'])).toMatchObject({ run: id, into: 'main' });
   expect(repository.git('show', 'main:b.txt')).toBe('new');
   expect(await ok(project, ['task', 'diff', 'work'])).toMatch(/^\+new$/m);

@@ -25,7 +25,7 @@ test('a result that does not land is reported with exit code 1, and lands from t
 
   const { run } = report;
   expect(await story.command('runs', 'land', run)).toMatchObject({ exitCode: 1, stderr: landingError });
-  expect(await story.command('task', 'watch', '--run', run)).toMatchObject({ stderr: landingError });
+  expect(await story.command('task', 'watch', '--run', run)).toMatchObject({ stdout: landingError });
   expect(await story.command('runs', 'land', run, '--with-base')).toMatchObject({ exitCode: 0 });
   expect(story.files()).toEqual(['a.txt', 'b.txt', 'base.txt', 'wip.txt']);
 });
@@ -65,7 +65,7 @@ test('a run with failed tasks lands the rest once they are dropped', async () =>
   const plan = story.project.write('failing.json', JSON.stringify({ workspace: 'worktree', tasks }));
   const stopped = await story.command('run', plan, '--agents', '1', ...INTO);
   expect(stopped.stdout).toMatch(/but main was not updated: .*\nto land only the merged work: .* runs cancel failing-/);
-  expect(stopped.stdout).toContain('or finish without the failed tasks: raft-manager task drop failing-');
+  expect(stopped.stdout).toMatch(/or finish without (\w+): raft-manager task drop failing-\S+\/\1\n/);
   expect((await story.command('review', 'drop', 'after')).stderr).toContain('blocked (its dependency bad is failed)');
   expect((await story.command('task', 'cancel', 'worse')).stderr).toContain('still needs review');
 

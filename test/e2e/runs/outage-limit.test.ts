@@ -11,7 +11,7 @@ test('a run stops with the cause at its outage limit, and is resumed with anothe
   const stopped = await project.run(['run', 'plan.yaml', '--agents', '1', '--executor', executor]);
   const cause = /reached the outage limit of 1 s while waiting out an outage \(model API\): .*529 busy/;
   expect(stopped).toMatchObject({ exitCode: 1, stdout: expect.stringMatching(cause) });
-  expect(stopped.stdout).toContain('run --resume');
+  expect(stopped.stdout).toMatch(/^delayed by an outage \(.*^next: raft-manager runs resume \S+\n$/ms);
   const listed = async () => JSON.parse(await ok(project, ['runs', 'list', '--json']))[0];
   expect(await listed()).toMatchObject({ state: 'interrupted', reason: expect.stringMatching(cause) });
 

@@ -5,7 +5,7 @@ const SETUP = 'echo added $((40 + 2)) packages';
 
 test('progress names setup without its output, and the report asks for it after new dependencies', async () => {
   const story = new LandingProject({ during: 'echo six > requirements.txt; echo "wrote $PWD/requirements.txt"' });
-  const { stdout } = await story.startRun('--setup', SETUP, '--into', 'main').ended;
+  const { stdout } = await story.startRun('--setup', SETUP, '--into', 'main', '--verbose').ended;
   expect(stdout).toContain(`| setup: ${SETUP}\n`);
   expect(stdout).toContain('| wrote requirements.txt\n');
   expect(stdout).not.toContain('42 packages');

@@ -197,7 +197,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
     { ...fenced, turn: positive, usage },
     { state: binary, blob: record<BlobName>({ sha256: text, bytes: positive }) },
   ],
-  progress: [{ ...fenced, text }],
+  progress: [{ ...fenced, text }, { source: oneOf('check', 'failure') }],
   complete: [
     { ...fenced, ...attempt },
     { ...measured, claimNext: record<command.NextTask>({}, { capabilities: texts }), commentsUpTo: natural },

@@ -22,6 +22,9 @@ export const ANNOUNCE_LEVEL = 2;
 /** First level with turns, usage, budgets, and instances of capacity 0. */
 export const USAGE_LEVEL = 3;
 
+/** First level at which `progress` may have a `source`. */
+export const OUTPUT_SOURCE_LEVEL = 8;
+
 /** First level at which a task may have a `source`. */
 const SOURCE_LEVEL = 5;
 
@@ -114,6 +117,8 @@ function usesLevel8Fields(command: TaskCommand): boolean {
   switch (command.kind) {
     case 'submit':
       return command.tasks.some((spec) => 'agentName' in spec);
+    case 'progress':
+      return 'source' in command;
     case 'fail':
       return 'isDeclined' in command;
     case 'register':

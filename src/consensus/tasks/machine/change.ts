@@ -53,7 +53,11 @@ export type TaskEvent<Id extends TaskId = TaskId> =
       readonly agent: string;
       readonly fence: number;
       readonly text: string;
+      /** It is the output of `setup` or `verify` instead. */
+      readonly isCheck?: true;
     }
+  /** A `setup` or `verify` has failed for this task. `output` repeats the end of its output. */
+  | { readonly type: 'check-failed'; readonly taskId: Id; readonly output: string }
   /** The budget of the swarm or of a run is used up, with the reason; undefined: it is available again. */
   | { readonly type: 'budget'; readonly exhausted: string | undefined; readonly runId?: string }
   /** Removed from the history. */

@@ -104,4 +104,7 @@ export function returnWork(change: Change, record: Requester, rejection: Rejecti
   }
   const returned = { ...withRepairTurn(merge, rejection), status: 'returned', rejection } as const;
   putTask(change, { ...record, merge: returned, reason: rejection.reason });
+  const { code, output } = rejection;
+  if (code === 'VERIFY_FAILED' || code === 'SETUP_FAILED' || code === 'BASE_FAILING')
+    change.events.push({ type: 'check-failed', taskId: record.id, output });
 }

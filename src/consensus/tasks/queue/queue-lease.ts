@@ -133,7 +133,7 @@ function emitOutput({ events, state }: Change, { lease, name }: HeldQueue, outpu
   for (const record of requestersOf(state, name)) {
     if (record.merge.status !== 'verifying') continue;
     const { fence, holder: agent } = leaseOf(record) ?? lease;
-    events.push({ type: 'output', taskId: record.id, agent, fence, text });
+    events.push({ type: 'output', taskId: record.id, agent, fence, text, isCheck: true });
   }
 }
 

@@ -337,7 +337,9 @@ export function progress(change: Change, command: CommandOf<'progress'>): TaskRe
   const { taskId, fence } = command;
   putTask(change, { ...record, phase: renewed(record.phase, change.index) });
   const text = clip(command.text, MAX_PROGRESS_CHARS);
-  change.events.push({ type: 'output', taskId, agent: lease.holder, fence, text });
+  const output = { type: 'output', taskId, agent: lease.holder, fence, text } as const;
+  if (command.source === 'failure') change.events.push({ type: 'check-failed', taskId, output: text });
+  else change.events.push(command.source === 'check' ? { ...output, isCheck: true } : output);
   return accept({ taskId, fence });
 }
 

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { counted } from '#base/values/text.ts';
 import { examineProject } from '#runs/config/readiness.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { type Checkup, examine } from '#swarm/health/doctor.ts';
@@ -9,7 +10,7 @@ import { type Finding, note, type Remark, wrong } from '#swarm/health/doctor-ins
 import { isSandboxDisabled, sandboxProblem } from '#work/sandbox/availability.ts';
 import { EXIT } from '../exit.ts';
 import { jsonOption, type PlaceOptions } from '../options.ts';
-import { nodeRange } from '../own-package.ts';
+import { nodeRange, ownCommand } from '../own-package.ts';
 import { printResult, tableOptions } from '../reach.ts';
 import { noColours } from '../view/table.ts';
 
@@ -86,15 +87,14 @@ function stateOf(dir: string | undefined): string | undefined {
 function checkupLines({ findings, instances, state, swarms, uses = {} }: Checkup): readonly string[] {
   const count = (gravity: Finding['gravity']): number => findings.filter((one) => one.gravity === gravity).length;
   const looked = existsSync(state)
-    ? `${plain(state)}: checked swarms: ${swarms}, instances: ${instances}`
-    : 'no runs yet';
+    ? [`checked ${counted(swarms, 'swarm')} and ${counted(instances, 'instance')} in ${plain(state)}`]
+    : [];
+  const verdict =
+    count('wrong') === 0
+      ? 'no problems found'
+      : `${counted(count('wrong'), 'problem')} found; follow the advice above, then run "${ownCommand()} doctor" again`;
   const facts = Object.entries(uses).map(([name, value]) => `${name.padEnd(12)}${plain(value)}`);
-  return [
-    ...facts,
-    ...(facts.length === 0 ? [] : ['']),
-    ...findings.flatMap(told),
-    `${looked}; wrong: ${count('wrong')}, notes: ${count('note')}`,
-  ];
+  return [...facts, ...(facts.length === 0 ? [] : ['']), ...findings.flatMap(told), ...looked, verdict];
 }
 
 function told({ about, advice, gravity, instance, path, what }: Finding): readonly string[] {

@@ -30,7 +30,7 @@ export function defineRunHost(command: Command): void {
       for (const line of followEndLines(run.record.id, status, ownCommand())) printLine(line);
       return;
     }
-    const { run, toFollow } = await hostInTerminal(job.run, { context, flags: {} }, (host) =>
+    const { run, toFollow } = await hostInTerminal(job.run, { context, flags: { verbose: true } }, (host) =>
       hostDetached(job, host, context),
     );
     // In a new process, because the directory of the run is removed, and with it the file of this one's output.

@@ -79,6 +79,7 @@ const WITH_RESUME: readonly string[] = [
   'sandbox',
   'sandboxHosts',
   'tester',
+  'verbose',
 ] satisfies (keyof Flags)[];
 
 async function run(file: string | undefined, flags: Flags, command: Command): Promise<void> {

@@ -23,7 +23,7 @@ import {
 import { ownCommand } from '../own-package.ts';
 import { printLine, printResult, tableOptions } from '../reach.ts';
 import { readProject, runContext } from '../run-context.ts';
-import { checkReportFile, withRunFlags } from '../run-flags.ts';
+import { checkReportFile, verboseOption, withRunFlags } from '../run-flags.ts';
 import { type RunFlags, startRun } from '../run-in-terminal.ts';
 import { claimantName } from '../task-requests.ts';
 import { historyLines, runTable } from '../view/runs.ts';
@@ -43,6 +43,7 @@ export function defineRuns(runs: Command): void {
     withReach(new Command('watch'), 'raft-manager runs watch')
       .description('show the progress of a run until it stops (exit code 1 unless all tasks completed)')
       .argument('[run]', `${RUN} (default: the only running run, or the latest if none is running)`)
+      .addOption(verboseOption())
       .action(async (name: string | undefined, options: ReachOptions) =>
         (await import('./task-watch.ts')).watchRun(name, options),
       ),
@@ -134,7 +135,9 @@ async function showRun(name: string | undefined, options: ReachOptions): Promise
   const { readTiming } = await import('#runs/read/timing/timing.ts');
   const tasks = await run.tasks();
   const history = { ...describeRun({ run: run.record, tasks }), timing: readTiming(run, tasks) };
-  const view = { command: ownCommand(), now: Date.now(), ...tableOptions() };
+  const all = run.record.result?.pullRequest == null || run.record.follow !== undefined ? [] : await project.runs();
+  const repairOf = all.find(({ record }) => record.follow?.repairRuns.includes(run.record.id))?.record.id;
+  const view = { repairOf, command: ownCommand(), now: Date.now(), ...tableOptions() };
   printResult(options, { ...history, run: publicRun(history.run) }, () => historyLines(history, view));
 }
 

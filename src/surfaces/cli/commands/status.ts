@@ -12,10 +12,11 @@ import { crdt } from '#siblings/crdt-synchronizer/client.ts';
 import type { BlackboardJson } from '#siblings/crdt-synchronizer/operation.ts';
 import { missingVotersText } from '#swarm/client/lost-quorum.ts';
 import { type ClusterStatus, votersDownElsewhere } from '#swarm/client/status.ts';
-import { isUp as mayRespond, runFolders } from '#swarm/data-dir/discovery.ts';
+import { hasOwnSwarm, isUp as mayRespond, runFolders } from '#swarm/data-dir/discovery.ts';
 import { hasLostHost, keyOfRun } from '#swarm/data-dir/run-folder.ts';
 import type { Overview } from '#swarm/port.ts';
 import { interruptionLine, shownQueue } from '#views/interruption.ts';
+import { SANDBOX_VARIABLE } from '#work/sandbox/launch.ts';
 import { EXIT, warn } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
@@ -25,6 +26,7 @@ import {
   printLine,
   printLines,
   printResult,
+  screenOptions,
   tableOptions,
   withClient,
 } from '../reach.ts';
@@ -37,7 +39,7 @@ import { briefLine, changedLines, queuesOf, statusLines, wordLines } from '../vi
 export function defineStatus(command: Command): void {
   command
     .addOption(new Option('--brief', 'print a one-line quorum summary').conflicts(['json', 'watch']))
-    .option('--verbose', 'also show log positions, process ids and URLs')
+    .option('--verbose', 'also show the nodes with their log positions, process ids and URLs')
     .option('--watch', 'refresh continuously until Ctrl-C')
     .addOption(
       new Option('--interval <time>', 'refresh interval for --watch').argParser(parseTime).default(1_000, '1s'),
@@ -67,6 +69,8 @@ const MAX_NOTICES_SHOWN = 3;
 async function executeStatus(options: StatusOptions): Promise<void> {
   if (options.brief) warnOfLostHosts(options);
   const folder = await folderOfSwarm(options).catch((error: unknown) => showWithoutSwarm(error, options));
+  if (folder === undefined) return;
+  const isOwn = isOwnSwarm(options);
   const show = options.watch ? watching(options) : showOnce;
   for (;;) {
     const clusterStatus = await clusterStatusOf(folder, Math.min(options.timeout, STATUS_TIMEOUT_MS));
@@ -75,12 +79,26 @@ async function executeStatus(options: StatusOptions): Promise<void> {
     // A swarm that is up without a quorum would not answer, and its files are in use.
     const isReadable = clusterStatus.quorum || !mayRespond(folder);
     const agenda = isReadable && !options.brief ? await agendaOf(options, answers.overview) : undefined;
-    const isIdle = !isUp && existsSync(folder.implicit);
-    show({ clusterStatus: await withEtcdChecked(clusterStatus), ...answers, ...agenda, folder, isIdle }, options);
+    const isIdle = hasStopped(folder, clusterStatus);
+    show(
+      { clusterStatus: await withEtcdChecked(clusterStatus), ...answers, ...agenda, folder, isIdle, isOwn },
+      options,
+    );
     process.exitCode = clusterStatus.quorum ? EXIT.ok : EXIT.unreachable;
     if (!options.watch) return;
     await delay(options.interval);
   }
+}
+
+function isOwnSwarm(options: ReachOptions): boolean {
+  const { project } = readContext(options);
+  return hasOwnSwarm(project) || project.shared !== undefined;
+}
+
+/** False if its processes or other machines may only be unreachable. */
+function hasStopped(folder: SwarmFolder, { nodes }: ClusterStatus): boolean {
+  if (nodes.some(({ role }) => role !== 'down')) return false;
+  return existsSync(folder.implicit) || (!mayRespond(folder) && votersDownElsewhere(nodes).length === 0);
 }
 
 /** Reads no log, because hooks run `status --brief` for every task. */
@@ -90,15 +108,16 @@ function warnOfLostHosts(options: ReachOptions): void {
   }
 }
 
-/** In a new project, or one whose runs had swarms of their own. It still fails, because scripts rely on exit code 3. */
-async function showWithoutSwarm(error: unknown, options: StatusOptions): Promise<never> {
+/** In a new project, or one whose runs had swarms of their own. That is no error, but scripts rely on exit code 3. */
+async function showWithoutSwarm(error: unknown, options: StatusOptions): Promise<undefined> {
   const agenda = hasCode(error, 'NOT_RUNNING') && !options.brief ? await agendaOf(options, undefined) : undefined;
   if (agenda === undefined || (options.json && agenda.runs.length === 0)) throw error;
-  printResult(options, { runs: agenda.runs.map(publicRun) }, () => openingLines(agenda));
+  printResult(options, { runs: agenda.runs.map(publicRun) }, () => agendaScreen(agenda, options));
   const { shared, state } = readContext(options).project;
   // Only the original message names the state directory of the first release.
-  if (shared !== undefined) throw error;
-  throw new SwarmError('NOT_RUNNING', `no swarm is running in ${state}; a run starts its own`);
+  if (shared !== undefined || process.env[SANDBOX_VARIABLE]) throw error;
+  if (options.json) throw new SwarmError('NOT_RUNNING', `no swarm is running in ${state}; a run starts its own`);
+  process.exitCode = EXIT.unreachable;
 }
 
 /** Undefined if the runs cannot be read. */
@@ -161,8 +180,10 @@ interface Look extends Partial<Agenda> {
   readonly blackboard: BlackboardJson | undefined;
   /** The run that `overview` is limited to. */
   readonly runId: string | undefined;
-  /** The swarm is down, and only runs start it. */
+  /** The swarm has stopped in an orderly way, or only runs start it. */
   readonly isIdle: boolean;
+  /** The user has set up the swarm, rather than a run for itself. */
+  readonly isOwn: boolean;
 }
 
 interface ShowOptions extends Pick<ReachOptions, 'json'> {
@@ -170,16 +191,29 @@ interface ShowOptions extends Pick<ReachOptions, 'json'> {
   readonly verbose?: true;
 }
 
-function screenLines(look: Look, { verbose }: ShowOptions): readonly string[] {
-  const { blackboard, clusterStatus, isIdle, overview, runId, runs = [], waiting = [] } = look;
+function screenLines(look: Look, options: ShowOptions): readonly string[] {
+  const { blackboard, isOwn, overview, runs = [], waiting = [] } = look;
   const shown = runs.map((run) => ({ ...run, queue: shownQueue(run) }));
   const queues = queuesOf({ overview, runs: shown }).flatMap((queue) => queueLines(queue, MAX_NOTICES_SHOWN));
+  const swarm = swarmLines(look, options);
+  const rest = [...queues, ...wordLines(blackboard)];
   // A swarm that only serves tasks without a run needs no advice on starting one.
-  const hasAgenda = look.runs !== undefined && (isIdle || runs.length + waiting.length > 0);
-  const opening = hasAgenda ? openingLines({ runs, waiting }) : [];
-  if (isIdle && !verbose) return [...opening, 'no swarm is running', ...queues];
-  const lines = statusLines(clusterStatus, overview, { runId, verbose, ...tableOptions() });
-  return [...opening, ...lines, ...quorumLines(look), ...queues, ...wordLines(blackboard)];
+  if (look.runs === undefined || (isOwn && runs.length + waiting.length === 0)) return [...swarm, ...rest];
+  return agendaScreen({ runs, waiting }, options, [...(swarm.length === 0 ? [] : ['', ...swarm]), ...rest]);
+}
+
+function swarmLines(look: Look, { verbose }: ShowOptions): readonly string[] {
+  const { clusterStatus, isIdle, isOwn, overview, runId } = look;
+  const isQuarantined = clusterStatus.nodes.some(({ quarantined }) => quarantined !== null);
+  if (isIdle && !verbose && !isQuarantined && clusterStatus.engine === null) {
+    if (isOwn) return [`no swarm is running; start it with "${ownCommand()} up"`];
+    return look.runs === undefined ? ['no swarm is running'] : [];
+  }
+  const hidesCluster = !isOwn && !verbose && clusterStatus.quorum;
+  return [
+    ...statusLines(clusterStatus, overview, { hidesCluster, runId, verbose, ...tableOptions() }),
+    ...quorumLines(look),
+  ];
 }
 
 function quorumLines({ clusterStatus: { engine, nodes, quorum }, folder }: Look): readonly string[] {
@@ -187,11 +221,11 @@ function quorumLines({ clusterStatus: { engine, nodes, quorum }, folder }: Look)
   return text === undefined ? [] : ['', text];
 }
 
-function openingLines(agenda: Agenda): readonly string[] {
+function agendaScreen(agenda: Agenda, options: ShowOptions, swarm: readonly string[] = []): readonly string[] {
   const plannedAt = statSync(DEFAULT_PLAN_FILE, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const [latest] = agenda.runs;
   const hasNewPlan = plannedAt > (latest?.endedAt ?? 0);
-  return [...agendaLines(agenda, { command: ownCommand(), hasNewPlan, now: Date.now(), ...tableOptions() }), ''];
+  return agendaLines(agenda, { command: ownCommand(), hasNewPlan, now: Date.now(), swarm, ...screenOptions(options) });
 }
 
 function showOnce(look: Look, options: ShowOptions): void {

@@ -1,24 +1,28 @@
 import { SwarmError } from '#base/errors/errors.ts';
-import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { plain } from '#base/shell/plain-text.ts';
+import { present } from '#base/values/present.ts';
 import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
-import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { checkResultOf } from '#runs/land/manual-merge.ts';
 import type { Project } from '#runs/project.ts';
 import { taskAfter } from '#runs/read/progress.ts';
+import { readDelay } from '#runs/read/timing/delays.ts';
 import type { RunChange } from '#runs/read/watch.ts';
-import type { Run } from '#runs/run.ts';
-import { goalHeadline, isCompletedUnmet } from '#views/goal-report.ts';
-import { interruptionLines } from '#views/interruption.ts';
-import { isWorkDone, setupLines } from '#views/run-result.ts';
+import type { NamedRun, Run } from '#runs/run.ts';
+import { isCompletedUnmet } from '#views/goal-report.ts';
+import { isWorkDone } from '#views/run-result.ts';
 import { EXIT, warn } from '../exit.ts';
 import { warnOfInterruptions } from '../interrupted-runs.ts';
 import type { RunChoice } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
-import { printLine, printResult, reachableFolder } from '../reach.ts';
+import { printLine, printLines, printResult, reachableFolder, screenOptions } from '../reach.ts';
 import { readProject } from '../run-context.ts';
+import { LogFilter, logFilter } from '../view/log-filter.ts';
 import { runLine } from '../view/run-lines.ts';
 import { endEvents, type ProgressEvent, RunProgress } from '../view/run-progress.ts';
+import { reportLines } from '../view/run-report.ts';
+
+type WatchOptions = RunChoice & { readonly verbose?: true };
 
 /** Follows one task until it finishes, one run until it stops, or all tasks until the command is interrupted. */
 export async function watchTasks(name: string | undefined, options: RunChoice): Promise<void> {
@@ -63,31 +67,36 @@ async function hasPassed(task: TaskJson, project: Project): Promise<boolean> {
 }
 
 /** Follows a run until it stops. Sets exit code 1 unless all of its tasks have completed and its goal is not open. */
-export async function watchRun(name: string | undefined, options: RunChoice): Promise<void> {
+export async function watchRun(name: string | undefined, options: WatchOptions): Promise<void> {
   const project = readProject(options);
   const run = await project.runFor('watch', name);
   const isLive = run.record.state === 'running';
   const signal = isLive ? interruptSignal() : undefined;
-  const reported = isLive ? await printChanges(run.watch(signal), options) : new Set();
+  const filter = options.json ? new LogFilter('all') : logFilter(options, run.context.project);
+  const reported = isLive
+    ? await printChanges(run.watch(signal), options, { filter, runId: run.record.id })
+    : new Set();
   if (signal?.aborted) return;
   const stopped = await project.run(run.record.key);
+  const { record } = stopped;
   const tasks = await stopped.tasks();
   // The task that stops the run may have been parked before the watch started.
   const isUnreported = (task: TaskJson): boolean => ['parked', 'failed'].includes(task.state) && !reported.has(task.id);
-  for (const task of isLive ? tasks.filter(isUnreported) : tasks) printEnd(task, options);
-  const { goal, result, state } = stopped.record;
-  const headline = plainLines(goalHeadline(goal) ?? '');
-  if (!options.json) printLine([`run ${run.id}: ${state}`, ...headline, ...setupLines(result)].join('\n'));
-  if (result?.error != null) warn(plain(result.error));
-  if (!options.json) for (const line of nextSteps(stopped.record)) warn(line);
-  if (state !== 'finished' || !isWorkDone(stopped.record, tasks)) process.exitCode = EXIT.failed;
+  const missed = isLive ? tasks.filter(isUnreported) : tasks;
+  if (filter.showsChecks) for (const task of missed) printEnd(task, options);
+  if (!options.json) printLines([...(isLive ? [''] : []), ...endingOf(stopped, tasks, options)]);
+  else if (record.result?.error != null) warn(plain(record.result.error));
+  if (record.state !== 'finished' || !isWorkDone(record, tasks)) process.exitCode = EXIT.failed;
 }
 
-function nextSteps(run: RunJson): readonly string[] {
-  if (run.state === 'needs-review') return [`to continue, run "${ownCommand()} review --run ${run.id}"`];
-  if (awaitsLanding(run))
-    return [`to land it${isGoalOpen(run.goal) ? ' anyway' : ''}, run "${ownCommand()} land ${run.id}"`];
-  return interruptionLines([run], ownCommand());
+function endingOf(
+  { context, record: run }: NamedRun,
+  tasks: readonly TaskJson[],
+  options: WatchOptions,
+): readonly string[] {
+  const durationMs = (run.endedAt ?? Date.now()) - run.createdAt;
+  const delay = readDelay(context.project.state, run, tasks);
+  return reportLines({ run, tasks, durationMs }, { command: ownCommand(), delay, ...screenOptions(options) });
 }
 
 function print(event: ProgressEvent, options: RunChoice): void {
@@ -106,10 +115,17 @@ function interruptSignal(): AbortSignal {
 }
 
 /** Returns the ids of the tasks that it has reported as parked or failed. */
-async function printChanges(changes: AsyncIterable<RunChange>, options: RunChoice): Promise<ReadonlySet<string>> {
-  const progress = new RunProgress({ swarm: '', startedAt: Date.now(), phases: 'merge' });
+async function printChanges(
+  changes: AsyncIterable<RunChange>,
+  options: RunChoice,
+  { filter, runId }: { readonly filter?: LogFilter; readonly runId?: string } = {},
+): Promise<ReadonlySet<string>> {
+  const progress = new RunProgress({ swarm: '', startedAt: Date.now(), phases: 'merge', ...present({ filter }) });
   const reported = new Set<string>();
+  let isAnnounced = runId === undefined || options.json === true;
   for await (const change of changes) {
+    if (!isAnnounced) printLine(`watching run ${runId}; Ctrl-C stops only the watch`);
+    isAnnounced = true;
     for (const event of change.type === 'resync' ? [] : progress.take(change)) {
       print(event, options);
       if (event.type === 'parked' || event.type === 'failed') reported.add(event.taskId);

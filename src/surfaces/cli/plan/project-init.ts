@@ -52,7 +52,9 @@ type Action = keyof typeof LABELS;
 
 export async function initCommand(flags: InitFlags): Promise<void> {
   const result = await initProject(flags, readContext(flags));
-  if (result !== undefined) printResult(flags, result, outcomeLine(result));
+  const next =
+    result?.state === 'allowed' && result.trial?.kind === 'passed' ? [`next: ${ownCommand()} plan "GOAL"`] : [];
+  if (result !== undefined) printResult(flags, result, () => [outcomeLine(result), ...next]);
   if (result?.trial?.kind !== 'passed') process.exitCode = EXIT.failed;
 }
 

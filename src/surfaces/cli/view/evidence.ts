@@ -20,9 +20,9 @@ export function labelledLines(lines: readonly EvidenceLine[]): readonly string[]
 }
 
 /** How the completed tasks were checked: what they have in common, then the exceptions. */
-export function evidenceSummaryLines(tasks: readonly TaskJson[]): readonly string[] {
+export function evidenceSummaryLines(tasks: readonly TaskJson[], maxNotes = MAX_NOTES): readonly string[] {
   const { notes, totals, verified } = summarizeEvidence(tasks);
-  const omitted = Math.max(0, verified.length - MAX_COMMANDS) + Math.max(0, notes.length - MAX_NOTES);
+  const omitted = Math.max(0, verified.length - MAX_COMMANDS) + Math.max(0, notes.length - maxNotes);
   return [
     ...verified
       .slice(0, MAX_COMMANDS)
@@ -32,7 +32,7 @@ export function evidenceSummaryLines(tasks: readonly TaskJson[]): readonly strin
       ]),
     ...totals,
     ...notes
-      .slice(0, MAX_NOTES)
+      .slice(0, maxNotes)
       .map(({ ids, isCode, label, text }) => `${namesText(ids)}: ${label}: ${isCode ? plain(text) : brief(text)}`),
     ...(omitted === 0 ? [] : [`… and ${omitted} more; see "raft-manager task show TASK", or use --report FILE`]),
   ];

@@ -12,17 +12,21 @@ export function followLines(status: FollowStatus | undefined): readonly string[]
     ...plainLines(reason).map((line, at) => `${at === 0 ? 'reason' : '      '}    ${line}`),
     `head      ${head.slice(0, 12)}`,
     `checks    ${itemCountsText(checks) || 'none yet'}`,
-    ...itemLines(checks),
+    ...itemLines(checks, 'no agent could fix or read it'),
     `comments  ${itemCountsText(comments) || 'none'}`,
-    ...itemLines(comments),
+    ...itemLines(comments, 'no agent could settle it'),
     ...(repairRuns.length === 0 ? [] : [`repairs   ${plain(repairRuns.join(', '))}`]),
   ]);
 }
 
-function itemLines({ items }: FollowItems<CheckState> | FollowItems<CommentState>): readonly string[] {
+/** `whyLeft`: why an item is left to the user. */
+function itemLines({ items }: FollowItems<CheckState> | FollowItems<CommentState>, whyLeft: string): readonly string[] {
   return items
     .filter(({ state }) => state !== 'passed' && state !== 'resolved')
-    .map(({ name, state, url }) => plain(`          ${name}: ${ITEM_TEXTS[state]}  ${url}`).trimEnd());
+    .map(({ name, state, url }) => {
+      const why = state === 'needs-decision' ? `, because ${whyLeft}` : '';
+      return plain(`          ${name}: ${ITEM_TEXTS[state]}${why}  ${url}`).trimEnd();
+    });
 }
 
 /** For the end of `runs follow`, and of a run with `--follow`. */

@@ -1,25 +1,43 @@
 /** The goal of a run and the decisions on its check, for a terminal. */
 import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { keptItems } from '#base/values/text.ts';
 import { type GoalJson, isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { type GoalItem, goalHeadline, goalSections, goalTitle } from '#views/goal-report.ts';
+import { type GoalItem, type GoalSection, goalHeadline, goalSections, goalTitle } from '#views/goal-report.ts';
 import { labelledLines } from './evidence.ts';
 import { noColours, type Paint } from './table.ts';
 import { section } from './task-record.ts';
 
+/** `problems`: without what is met or only informs. `first-problems`: also only the first items, and the start of their evidence. */
+export type GoalDetail = 'all' | 'problems' | 'first-problems';
+
+const MAX_FIRST_ITEMS = 2;
+
 /** The start of a report, which ends with an empty line. Empty for a run without a goal or concerns. */
-export function goalLines(goal: GoalJson | undefined, tasks: readonly TaskJson[], paint: Paint = noColours): string[] {
+export function goalLines(
+  goal: GoalJson | undefined,
+  tasks: readonly TaskJson[],
+  { detail = 'all', paint = noColours }: { readonly detail?: GoalDetail; readonly paint?: Paint } = {},
+): string[] {
   const [title, headline] = [goalTitle(goal), goalHeadline(goal)];
   const style = isGoalOpen(goal) ? 'red' : goal?.status === 'met' && !goal.check?.defects ? 'green' : 'yellow';
-  const sections = goalSections(goal, tasks);
+  const sections = goalSections(goal, tasks).map((one) => ({ ...one, items: shownItems(one, detail) }));
   const lines = [
     ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
     ...(headline === undefined ? [] : [paint(style, plain(headline))]),
     ...sections.flatMap(({ heading, items }) => section(heading, itemLines(items))),
   ];
   return lines.length === 0 ? [] : [...lines.slice(lines[0] === '' ? 1 : 0), ''];
+}
+
+function shownItems({ items, key }: GoalSection, detail: GoalDetail): readonly GoalItem[] {
+  if (detail === 'all') return items;
+  const problems = key === 'assumptions' || key === 'changes' ? [] : items.filter(({ status }) => status !== 'met');
+  if (detail === 'problems') return problems;
+  const brief = problems.map((item) => ({ ...item, evidence: plainLines(item.evidence ?? '')[0] ?? '' }));
+  return keptItems<GoalItem>(brief, MAX_FIRST_ITEMS + 1, (omitted) => ({ text: `and ${omitted.length} more` }));
 }
 
 function itemLines(items: readonly GoalItem[]): readonly string[] {

@@ -8,10 +8,12 @@ import { grantableCommands, whyUngrantable } from '#consensus/tasks/task/denial.
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
-import { fullEvidenceLines } from '#views/evidence-text.ts';
+import { isStop } from '#definitions/agents/final-message.ts';
+import { type EvidenceLine, fullEvidenceLines } from '#views/evidence-text.ts';
 import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '#views/failed-verification.ts';
 import type { TaskChanges } from '#work/worktree/diff/task-diff.ts';
 import type { ShownWork } from '#work/worktree/diff/task-work.ts';
+import { causeLines, isInCause } from './cause.ts';
 import { labelledLines } from './evidence.ts';
 import { checkHints } from './goal.ts';
 import { lastLines, noColours, type Paint } from './table.ts';
@@ -39,17 +41,27 @@ export function headerLines(task: ReviewedTask, remaining: number, paint: Paint 
     `${paint('bold', name)}${more}`,
     ...(runId == null || id !== bareId(id) ? [] : [`in run ${plain(runId)}`]),
     ...section('task', [...work, ...(source === null ? [] : [`(from ${plain(source)})`])]),
-    ...section(code === null ? 'needs review' : `needs review: ${plain(code)}`, [reasonOf(task)]),
+    ...section(
+      code === null ? 'needs review' : `needs review: ${plain(code)}`,
+      task.reason === '' ? [task.state] : causeLines(task),
+    ),
     ...section('criteria', criteria?.map((one) => plain(`${one.id}: ${one.text}`)) ?? []),
     ...section('denied commands', deniedLines(task)),
-    ...section('evidence', labelledLines(fullEvidenceLines({ ...task, deniedCommands: [] }))),
+    ...section('evidence', labelledLines(evidenceOf(task))),
     ...section('failing earlier tests', task.evidence?.earlierTests?.failing.map(plain) ?? []),
     ...section('last note', lastNoteLines(task)),
     ...(commit === null ? [] : ['', `changes in commit ${commit.slice(0, 12)}`]),
   ];
 }
 
-/** Omits the note that only repeats the agent's result, which the evidence has. */
+/** Without the denied commands and the agent's words, where the sections above have them. */
+function evidenceOf(task: TaskDetail): readonly EvidenceLine[] {
+  const words = task.result?.summary.trim();
+  const lines = fullEvidenceLines({ ...task, deniedCommands: [] });
+  return lines.filter(({ text }) => text !== words || !isInCause(task, text));
+}
+
+/** Omits the note that only repeats the agent's result. */
 function lastNoteLines({ notes, result }: TaskDetail): readonly string[] {
   const text = notes.findLast(({ isAnswer }) => isAnswer !== true)?.text ?? '';
   return result !== undefined && text === `${result.status}: ${result.summary}` ? [] : plainLines(text);
@@ -96,12 +108,16 @@ function firstLines(lines: readonly string[], limit: number, command: string): r
 /** The end of the output of the latest attempt, and of `failure`, the output of a failed `verify`. */
 export function outputLines(task: TaskDetail, failure: string | undefined): readonly string[] {
   // The output of a check only repeats its verdicts.
-  const own = lastLines(plainLines(task.result?.check === undefined ? task.output : ''), MAX_OUTPUT_LINES, SHOW_ALL);
+  const output = plainLines(task.result?.check === undefined ? task.output : '');
+  const isQuestion = (line: string): boolean => isStop(task.result) && isInCause(task, line.replace(/^\W*\w+\W*:/, ''));
+  const end = output.findLastIndex((line) => !isQuestion(line)) + 1;
+  const own = lastLines(output.slice(0, end), MAX_OUTPUT_LINES, SHOW_ALL);
   return [...section('last output', own), ...failureLines(task, failure)];
 }
 
-export function reasonOf({ reason, state }: TaskDetail): string {
-  return reason === '' ? state : plain(reason);
+/** The reason again, for a dialogue in which the changes have pushed it off the screen. */
+export function reminderLines({ commit, reason }: TaskDetail): readonly string[] {
+  return commit === null || reason === '' ? [''] : ['', plain(reason)];
 }
 
 /** The effects of a decision. `dependents`: the ids of the tasks that depend on this one. */

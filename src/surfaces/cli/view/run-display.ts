@@ -1,9 +1,11 @@
-import { plain } from '#base/shell/plain-text.ts';
+import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { systemClock } from '#base/time/clock.ts';
+import { asLines } from '#base/values/text.ts';
 import type { RunEvent } from '#runs/host/events.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import { warn } from '../exit.ts';
 import { LiveScreen } from './live-screen.ts';
+import type { LogFilter } from './log-filter.ts';
 import { runFrame } from './run-frame.ts';
 import { runLine } from './run-lines.ts';
 import { type ProgressEvent, type RunOrigin, RunProgress } from './run-progress.ts';
@@ -11,6 +13,7 @@ import { supervisorWarning } from './supervisor.ts';
 import { displayMode, paintFor } from './table.ts';
 
 interface DisplayOptions extends RunOrigin {
+  readonly filter: LogFilter;
   /** Keeps stdout free for the JSON report. */
   readonly quiet: boolean;
   /** Polled for the roles and lag in the live view. Undefined until the run has started. */
@@ -35,13 +38,18 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
       return;
     }
     for (const event of events) if (event.type === 'queue') showWarning(event.notice);
-    for (const event of events.filter((one) => 'outcome' in one)) screen?.print([runLine(event)]);
+    const lasting = events.filter((one) => 'outcome' in one || (one.type === 'output' && one.source === 'check'));
+    if (lasting.length > 0) screen?.print(lasting.map(runLine));
     screen?.changed();
   };
   const showWarning = (text: string | undefined): void => {
     if (text === undefined) return;
     if (screen === undefined) warn(plain(text));
     else screen.print([plain(text)]);
+  };
+  const printError = (lines: readonly string[]): void => {
+    if (screen === undefined) process.stderr.write(asLines(lines));
+    else screen.print(lines);
   };
   const pollStatus = async (): Promise<void> => {
     const { nodes = [] } = (await fetchStatus()) ?? {};
@@ -55,7 +63,8 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
   const onEvent = (event: RunEvent): void => {
     switch (event.type) {
       case 'launched':
-        if (screen !== undefined) statusTimer = setInterval(() => void pollStatus(), STATUS_INTERVAL_MS);
+        if (screen !== undefined && origin.filter.showsCluster)
+          statusTimer = setInterval(() => void pollStatus(), STATUS_INTERVAL_MS);
         return;
       case 'started':
         return;
@@ -75,7 +84,9 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
       case 'supervisor':
         return showWarning(supervisorWarning(event.event));
       case 'verify-output':
-        return void process.stderr.write(event.text);
+        return event.isCheck && !origin.filter.showsChecks ? undefined : printError(plainLines(event.text));
+      case 'verify-failed':
+        return printError(origin.filter.failureLines(event.output));
       case 'stopping':
         return clearInterval(statusTimer);
       case 'stopped':

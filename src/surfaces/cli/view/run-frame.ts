@@ -5,7 +5,7 @@ import { elapsed } from '#base/values/duration.ts';
 import { costText, tokensOf } from '#consensus/tasks/task/usage.ts';
 import type { FrameSize } from './live-screen.ts';
 import { idsText } from './queue.ts';
-import { outputLabel } from './run-lines.ts';
+import { namesOf } from './run-lines.ts';
 import type { RunView } from './run-progress.ts';
 import { cut, type Paint, pad, paintLine, type Span, width } from './table.ts';
 
@@ -24,7 +24,8 @@ const MAX_BAR_COLUMNS = 40;
  */
 export function runFrame(view: RunView, size: FrameSize, paint: Paint): string[] {
   const holds = view.holds.slice(0, MAX_HOLDS).map((text): readonly Span[] => [{ text, style: 'yellow' }]);
-  const head = [headLine(view), progressLine(view, size.columns), nodesLine(view), ...holds, ...mergeLines(view)];
+  const nodes = view.hidesCluster ? [] : [nodesLine(view)];
+  const head = [headLine(view), progressLine(view, size.columns), ...nodes, ...holds, ...mergeLines(view)];
   const room = Math.max(0, size.rows - 1 - head.length);
   const running = runningLines(view, Math.min(MAX_RUNNING, room));
   const output = outputLines(view, Math.min(MAX_OUTPUT, room - running.length - 1));
@@ -33,7 +34,8 @@ export function runFrame(view: RunView, size: FrameSize, paint: Paint): string[]
     .map((spans) => paintLine(spans, size.columns, paint));
 }
 
-function headLine({ swarm, coordinator, term, elections, elapsedMs, phase, usage }: RunView): readonly Span[] {
+function headLine(view: RunView): readonly Span[] {
+  const { swarm, coordinator, term, elections, elapsedMs, hidesCluster, phase, usage } = view;
   const who: readonly Span[] =
     coordinator === undefined
       ? [{ text: 'electing a coordinator', style: 'yellow' }]
@@ -43,9 +45,8 @@ function headLine({ swarm, coordinator, term, elections, elapsedMs, phase, usage
   const count = elections === 1 ? '1 election' : `${elections} elections`;
   return [
     { text: plain(swarm), style: 'bold' },
-    ' · ',
-    ...who,
-    { text: ` · term ${term}, ${count} · ${elapsed(elapsedMs)}`, style: 'dim' },
+    ...(hidesCluster ? [] : [' · ', ...who, { text: ` · term ${term}, ${count}`, style: 'dim' } as const]),
+    { text: ` · ${elapsed(elapsedMs)}`, style: 'dim' },
     tokensOf(usage) + usage.costMicros === 0 ? '' : ` · ${costText(usage)}`,
     ...stopping,
   ];
@@ -123,9 +124,6 @@ function outputLines({ output }: RunView, room: number): readonly (readonly Span
   const shown = output.slice(-room);
   return [
     [''],
-    ...shown.map((line): readonly Span[] => [
-      { text: `${cut(outputLabel(line), 28)} │ `, style: 'dim' },
-      plain(line.text),
-    ]),
+    ...shown.map((line): readonly Span[] => [{ text: `${cut(namesOf(line), 28)} │ `, style: 'dim' }, plain(line.text)]),
   ];
 }

@@ -14,7 +14,7 @@ export function runLine(event: ProgressEvent): string {
         ? `joined     ${plain(event.id)} is ready`
         : `left       ${plain(event.id)} is no longer available`;
     case 'output':
-      return `output     ${outputLabel(event)} ${event.source} | ${plain(event.text)}`;
+      return `output     ${namesOf(event)} ${event.source} | ${plain(event.text)}`;
     case 'phase':
       return event.phase === 'queued-for-merge'
         ? `queued     ${namesOf(event)} for merge`
@@ -41,13 +41,9 @@ export function runLine(event: ProgressEvent): string {
   }
 }
 
-function namesOf({ batch, taskId }: Batched): string {
+/** The task, or all tasks of the batch. */
+export function namesOf({ batch, taskId }: Batched): string {
   return plain(idsText(batch ?? [taskId]));
-}
-
-/** `parser`, or `parser+3` for the output of a batch of four. */
-export function outputLabel({ batch, taskId }: Batched): string {
-  return `${plain(taskId)}${batch === undefined ? '' : `+${batch.length - 1}`}`;
 }
 
 type TaskProgress = Extract<ProgressEvent, { readonly title: string }>;

@@ -12,11 +12,13 @@ import { type Hold, holdLines, holdWords } from '#swarm/client/account-holds.ts'
 import type { Notice } from '#swarm/port.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
 import { isMerging } from '#views/queue-text.ts';
+import { LogFilter } from './log-filter.ts';
 import { type Batched, batched, type PhaseDetail, type PhaseEvent, PhaseEvents } from './phase-events.ts';
 import { lastLines } from './table.ts';
 
 interface OutputLine extends Batched {
-  readonly source: 'pre' | 'run' | 'post';
+  /** `check`: the relevant end of a `setup` or `verify` that has failed. */
+  readonly source: 'pre' | 'run' | 'post' | 'check';
   readonly text: string;
 }
 
@@ -53,6 +55,8 @@ export interface RunView extends Leadership {
   readonly elapsedMs: number;
   /** `stopping`: a stop was requested, and running tasks are being ended. */
   readonly phase: 'working' | 'stopping';
+  /** Set if the coordinator and the nodes are not shown. */
+  readonly hidesCluster?: true;
 }
 
 export type ProgressEvent =
@@ -102,6 +106,8 @@ export interface RunOrigin {
   readonly now?: () => number;
   /** Default: `merge`. */
   readonly phases?: PhaseDetail;
+  /** Default: everything is shown. */
+  readonly filter?: LogFilter;
 }
 
 /** Builds the view of a run from the notices of the log. */
@@ -111,6 +117,7 @@ export class RunProgress {
   readonly #now: () => number;
   readonly #tasks = new Map<string, TaskJson>();
   readonly #phaseEvents: PhaseEvents;
+  readonly #filter: LogFilter;
   #leadership = NO_LEADERSHIP;
   #nodes: RunView['nodes'] = [];
   #output: readonly OutputLine[] = [];
@@ -122,7 +129,9 @@ export class RunProgress {
   #withDefaultRetries: ReadonlySet<string>;
 
   /** All times are wall clock in ms, like those of the task records. */
-  constructor({ swarm, startedAt, now = Date.now, phases = 'merge', withDefaultRetries = new Set() }: RunOrigin) {
+  constructor(origin: RunOrigin) {
+    const { swarm, startedAt, now = Date.now, phases = 'merge', withDefaultRetries = new Set() } = origin;
+    this.#filter = origin.filter ?? new LogFilter('all');
     this.#phaseEvents = new PhaseEvents(phases);
     this.#now = now;
     this.#withDefaultRetries = withDefaultRetries;
@@ -132,15 +141,16 @@ export class RunProgress {
 
   /** Applies one notice and returns the events to print, in order. */
   take(notice: Notice): readonly ProgressEvent[] {
-    if (notice.type === 'role') return this.#onRole(notice);
+    if (notice.type === 'role') return this.#onRole(notice).filter((event) => this.#filter.shows(event));
     if (notice.type === 'restored') return [];
     const phases = this.#phaseEvents.take(notice.tasks, this.#tasks);
     for (const task of notice.tasks) this.#tasks.set(task.id, task);
-    const output = this.#onOutput(notice.events.filter((event) => event.type === 'output'));
-    const events = [...notice.events.flatMap((event) => this.#eventsOf(event)), ...phases, ...output].map((event) =>
-      event.type === 'output' ? this.#withRelativePaths(event) : event,
-    );
-    const printed = events.filter((event) => event.type === 'output');
+    const written = notice.events.filter((event) => event.type === 'output');
+    const output = this.#onOutput(written.filter(({ isCheck }) => !isCheck || this.#filter.showsChecks));
+    const events = [...notice.events.flatMap((event) => this.#eventsOf(event)), ...phases, ...output]
+      .filter((event) => this.#filter.shows(event))
+      .map((event) => (event.type === 'output' ? this.#withRelativePaths(event) : event));
+    const printed = events.filter((event) => event.type === 'output').filter(({ source }) => source !== 'check');
     this.#output = [...this.#output, ...printed].slice(-KEPT_LINES);
     return events;
   }
@@ -192,6 +202,7 @@ export class RunProgress {
       output: this.#output,
       elapsedMs: now - this.#startedAt,
       phase: this.#phase,
+      ...(!this.#filter.showsCluster && { hidesCluster: true }),
     };
   }
 
@@ -220,6 +231,10 @@ export class RunProgress {
         return this.#onTask(event);
       case 'queue':
         return event.notice === undefined ? [] : [{ type: 'queue', queue: event.queue, notice: event.notice }];
+      case 'check-failed':
+        return this.#filter
+          .failureLines(event.output)
+          .map((text) => ({ type: 'output', taskId: event.taskId, source: 'check', text }));
       case 'budget':
         return [{ type: 'budget', exhausted: event.exhausted }];
       case 'task-forgotten':

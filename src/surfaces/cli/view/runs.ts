@@ -72,7 +72,7 @@ function resultAndGoal(run: RunJson): string {
   return `goal ${run.goal.status}${result === '-' ? '' : `, ${result}`}`;
 }
 
-function resultText(run: RunJson): string {
+export function resultText(run: RunJson): string {
   const { branch, follow, result, state } = run;
   const machine = otherMachine(result?.machine);
   if (result?.into != null) return `merged into ${result.into}${machine === undefined ? '' : ` on ${machine}`}`;
@@ -83,14 +83,24 @@ function resultText(run: RunJson): string {
 }
 
 /** The output of `runs show`. */
-export function historyLines({ run, tasks, timing }: RunHistory, options: RunViewOptions): readonly string[] {
+export function historyLines(
+  { run, tasks, timing }: RunHistory,
+  options: RunViewOptions & { readonly repairOf?: string | undefined },
+): readonly string[] {
+  const { repairOf } = options;
+  const steps: readonly Step[] =
+    repairOf !== undefined && hasEnded(run.state)
+      ? [['show the pull request', `runs show ${repairOf}`]]
+      : nextSteps(
+          run,
+          tasks.some(({ merged }) => merged),
+        );
   const facts = factsOf(run, options.now).flatMap(([name, value]) =>
     value === null ? [] : `${name.padEnd(10)}${plain(value)}`,
   );
   const queue = shownQueue(run);
-  const hasWork = tasks.some(({ merged }) => merged);
   return [
-    ...goalLines(run.goal, tasks, options.paint),
+    ...goalLines(run.goal, tasks, options),
     ...facts,
     ...setupLines(run.result),
     ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
@@ -98,7 +108,7 @@ export function historyLines({ run, tasks, timing }: RunHistory, options: RunVie
     ...section('evidence', evidenceSummaryLines(tasks)),
     ...(isQueueNotable(queue) ? queueLines(queue) : []),
     ...section('critical path', timing == null ? [] : timingLines(timing)),
-    ...nextLines([...(hasEnded(run.state) ? [] : tasks.flatMap(checkSteps)), ...nextSteps(run, hasWork)], options),
+    ...nextLines([...(hasEnded(run.state) ? [] : tasks.flatMap(checkSteps)), ...steps], options),
   ];
 }
 
@@ -243,6 +253,6 @@ export function previewLines(
 }
 
 function firstLine(text: string): string {
-  const [first = '', ...rest] = text.trim().split('\n');
+  const [first = '', ...rest] = text.trim().split(/\r?\n/);
   return rest.length === 0 ? first : `${first} …`;
 }

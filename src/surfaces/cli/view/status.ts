@@ -47,24 +47,25 @@ function voterText({ voter, member, repairing }: Pick<NodeJson, 'voter' | 'membe
   return voter ? 'yes' : 'no';
 }
 
-/** The output of `status`. `overview` is undefined without a quorum. */
+interface StatusOptions extends TableOptions {
+  readonly verbose?: true | undefined;
+  /** Leaves out the coordinator, the term, the log level and the nodes. */
+  readonly hidesCluster?: boolean;
+  readonly now?: number;
+  readonly runId?: string | undefined;
+}
+
+/** What `status` says about the swarm. `overview` is undefined without a quorum. */
 export function statusLines(
   clusterStatus: ClusterStatus,
   overview: Look['overview'],
-  {
-    now = Date.now(),
-    runId,
-    verbose,
-    ...options
-  }: TableOptions & { readonly verbose?: true | undefined; readonly now?: number; readonly runId?: string | undefined },
+  { hidesCluster, now = Date.now(), runId, verbose, ...options }: StatusOptions,
 ): readonly string[] {
-  const { configuration, coordinator, engine, etcd, nodes, quorum, swarm, term } = clusterStatus;
+  const { configuration, engine, etcd, nodes } = clusterStatus;
   const { voters, votersOutgoing } = configuration;
-  const summary = `coordinator ${coordinator ?? 'none'}  term ${term}  ${quorum ? 'quorum' : 'NO QUORUM'}`;
   const workers = overview?.instances?.filter(({ capacity }) => capacity !== 0) ?? [];
   return [
-    `swarm ${swarm}  ${summary}`,
-    ...(overview?.level === undefined ? [] : [`log level ${overview.level}`]),
+    ...(hidesCluster ? [] : clusterLines(clusterStatus, overview?.level)),
     ...(workers.some(({ isJoined }) => isJoined) ? [`machines: ${plain(agentsByMachine(workers))}`] : []),
     ...(engine === null ? [] : etcdLines(engine, etcd)),
     ...(isJoint(configuration) ? [`joint: from ${votersOutgoing.join(', ')} to ${voters.join(', ')}`] : []),
@@ -76,9 +77,17 @@ export function statusLines(
     ...budgetLines(overview),
     `tasks ${taskText(overview)}${runId === undefined ? '' : ` in run ${runId}`}`,
     ...(nodes.every(({ role }) => role === 'down') ? ['no nodes are running; start them with "raft-manager up"'] : []),
-    '',
-    ...table(nodes, verbose ? [...COLUMNS, ...VERBOSE_COLUMNS] : COLUMNS, options),
+    ...(hidesCluster ? [] : ['', ...table(nodes, verbose ? [...COLUMNS, ...VERBOSE_COLUMNS] : COLUMNS, options)]),
   ];
+}
+
+function clusterLines(
+  { coordinator, quorum, swarm, term }: ClusterStatus,
+  level: number | undefined,
+): readonly string[] {
+  const name = swarm === 'swarm' ? swarm : `swarm ${swarm}`;
+  const summary = `${name}  coordinator ${coordinator ?? 'none'}  term ${term}  ${quorum ? 'quorum' : 'NO QUORUM'}`;
+  return level === undefined ? [summary] : [summary, `log level ${level}`];
 }
 
 function etcdLines(engine: string, etcd: EtcdHealth | undefined): readonly string[] {

@@ -14,7 +14,7 @@ import type { CommandLog, QueueLog } from '../../merge-queue/port.ts';
 import { commentsIn } from '../comments.ts';
 import { type HeldLease, LeaseRenewer } from '../lease-renewer.ts';
 import type { TaskLease } from '../port.ts';
-import { ProgressFeed } from '../progress-feed.ts';
+import { type OutputSource, ProgressFeed } from '../progress-feed.ts';
 
 /** The log as a claimant reaches it, through a client. */
 export interface ClaimLog extends CommandLog, Pick<TaskLease, 'level' | 'queueLog'> {
@@ -56,7 +56,7 @@ export class RemoteLease implements TaskLease {
   readonly #held = new Map<string, HeldLease>();
   readonly #renewer: LeaseRenewer;
   readonly #stopChecks: () => void;
-  #level = 0;
+  readonly #known = { level: WORKTREE_LEVEL };
 
   constructor(log: ClaimLog, claim: TaskFence, { agent, leaseMs = SHORT_LEASE_MS }: TaskDetail, claimant: Claimant) {
     const { fence, taskId } = claim;
@@ -66,7 +66,7 @@ export class RemoteLease implements TaskLease {
     this.holder = agent ?? '';
     this.signal = AbortSignal.any([this.#lost.signal, ...(claimant.signal === undefined ? [] : [claimant.signal])]);
     this.commentsUpTo = fence;
-    this.#feed = new ProgressFeed({ machine: { level: WORKTREE_LEVEL }, session: log }, claim);
+    this.#feed = new ProgressFeed({ machine: this.#known, session: log }, claim);
     this.#renewer = new LeaseRenewer({
       clock: systemClock,
       held: () => [...this.#held.values()],
@@ -105,8 +105,8 @@ export class RemoteLease implements TaskLease {
   }
 
   async level(): Promise<number> {
-    if (this.#level < LATEST_LEVEL) this.#level = await this.#log.level();
-    return this.#level;
+    if (this.#known.level < LATEST_LEVEL) this.#known.level = await this.#log.level();
+    return this.#known.level;
   }
 
   queueLog(name: string): QueueLog {
@@ -136,9 +136,9 @@ export class RemoteLease implements TaskLease {
     return this.#feed.sendPending();
   }
 
-  showProgress(text: string): void {
-    this.#feed.add(text);
-    this.#claimant.onOutput?.(text);
+  showProgress(text: string, source?: OutputSource): void {
+    this.#feed.add(text, source);
+    if (source !== 'failure') this.#claimant.onOutput?.(text);
   }
 
   async close(): Promise<void> {

@@ -121,7 +121,7 @@ async function runTrials(
     let machineFault: Failure | undefined;
     const judgement = await judgeEarlierTests(async (subject) => {
       runs += 1;
-      report(ANNOUNCEMENTS[subject]);
+      report(ANNOUNCEMENTS[subject], 'check');
       return merger.patiently(async () => {
         const files = subject === 'earlier' ? tree : baseline;
         const trial = subject === 'own' ? commit : await commitTree(checkout, files, commit);
@@ -133,7 +133,9 @@ async function runTrials(
       });
     });
     if (machineFault !== undefined) return { machineFault };
-    return judgement.kind === 'own-failure' ? { failure: judgement.failure } : { judgement, runs };
+    if (judgement.kind !== 'own-failure') return { judgement, runs };
+    report(judgement.failure.output, 'failure');
+    return { failure: judgement.failure };
   } finally {
     checkout.release();
   }
@@ -160,7 +162,8 @@ async function runChecks(
   checkout: Worktree,
   check: Record<'commit' | 'verify', string> & { readonly isFresh: boolean },
 ): Promise<Trial<Failure>> {
-  const { confinement, host, report: onOutput, setupKey, signal, spec, timeline } = options;
+  const { confinement, host, setupKey, signal, spec, timeline } = options;
+  const onOutput = (text: string): void => options.report(text, 'check');
   const { directory, setup, setupInputs: inputs, testReport: report } = spec;
   // The wrapper of the task's worktree would apply what its agent has configured.
   const environment = withGitWrapper(withoutGitWrapper(options.environment), checkout);

@@ -23,7 +23,7 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
   const shown = new Set<string>();
   // Each try during an outage would repeat the same lines.
   const onOutput = (text: string): void => {
-    if (!shown.has(text)) report(text);
+    if (!shown.has(text)) report(text, 'check');
     shown.add(text);
   };
   const onSetupOutput = (text: string): void => host.transcript?.record({ type: 'check', text });
@@ -61,7 +61,7 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
     const outcome = await despiteOutages(attempt, () => ruleOutOutage(worktree, check, run), outageOf);
     if (outcome.kind !== 'failed') return undefined;
     const output = outcome.failure.output.trimEnd();
-    if (output !== '') lease.showProgress(`${output}\n`);
+    if (output !== '') for (const source of ['check', 'failure'] as const) lease.showProgress(`${output}\n`, source);
     return outcome.failure;
   };
   return measure('setup', untilDecided, (failure) => ({ error: failure?.reason }));

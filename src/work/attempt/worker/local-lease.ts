@@ -14,7 +14,7 @@ import type { QueueLog } from '../../merge-queue/port.ts';
 import type { LocalQueues } from '../../merge-queue/queue-log.ts';
 import { AttemptInbox } from '../comments.ts';
 import type { TaskLease, Transcript } from '../port.ts';
-import { ProgressFeed } from '../progress-feed.ts';
+import { type OutputSource, ProgressFeed } from '../progress-feed.ts';
 import { AttemptDenials } from './attempt-denials.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 
@@ -102,8 +102,8 @@ export class LocalLease implements TaskLease {
     return this.#feed.sendPending();
   }
 
-  showProgress(text: string): void {
-    this.#feed.add(text);
+  showProgress(text: string, source?: OutputSource): void {
+    this.#feed.add(text, source);
   }
 
   /** Sends what is still pending. `output`: what the task's record will contain. */

@@ -2,6 +2,7 @@ import { hasCode, ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { outageOfError } from '#base/errors/outage.ts';
 import { DEFAULT_TASK_TIMEOUT_MS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { fullDiskError } from '#base/shell/full-disk.ts';
+import { timelineIn } from '#base/state/timeline.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { HookRecord } from '#consensus/tasks/commands/command.ts';
@@ -338,7 +339,9 @@ class WorkerAttempt {
 
   #supervised(inner: Pick<Executor, 'execute' | 'name' | 'streams'>): Pick<Executor, 'execute'> {
     const { clock, random, session } = this.#options;
-    const watched = outlastingStalls(inner, { clock, stallMs: this.#record.spec.stallMs });
+    const onStall = (): void =>
+      timelineIn(this.#host.swarmRoot, this.#host.variables(), bareId(this.#record.id))?.('stall')();
+    const watched = outlastingStalls(inner, { clock, onStall, stallMs: this.#record.spec.stallMs });
     const patient = outlastingOutages(watched, {
       clock,
       random,

@@ -79,6 +79,6 @@ export function clientFailure(report: FailureReport): ClientFailure {
 /** The end of a session that a hook of the user has stopped. Clients report that as a success, and a retry would defy it. */
 export function stoppedByHook(message = ''): ClientEnd {
   const said = message.trim() === '' ? '' : ` (${clip(oneLine(message), MAX_HOOK_CHARS)})`;
-  const reason = `a hook in your client's settings stopped the agent before it finished${said}; resolve its objection or change the hook, then retry the task`;
+  const reason = `a hook in your client's settings stopped the agent before it finished${said}; fix what the hook reported or change the hook, then retry the task`;
   return { kind: 'failed', reason, code: 'PERMISSION_DENIED', next: 'park' };
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { agendaLines } from '#surfaces/cli/view/agenda.ts';
-import { RUN } from '../../../support/tasks/ended-task.ts';
+import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
 
 const VIEW = { command: 'rm', now: RUN.createdAt, hasNewPlan: false };
 
@@ -16,11 +16,10 @@ test.each<{ why: string; run: Partial<RunJson>; next: string }>([
 });
 
 test('decisions come first, one line each, and at most ten', () => {
-  const waiting = Array(12).fill({ id: 'a/b', state: 'parked', reason: 'Red\n\u001B[2Jor blue?' });
-  expect(agendaLines({ runs: [{ ...RUN, base: 'base' }], waiting }, VIEW).slice(-5)).toEqual([
+  const waiting = Array(12).fill({ ...TASK, id: 'a/b', state: 'parked', reason: 'Red\n\u001B[2Jor blue?' });
+  expect(agendaLines({ runs: [{ ...RUN, base: 'base' }], waiting }, VIEW).slice(-4)).toEqual([
     '  a/b (parked): Red or blue?',
-    '  … and 2 more',
-    '  run release is ready to land',
+    '  … and 3 more',
     '',
     'next: rm review',
   ]);

@@ -16,7 +16,7 @@ const UNVERIFIED = { ...TASK, id: 'docs', branch: 'b', merged: true };
 
 const linesOf = (task: TaskJson) => labelledLines(evidenceLines(task));
 const reportOf = (tasks: readonly TaskJson[], columns = 200) =>
-  reportLines({ ...REPORT, tasks }, { columns, resume: 'again', outputFile: (id) => id });
+  reportLines({ ...REPORT, run: { ...RUN, state: 'needs-review' }, tasks }, { columns, command: 'raft-manager' });
 
 test('a task shows what verified it, what was found, and who accepted that', () => {
   const holds = [{ kind: 'earlier-tests', text: '1 earlier test fails: adds' }] as const;
@@ -99,7 +99,7 @@ test('the report says once what 200 tasks have in common', () => {
     'verified 200 tasks in batches of up to 3: npm test',
     '  tree eeeeeeeeeeee: 205 passed (before: 5 passed)',
     'verified 1 task in batches of up to 3: npm test',
-    '  tree eeeeeeeeeeee: not counted (unknown runner or hidden output); judged by exit code',
+    '  tree eeeeeeeeeeee: passed by exit code; no test count was found in the output',
     '1 task not verified: no verify command was set',
     '200 tasks approved by the reviewer',
     't6, t5, t4, t3, t2 and 2 more: flaky: exit code 1, then passed on the same files',
@@ -132,12 +132,14 @@ test('a narrow terminal has the whole question and the exact denied commands', (
   const ungrantable = [{ command: deniedCommands[1] ?? '', cause: 'the agent file forbids it' }];
   const result = { status: 'question', summary } as const;
   const task = { ...TASK, state: 'parked', reason: `asks: ${summary}`, result, deniedCommands, ungrantable } as const;
-  expect(reportOf([task], 40).slice(-6, -1)).toEqual([
-    `  question       ${summary}`,
-    `  denied         ${deniedCommands[0]}`,
-    "  denied         $'ls\\rrm -r src\\u001b[2K'",
-    '  not grantable  the agent file forbids it',
-    `→ to allow the denied commands: raft-manager task grant ${RUN.id}/pack [--for run]`,
+  expect(reportOf([task], 40).slice(-7)).toEqual([
+    `  pack (parked): asks: ${summary}`,
+    `    denied         ${deniedCommands[0]}`,
+    "    denied         $'ls\\rrm -r src\\u001b[2K'",
+    '    not grantable  the agent file forbids it',
+    '',
+    'next: raft-manager review',
+    '  or allow the denied commands: raft-manager task grant release/pack [--for run]',
   ]);
   expect(reportOf([task]).filter((line) => line.includes(summary))).toHaveLength(1);
 });
@@ -164,7 +166,7 @@ test('Go packages are not shown as tests, and the report says once how to count 
       verification: { ...UNCOUNTED, command, tests: { passed, failed: 0, skipped: 0, packages } },
     });
   const [go, mixed] = [counted('go test', 1, 1), counted('make', 14, 2)];
-  expect(linesOf(go)).toContainEqual(expect.stringMatching(/^tests +1 package passed \(before: not counted\)$/));
+  expect(linesOf(go)).toContainEqual(expect.stringMatching(/^tests +1 package passed \(before: unknown\)$/));
   const report = reportOf([go, mixed]).join('\n');
   expect(report).toContain('12 tests and 2 packages passed');
   expect(report.match(/go test -v counts single tests/g)).toHaveLength(1);

@@ -18,7 +18,7 @@ import { describeRun } from '#views/history.ts';
 import { markupText, nodesOf } from '../../../support/markdown.ts';
 import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
 
-const VIEW = { command: 'raft-manager', now: RUN.createdAt, hasNewPlan: false, resume: 'again', outputFile: () => '' };
+const VIEW = { command: 'raft-manager', now: RUN.createdAt, hasNewPlan: false };
 const MET = { id: 'starts', text: 'It starts.', status: 'met', evidence: 'exit 0' } as const;
 const UNMET = { id: 'greets', text: 'It greets.', status: 'unmet', evidence: '$ cli\n\u001B[2J<usage>' } as const;
 const FOUND = { commit: 'c', tree: 't', uncovered: ['Colours.'], resolvedConcerns: ['pack#2'] };
@@ -68,6 +68,15 @@ test('a remaining defect leads the report of a run that succeeds, and each probl
   expect(text).toMatch(/open concerns\s+- +pack \(coder\), confirmed by the tester: Slow.\n\n/);
   expect(reportJson(report)).toMatchObject({ concerns: [{ confirmed: true, duplicates: [{ id: 'pack#3' }] }] });
   expect(hasSucceeded(report)).toBe(true);
+});
+
+test('a report that exceeds the screen counts the met criteria, and keeps the defect', () => {
+  const criteria = Array.from({ length: 8 }, (_, at) => ({ ...MET, id: `c${at}` }));
+  const check = { ...FOUND, task: 'check', defects: [{ summary: 'Greets nobody.', evidence: '$ cli' }] };
+  const lines = reportLines(reportOf({ ...GOAL, status: 'met', criteria, check }), { ...VIEW, rows: 24 });
+  expect(lines.length).toBeLessThan(24);
+  expect(lines.join('\n')).toMatch(/8 of 8 criteria.*Greets nobody.*next: raft-manager runs show release$/s);
+  expect(lines.join('\n')).not.toContain(MET.text);
 });
 
 test('the final report and "runs show" start with the goal, and show no failed check as a pass', () => {

@@ -2,16 +2,18 @@ import { describe, expect, test } from 'vitest';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { reportJson } from '#runs/host/report.ts';
+import { agendaLines } from '#surfaces/cli/view/agenda.ts';
+import { listedLines } from '#surfaces/cli/view/review.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { recordLines } from '#surfaces/cli/view/task-record.ts';
 import { HOOK, RUN, TASK } from '../../../support/tasks/ended-task.ts';
 
-const SHOWN = { resume: 'again', outputFile: (taskId: string): string => `/run/${taskId}.txt` };
+const SHOWN = { command: 'raft-manager' };
 
 test('the report says what was used up, and what to do when there is no budget left', () => {
   const usage = { ...NO_USAGE, turns: 2, inputTokens: 100, costMicros: 500_000 };
   const report = {
-    run: RUN,
+    run: { ...RUN, state: 'interrupted', budget: { ...RUN.budget, maxCostUsd: 0.5 } } as const,
     swarm: 'release',
     coordinator: 'n2',
     term: 3,
@@ -25,9 +27,11 @@ test('the report says what was used up, and what to do when there is no budget l
   };
   const lines = reportLines(report, SHOWN);
   expect(lines).toContain('used 2 turns, 100 tokens, $0.5000');
-  expect(lines).toContain(
-    'budget exhausted ($0.5000 of $0.5000 are spent); raise it with --budget-usd or --budget-tokens',
-  );
+  expect(lines.slice(-3)).toEqual([
+    '  run release is interrupted: the budget is exhausted: $0.5000 of $0.5000 are spent',
+    '',
+    'next: raft-manager runs resume release --budget-usd AMOUNT',
+  ]);
   expect(reportJson(report)).toMatchObject({ usage, budgetExhausted: '$0.5000 of $0.5000 are spent' });
 });
 
@@ -82,25 +86,31 @@ describe('the report', () => {
     durationMs: 12_400,
     exhausted: null,
   };
-  const resume = 'raft-manager run release.yaml --resume';
+  const resume = 'raft-manager runs resume release';
+  const stopped = { ...run, run: { ...RUN, state: 'needs-review' } } as const;
+  const interrupted = { ...run, run: { ...RUN, state: 'interrupted' } } as const;
 
   test('of a cancelled run does not suggest resuming it', () => {
     const cancelled = { ...run, run: { ...RUN, state: 'cancelled' } } as const;
     const lines = reportLines({ ...cancelled, tasks: [{ ...TASK, state: 'failed' }] }, SHOWN);
-    expect(lines.at(-1)).toBe('run release was cancelled');
+    expect(lines).toContain('run release: cancelled');
     expect(lines.join('\n')).not.toContain('resume');
   });
 
   test('of a run in which all went well', () => {
-    expect(
-      reportLines({ ...run, tasks: [TASK, { ...TASK, id: 'sbom', agent: 'n2', attempts: 2 }] }, { ...SHOWN, resume }),
-    ).toEqual([
+    expect(reportLines({ ...run, tasks: [TASK, { ...TASK, id: 'sbom', agent: 'n2', attempts: 2 }] }, SHOWN)).toEqual([
       'TASK  STATE      AGENT  ATTEMPTS  SECONDS',
       'pack  completed  n1            1      1.5',
       'sbom  completed  n2            2      1.5',
       '',
-      '2 completed in 12s (coordinator n2, term 3)',
+      'run release: finished',
+      '2 completed in 12s',
+      '',
+      'next: raft-manager runs show release',
     ]);
+    expect(reportLines({ ...run, tasks: [TASK] }, { ...SHOWN, showsCluster: true })).toContain(
+      '1 completed in 12s (coordinator n2, term 3)',
+    );
   });
 
   test('says why something failed and what to do', () => {
@@ -120,18 +130,20 @@ describe('the report', () => {
       startedAt: null,
       endedAt: null,
     };
-    expect(reportLines({ ...run, tasks: [failed, blocked] }, { ...SHOWN, resume })).toEqual([
+    expect(reportLines({ ...stopped, tasks: [failed, blocked] }, SHOWN)).toEqual([
       'TASK   STATE    AGENT  ATTEMPTS  SECONDS',
       'pack   failed   n1            3      1.5',
       'stage  blocked  -             0        -',
       '',
-      '1 failed, 1 blocked in 12s (coordinator n2, term 3)',
+      'run release: needs-review',
+      '1 failed, 1 blocked in 12s',
       '',
-      'pack failed: exit code 1',
-      '  no disk',
+      'needs you',
+      '  pack (failed): exit code 1',
+      '    no disk',
       '',
-      `→ fix the cause, then resume: ${resume}`,
-      `→ or finish without pack: raft-manager task drop ${run.run.id}/pack`,
+      `next: fix the cause, then resume: ${resume}`,
+      '  or finish without pack: raft-manager task drop release/pack',
     ]);
   });
 
@@ -141,8 +153,8 @@ describe('the report', () => {
     { why: 'a command has no executor', isPrompt: false, others: [] },
   ])('offers another executor only if that may be the cause: $why', ({ isOffered = false, isPrompt, others }) => {
     const failed: TaskJson = { ...TASK, id: 'a', state: 'failed', exitCode: 127, isPrompt };
-    const lines = reportLines({ ...run, tasks: [failed, ...others] }, { ...SHOWN, resume });
-    expect(lines.includes(`→ or correct the executor: ${resume} --executor EXECUTOR`)).toBe(isOffered);
+    const lines = reportLines({ ...stopped, tasks: [failed, ...others] }, SHOWN);
+    expect(lines.includes(`  or correct the executor: ${resume} --executor EXECUTOR`)).toBe(isOffered);
   });
 
   test('shows the hook that failed, and of much output the end', () => {
@@ -153,34 +165,62 @@ describe('the report', () => {
       state: 'failed',
       output: Array.from({ length: 99 }, (_, line) => `line ${line}`).join('\n'),
     };
-    const text = reportLines({ ...run, tasks: [failed, noisy] }, { ...SHOWN, resume }).join('\n');
-    expect(text).toContain('pack failed: the pre hook failed\n  pre hook failed\n  not allowed\n');
-    expect(text).toContain('pack failed\n  … 89 earlier lines omitted; see /run/pack.txt\n  line 89\n');
+    const text = reportLines({ ...stopped, tasks: [failed, noisy] }, SHOWN).join('\n');
+    expect(text).toContain('pack (failed): the pre hook failed\n    pre hook failed\n    not allowed\n');
+    expect(text).toContain(
+      'pack (failed)\n    … 89 earlier lines omitted; see raft-manager task show release/pack\n    line 89\n',
+    );
   });
 
   test('of an interrupted run has the tasks that someone must see, and counts the others', () => {
     const tasks = (['completed', 'queued', 'queued', 'running'] as const).map((state) => ({ ...TASK, state }));
-    expect(reportLines({ ...run, tasks }, { ...SHOWN, resume })).toEqual([
+    expect(reportLines({ ...interrupted, tasks }, SHOWN)).toEqual([
       'TASK  STATE        AGENT  ATTEMPTS  SECONDS',
       'pack  interrupted  n1            1      1.5',
       '',
-      '1 completed, 1 interrupted, 2 queued in 12s (coordinator n2, term 3)',
+      'run release: interrupted',
+      '1 completed, 1 interrupted, 2 queued in 12s',
       '',
-      `→ to resume: ${resume}`,
+      'needs you',
+      '  run release is interrupted',
+      '',
+      `next: ${resume}`,
     ]);
   });
 
+  const result = { status: 'question', summary: 'Which suffix?\r\nDots or none?' } as const;
+  const asking: TaskJson = {
+    ...TASK,
+    runId: RUN.id,
+    state: 'parked',
+    code: 'QUESTION',
+    reason: 'question: Which suffix? Do…',
+    result,
+  };
+
+  test('has a question once and in full, and so has the list of `review`', () => {
+    const limits = { timeoutMs: null, model: null, maxTurns: null, maxTokens: null, maxCostUsd: null, worktree: null };
+    const detail = { ...asking, ...limits, prompt: 'Ask.', run: null, output: `QUESTION: ${result.summary}\n` };
+    for (const lines of [reportLines({ ...stopped, tasks: [asking] }, SHOWN), listedLines(detail, undefined)])
+      expect(lines.join('\n').match(/Which suffix\?|Dots or none\?/g)).toEqual(['Which suffix?', 'Dots or none?']);
+  });
+
   test.each([
-    { why: 'stopped by a person', task: { state: 'queued' }, hint: `→ to resume: ${resume}` },
-    {
-      why: 'parked',
-      task: { state: 'parked', reason: 'lost five workers' },
-      hint: '→ pack needs review: lost five workers',
-    },
-  ] as const)('of a run that was $why', ({ task, hint }) => {
-    expect(reportLines({ ...run, coordinator: null, tasks: [{ ...TASK, ...task }] }, { ...SHOWN, resume })).toContain(
-      hint,
-    );
+    { why: 'a question', stop: stopped, task: asking },
+    { why: 'a failure', stop: stopped, task: { ...TASK, runId: RUN.id, state: 'failed' as const } },
+    { why: 'an interrupt', stop: interrupted, task: { ...TASK, state: 'queued' as const } },
+  ])('ends as `status` does after $why', ({ stop, task }) => {
+    const needs = (lines: readonly string[]) => lines.slice(lines.indexOf('needs you'));
+    const agenda = { runs: [stop.run], waiting: task.state === 'queued' ? [] : [task] };
+    const status = agendaLines(agenda, { ...SHOWN, hasNewPlan: false, now: 0 });
+    expect(needs(reportLines({ ...stop, tasks: [task] }, SHOWN))).toEqual(needs(status));
+  });
+
+  test('of 200 failed tasks fits the screen', () => {
+    const tasks = Array<TaskJson>(200).fill({ ...TASK, state: 'failed', output: 'no\n'.repeat(99) });
+    const lines = reportLines({ ...stopped, tasks }, { ...SHOWN, columns: 100, rows: 24 });
+    expect(lines.length).toBeLessThan(24);
+    expect(lines).toContain('  … and 197 more');
   });
 
   test('of work in worktrees: what was merged, who has cost what, what needs a person, and the next command', () => {
@@ -192,17 +232,19 @@ describe('the report', () => {
     const later = { ...TASK, id: 'later', state: 'queued' as const, agent: null, dependsOn: ['red'] };
     const lines = ['merged 5 of 7 tasks into raft/r1/result', 'to merge the result: git merge raft/r1/result'];
     const landing = { result: 'raft/r1/result', into: null, lines };
-    const report = reportLines({ ...run, tasks: [...done, red, later], landing }, { ...SHOWN, columns: 80, resume });
-    for (const line of report) expect(line.length).toBeLessThanOrEqual(80);
+    const report = reportLines({ ...stopped, tasks: [...done, red, later], landing }, { ...SHOWN, columns: 80 });
     expect(report.slice(9)).toEqual([
-      '5 completed, 1 parked, 1 queued in 12s (coordinator n2, term 3)',
+      'run release: needs-review',
+      '5 completed, 1 parked, 1 queued in 12s',
       'used 5 turns, 50 tokens, $6.25',
       '  coder-1 $1.25 · coder-2 $1.25 · coder-3 $1.25 · coder-4 $1.25 · coder-5 $1.25',
       '5 tasks not verified: no verify command was set',
       ...lines,
       '',
-      '→ red needs review: "npm test" did not pass: 1 of 90 tests failed; 1 of 90 test…',
-      '→ to review and resume: raft-manager review',
+      'needs you',
+      `  red (parked): ${reason.trimEnd()}`,
+      '',
+      'next: raft-manager review',
     ]);
   });
 

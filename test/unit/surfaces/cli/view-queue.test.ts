@@ -107,7 +107,7 @@ describe('the lines of a run', () => {
     log.merge(['b', 'c']);
     expect(lines()).toEqual([
       'verifying  a, b, c',
-      'output     a+2 run | 1 failed',
+      'output     a, b, c run | 1 failed',
       `rejected   a: ${FAILURE}`,
       'verifying  b, c',
     ]);

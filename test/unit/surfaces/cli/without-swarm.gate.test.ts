@@ -41,7 +41,7 @@ test.each(refusals)('refuses with $exitCode: $why', async ({ args, exitCode, say
 
 test('status names the next command in a new project, and keeps its exit code', async () => {
   const project = openProject();
-  const shown = (next: string) => ({ exitCode: 3, stdout: `no runs\n\nnext: raft-manager ${next}\n\n` });
+  const shown = (next: string) => ({ exitCode: 3, stdout: `no runs\n\nnext: raft-manager ${next}\n`, stderr: '' });
   expect(await project.call(['status'])).toMatchObject(shown('plan "GOAL"'));
   project.write('plan.yaml', '');
   expect(await project.call(['status'])).toMatchObject(shown('run'));

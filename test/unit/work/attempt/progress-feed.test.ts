@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { ProgressFeed } from '#work/attempt/progress-feed.ts';
@@ -39,6 +39,29 @@ test('gathers what comes within a moment, up to the end of a line', async () => 
   feed.add('king');
   await second;
   expect(told).toEqual(['reading\n', 'thinking']);
+});
+
+test.each([
+  {
+    why: 'keeps sources apart',
+    level: LATEST_LEVEL,
+    sent: [
+      [undefined, 'a\n'],
+      ['check', 'b\nc\n'],
+      ['failure', 'c'],
+      [undefined, 'd\n'],
+    ],
+  },
+  { why: 'has no sources at level 7', level: 7, sent: [[undefined, 'a\nb\nc\nd\n']] },
+])('$why', async ({ level, sent }) => {
+  const execute = vi.fn().mockResolvedValue({});
+  const feed = new ProgressFeed({ machine: { level }, session: { execute } }, TASK);
+  feed.add('a\n');
+  for (const text of ['b\n', 'c\n']) feed.add(text, 'check');
+  feed.add('c', 'failure');
+  feed.add('d\n');
+  await feed.close({ signal: new AbortController().signal, output: '' });
+  expect(execute.mock.calls.map(([{ source, text }]) => [source, text])).toEqual(sent);
 });
 
 test('of a flood tells the latest, and never half a character', async () => {

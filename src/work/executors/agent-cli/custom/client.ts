@@ -1,6 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { isStop, readFinalMessage } from '#definitions/agents/final-message.ts';
+import { packagedName } from '#definitions/agents/places.ts';
 import { answerCollector } from '../../agent-result.ts';
 import {
   type AgentClient,
@@ -44,6 +45,8 @@ export function customClient(name: ExecutorName): AgentClient {
     const known = PLACEHOLDERS.map((one) => `{${one}}`).join(', ');
     throw new SwarmError('BAD_INPUT', `unknown placeholder {${unknown}} in "${name}"; expected one of ${known}`);
   }
+  /** The agent files whose `tools` were reported as not enforced. Once is enough, and every call would repeat it. */
+  const reported = new Set<string>();
   const needsModel = named.includes('model');
   return {
     name,
@@ -70,8 +73,10 @@ export function customClient(name: ExecutorName): AgentClient {
       const { narrows, source, tools } = execution.agent;
       // A named agent without a list has that of its worker.
       const { path } = narrows !== undefined && narrows.tools.allowed === tools.allowed ? narrows.source : source;
+      const isNew = tools.allowed !== undefined && packagedName(path) === undefined && !reported.has(path);
+      if (isNew) reported.add(path);
       return {
-        notices: tools.allowed === undefined ? [] : [`"tools" in ${path} is not enforced for ${program}`],
+        notices: isNew ? [`"tools" in ${path} is not enforced for ${program}`] : [],
         args: args.map((word) => word.replaceAll(PLACEHOLDER, (_text, one: Placeholder) => values[one])),
         ...(named.includes('promptFile') ? { files: { [PROMPT_FILE]: prompt } } : { input: prompt }),
       };

@@ -1,0 +1,37 @@
+/** What has delayed a run through no fault of its work. */
+import { type Period, readTimeline, timelinePath } from '#base/state/timeline.ts';
+import { elapsed } from '#base/values/duration.ts';
+import { listText } from '#base/values/text.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { closeTimeline, type Interval, type RecordedRun } from './periods.ts';
+
+const MAX_NAMED_TASKS = 3;
+
+/** `delayText` for the timeline that this machine has in the state directory `state`. */
+export function readDelay(state: string, run: RunJson, tasks: readonly TaskJson[]): string | undefined {
+  return delayText({ run, tasks, periods: readTimeline(timelinePath(state, run.key)), now: Date.now() });
+}
+
+/** `delayed by an outage (4:12) and a stall of parser`; undefined if nothing has delayed the run. */
+export function delayText(recorded: RecordedRun): string | undefined {
+  const periods = [...closeTimeline(recorded).periods.values()].flat();
+  const of = (activity: Period['activity']) => periods.filter((period) => period.activity === activity);
+  const stalled = [...new Set(of('stall').flatMap(({ task }) => task ?? []))];
+  const causes = [
+    ...(of('outage').length === 0 ? [] : [`an outage (${elapsed(coveredMs(of('outage')))})`]),
+    ...(of('paused').length === 0 ? [] : [`a paused account (${elapsed(coveredMs(of('paused')))})`]),
+    ...(stalled.length === 0 ? [] : [`a stall of ${listText(stalled, MAX_NAMED_TASKS)}`]),
+  ];
+  return causes.length === 0 ? undefined : `delayed by ${causes.join(' and ')}`;
+}
+
+/** Several tasks wait out the same outage, so overlaps count once. */
+function coveredMs(intervals: readonly Interval[]): number {
+  let [total, end] = [0, Number.NEGATIVE_INFINITY];
+  for (const { from, to } of intervals.toSorted((a, b) => a.from - b.from)) {
+    total += Math.max(0, to - Math.max(from, end));
+    end = Math.max(end, to);
+  }
+  return total;
+}

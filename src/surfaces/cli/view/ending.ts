@@ -1,0 +1,172 @@
+/** How `run`, `runs watch` and `status` end: what happened, what needs the user, and the next command. */
+
+import { plain, plainLines } from '#base/shell/plain-text.ts';
+import { firstItems } from '#base/values/text.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { choicesOf } from '#consensus/tasks/task/decision.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
+import { endingLines as agentLines } from '#views/evidence-text.ts';
+import { followNeedsUser, followSummary } from '#views/follow.ts';
+import { goalHeadline } from '#views/goal-report.ts';
+import { resumeArguments } from '#views/interruption.ts';
+import { causeLines, isInCause } from './cause.ts';
+import { labelledLines } from './evidence.ts';
+import { checkHints, type GoalDetail } from './goal.ts';
+import { lastLines, noColours, type TableOptions, width } from './table.ts';
+import { section } from './task-record.ts';
+
+/** How much an ending shows. The numbers are limits. */
+export interface Detail {
+  readonly hasTable: boolean;
+  readonly goal: GoalDetail;
+  readonly notes: number;
+  readonly outputLines: number;
+  readonly tasks: number;
+}
+
+/** The first that fits the screen is used. None shortens a cause. */
+const DETAILS: readonly Detail[] = [
+  { hasTable: true, goal: 'all', notes: 20, outputLines: 10, tasks: 10 },
+  { hasTable: false, goal: 'all', notes: 20, outputLines: 10, tasks: 10 },
+  { hasTable: false, goal: 'problems', notes: 5, outputLines: 5, tasks: 10 },
+  { hasTable: false, goal: 'first-problems', notes: 2, outputLines: 3, tasks: 3 },
+];
+
+export interface EndingOptions extends TableOptions {
+  /** How the user invokes this program. */
+  readonly command: string;
+  /** The height of the screen. Default: no limit. */
+  readonly rows?: number;
+}
+
+/** Something that waits for the user. */
+export interface Need {
+  readonly lines: (detail: Detail) => readonly string[];
+  /** The command that deals with it, and then the alternatives. */
+  readonly next: readonly string[];
+}
+
+interface Ending {
+  readonly happened: (detail: Detail) => readonly string[];
+  readonly needs: readonly Need[];
+  /** The next command if nothing needs the user. */
+  readonly otherwise: string | undefined;
+}
+
+export function endingLines({ happened, needs, otherwise }: Ending, options: EndingOptions): readonly string[] {
+  const { columns = Number.POSITIVE_INFINITY, paint = noColours, rows = Number.POSITIVE_INFINITY } = options;
+  const [next = otherwise, ...others] = needs[0]?.next ?? [];
+  const render = (detail: Detail): readonly string[] => {
+    const omitted = needs.length - detail.tasks;
+    const listed = needs.slice(0, detail.tasks).flatMap((need) => need.lines(detail));
+    return [
+      ...happened(detail),
+      ...section(paint('yellow', 'needs you'), omitted > 0 ? [...listed, `… and ${omitted} more`] : listed),
+      ...(next === undefined ? [] : ['', `next: ${next}`, ...others.map((other) => `  or ${other}`)]),
+    ];
+  };
+  const rowsOf = (line: string): number => Math.max(1, Math.ceil(width(plain(line)) / columns));
+  let lines: readonly string[] = [];
+  for (const detail of DETAILS) {
+    lines = render(detail);
+    // The prompt of the shell needs a row.
+    if (lines.reduce((sum, line) => sum + rowsOf(line), 0) < rows) break;
+  }
+  return lines;
+}
+
+interface TaskContext {
+  readonly command: string;
+  /** Undefined for the default run. */
+  readonly run: RunJson | undefined;
+  /** Added below the cause. */
+  readonly details?: readonly string[];
+  /** Its program has failed, and has completed no task. */
+  readonly isExecutorSuspect?: boolean;
+}
+
+/** For a task that waits for a decision, with a bare or a full id. */
+export function taskNeed(task: TaskJson, context: TaskContext): Need {
+  const { command, details = [], run } = context;
+  const name = plain(fullIdOf({ runId: run?.id ?? null }, bareId(task.id)));
+  const [first, ...cause] = causeLines(task);
+  const words = agentLines(task).filter(
+    ({ isCode, isNotable, text }) => isNotable && (isCode || !isInCause(task, text)),
+  );
+  const output = task.state === 'failed' ? [...hookErrors(task), ...plainLines(task.output)] : [];
+  const lines = ({ outputLines, tasks }: Detail): readonly string[] => [
+    `${plain(task.id)} (${task.state})${first === undefined ? '' : `: ${first}`}`,
+    ...[
+      ...cause,
+      ...labelledLines(words),
+      ...firstItems(details, tasks),
+      ...lastLines(output, outputLines, `${command} task show ${name}`),
+      ...checkHints(task, command),
+    ].map((line) => `  ${line}`),
+  ];
+  return { lines, next: stepsFor(task, name, context) };
+}
+
+function hookErrors({ hooks }: TaskJson): readonly string[] {
+  return hooks
+    .filter(({ outcome }) => outcome === 'failed' || outcome === 'timed-out')
+    .flatMap(({ hook, outcome, stderr }) => [`${hook} hook ${outcome}`, ...plainLines(stderr)]);
+}
+
+function stepsFor(task: TaskJson, name: string, { command, isExecutorSuspect, run }: TaskContext): readonly string[] {
+  const grant = choicesOf(task).includes('grant')
+    ? [`allow the denied commands: ${command} task grant ${name} [--for run]`]
+    : [];
+  if (task.state !== 'failed' || task.role === 'tester' || run === undefined || run.state === 'running') {
+    const answer = task.code === 'QUESTION' ? [`answer: ${command} task answer ${name} TEXT`] : [];
+    return [`${command} review`, ...answer, ...grant];
+  }
+  const resume = `${command} ${resumeArguments(run)}`;
+  return [
+    `fix the cause, then resume: ${resume}`,
+    ...grant,
+    ...(isExecutorSuspect ? [`correct the executor: ${resume} --executor EXECUTOR`] : []),
+    `finish without ${plain(bareId(task.id))}: ${command} task drop ${name}`,
+  ];
+}
+
+/** What a run needs besides decisions on its tasks. `hasDecisions`: these resume it, so that is no further need. */
+export function runNeed(
+  run: RunJson,
+  { command, hasDecisions }: { readonly command: string; readonly hasDecisions: boolean },
+): readonly Need[] {
+  const step = hasEnded(run.state) ? deliveryStep(run) : resumeStep(run);
+  const isCovered = run.state === 'needs-review' && hasDecisions && whyStopped(run) === undefined;
+  return step === undefined || isCovered
+    ? []
+    : [{ lines: () => plainLines(step.text), next: [`${command} ${step.args}`] }];
+}
+
+/** What waits, and the arguments of the command that deals with it. */
+type Step = Readonly<Record<'args' | 'text', string>>;
+
+function whyStopped({ budget: { exhausted }, reason }: RunJson): string | undefined {
+  return reason ?? (exhausted === null ? undefined : `the budget is exhausted: ${exhausted}`);
+}
+
+function resumeStep(run: RunJson): Step | undefined {
+  const { id, paused, state } = run;
+  if (state === 'running')
+    return paused === null ? undefined : { text: `run ${id} is paused: ${paused}`, args: `swarm resume --run ${id}` };
+  const what = `run ${id} ${state === 'interrupted' ? 'is interrupted' : 'has stopped'}`;
+  return { text: [what, whyStopped(run) ?? []].flat().join(': '), args: resumeArguments(run) };
+}
+
+function deliveryStep(run: RunJson): Step | undefined {
+  const { follow, goal, id, result } = run;
+  if (follow !== undefined && (follow.state === 'stopped' || followNeedsUser(follow))) {
+    const text = `the pull request of run ${id}: ${followSummary(follow)}`;
+    return { text, args: `runs ${follow.state === 'stopped' ? 'follow' : 'show'} ${id}` };
+  }
+  if (!awaitsLanding(run)) return undefined;
+  if (isGoalOpen(goal)) return { text: `run ${id} did not land: ${goalHeadline(goal)}`, args: `runs show ${id}` };
+  const outcome = result?.error == null ? 'is ready to land' : `did not land: ${result.error}`;
+  return { text: `run ${id} ${outcome}`, args: `land ${id}` };
+}

@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import type { Period } from '#base/state/timeline.ts';
+import { delayText } from '#runs/read/timing/delays.ts';
+import { RUN } from '../../../support/tasks/ended-task.ts';
+
+test.each<{ why: string; periods: Period[]; text?: string }>([
+  { why: 'work is no delay', periods: [{ activity: 'work', task: 'a', from: 10_000, to: 20_000 }] },
+  {
+    why: 'tasks that wait together count once',
+    periods: ['a', 'b'].map((task, at) => ({ activity: 'outage', task, from: 10_000 + at * 1_000, to: 22_000 })),
+    text: 'delayed by an outage (12s)',
+  },
+  {
+    why: 'several causes share the line',
+    periods: [
+      { activity: 'paused', from: 10_000, to: 21_000 },
+      { activity: 'stall', task: 'a', from: 21_000, to: 21_000 },
+    ],
+    text: 'delayed by a paused account (11s) and a stall of a',
+  },
+])('$why', ({ periods, text }) => {
+  expect(delayText({ run: RUN, tasks: [], periods, now: 30_000 })).toBe(text);
+});
