@@ -1,11 +1,6 @@
-import {
-  type ChildProcess,
-  type SpawnSyncOptions,
-  type StdioOptions,
-  spawn,
-  spawnSync as spawnAndWait,
-} from 'node:child_process';
+import { type ChildProcess, type SpawnSyncOptions, spawn, spawnSync as spawnAndWait } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
+import type { Writable } from 'node:stream';
 import type { Options } from 'execa';
 import { isSystemError } from '../errors/errors.ts';
 import { isHangupIgnored } from './hangup.ts';
@@ -67,7 +62,7 @@ export type Spawned =
 /** Starts a program with its arguments in a new session, where signals from the terminal do not reach it. */
 export type Spawn = (command: readonly string[], options: SpawnOptions) => Spawned;
 
-/** Starts a process without execa, which costs more CPU time than a short git command. Bytes are not accepted as input. */
+/** Starts a process without execa, which costs more CPU time than a short git command. */
 export const spawnPlain: Spawn = survivingHangup(
   ([program = '', ...args], { cwd, environment, session = 'new', stdio }) => {
     // Node blames the program for a missing directory.
@@ -79,11 +74,12 @@ export const spawnPlain: Spawn = survivingHangup(
       const child = spawn(program, args, {
         cwd,
         env: environment,
-        stdio: stdio as StdioOptions,
+        stdio: stdio.map((descriptor) => (descriptor instanceof Uint8Array ? 'pipe' : descriptor)),
         detached: session === 'new',
       });
       const error = new Promise<Error>((done) => child.on('error', done)).then(asSpawnError);
       if (child.pid === undefined) return { kind: 'failed', error };
+      writeInputs(child, stdio);
       return { kind: 'running', pid: child.pid, child, closed: new Promise((done) => child.once('close', done)) };
     } catch (error) {
       // Node emits a few errors, such as ENOENT, and throws the others.
@@ -91,6 +87,14 @@ export const spawnPlain: Spawn = survivingHangup(
     }
   },
 );
+
+function writeInputs(child: ChildProcess, stdio: readonly Descriptor[]): void {
+  for (const [number, descriptor] of stdio.entries()) {
+    // The process may exit without reading its input, which its exit reports.
+    if (descriptor instanceof Uint8Array)
+      (child.stdio[number] as Writable).on('error', () => undefined).end(descriptor);
+  }
+}
 
 /** Loads execa on first use, because it would delay the start of an instance more than any other module. */
 export async function loadSpawn(): Promise<Spawn> {

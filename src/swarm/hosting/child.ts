@@ -5,7 +5,7 @@ import { isSystemError } from '#base/errors/errors.ts';
 import { mkdirSync, openSync } from '#base/shell/files.ts';
 import { spawnOwn } from '#base/shell/own-environment.ts';
 import { endSession, type Mark, recentSessions } from '#base/shell/processes.ts';
-import type { Spawn } from '#base/shell/spawn.ts';
+import { spawnPlain } from '#base/shell/spawn.ts';
 
 /** Time for the scripts of a dead instance to remove their lock files, before another instance repeats the task. */
 const SCRIPT_GRACE_MS = 500;
@@ -64,7 +64,6 @@ export function describeExit({ code, signal }: ChildExit): string {
 }
 
 export interface ChildOptions {
-  readonly spawn: Spawn;
   /** Default: that of this process. */
   readonly environment?: NodeJS.ProcessEnv | undefined;
   /** Variables that the tasks and hooks of this instance have, and those of no other instance. */
@@ -98,7 +97,7 @@ export interface Child {
  */
 export function startChild(command: readonly string[], logFile: string, options: ChildOptions): Child {
   const log = openLog(logFile, 'a', (reason) => options.onMessage({ type: 'no-log', reason }));
-  const spawned = spawnOwn(options.spawn, command, log, options.environment);
+  const spawned = spawnOwn(spawnPlain, command, log, options.environment);
   if (log !== 'ignore') closeSync(log);
   if (spawned.kind === 'failed') {
     void spawned.error.then(({ message }) => {

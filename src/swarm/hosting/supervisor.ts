@@ -2,9 +2,8 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type ErrorCode, invariant, SwarmError } from '#base/errors/errors.ts';
+import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
 import { majority } from '#base/protocol/state.ts';
-import { loadSpawn, type Spawn } from '#base/shell/spawn.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
@@ -107,7 +106,6 @@ export class Supervisor {
   readonly #instances: readonly ManagedInstance[];
   #phase: 'starting' | 'running' | 'stopping' = 'starting';
   #readmissionPoll: NodeJS.Timeout | undefined;
-  #spawnProcess: Spawn | undefined;
   #waiters: (() => void)[] = [];
 
   constructor(options: SupervisorOptions) {
@@ -122,7 +120,6 @@ export class Supervisor {
    * @throws SwarmError of the first failed instance if the failures cannot be tolerated; all instances are then stopped.
    */
   async start(): Promise<void> {
-    this.#spawnProcess = await loadSpawn();
     await this.#startAll();
     const hasSettled = ({ state }: ManagedInstance): boolean => ['ready', 'down', 'removed'].includes(state);
     await this.#until(() => this.#instances.every(hasSettled));
@@ -279,9 +276,7 @@ export class Supervisor {
     instance.isCaughtUp = false;
     instance.shortage = undefined;
     const { command, environment, folder, onEvent } = this.#options;
-    invariant(this.#spawnProcess !== undefined, '`start` must be called before an instance is spawned');
     instance.child = startChild(command(instance.id), folder.nodeLog(instance.id), {
-      spawn: this.#spawnProcess,
       environment,
       mark: { AGENT_ID: instance.id, RAFT_MANAGER_DIR: folder.root },
       onMessage: (message) => this.#onMessage(instance, message),
