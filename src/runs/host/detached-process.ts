@@ -9,7 +9,6 @@ import { hostLogOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { describeExit, openLog } from '#swarm/hosting/child.ts';
 import { RAFT_MANAGER } from '#swarm/hosting/own-program.ts';
-import { withoutSession } from '#work/executors/variables.ts';
 import type { RunContext } from '../context.ts';
 
 /** What the caller sends to the detached process. `dir` is the state directory. */
@@ -27,6 +26,8 @@ export async function detach(
   context: Pick<RunContext, 'cwd' | 'environment' | 'project' | 'warn'>,
 ): Promise<void> {
   const { cwd, environment, project, warn } = context;
+  // It imports the clients of all coding agents, which a run in the foreground does not need.
+  const { withoutSession } = await import('#work/executors/variables.ts');
   prepareStateFolder(project.state);
   const logFile = hostLogOf(runFolderOf(project, key));
   const log = openLog(logFile, 'a', (reason) => warn(`the run has no log file: ${reason}`));

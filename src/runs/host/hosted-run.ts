@@ -25,7 +25,7 @@ import { withoutRepeatedWarnings } from '#swarm/hosting/supervisor.ts';
 import { repairSharedState } from '#work/worktree/shared-state/guard.ts';
 import type { RunContext } from '../context.ts';
 import { renewCheck, startDueCheck } from '../goal/checker.ts';
-import { Lander } from '../land/landing.ts';
+import type { Lander } from '../land/landing.ts';
 import { logStore } from '../land/run-store.ts';
 import { fetchRunResult } from '../land/shared-result.ts';
 import { subscribe } from '../read/watch.ts';
@@ -74,6 +74,9 @@ export interface LostRun {
 
 /** For the last command of a run that has failed, possibly because its swarm is gone. */
 const LAST_COMMAND = { timeoutMs: 2_000 } as const;
+
+/** Landing is a seventh of the host's code, and is not needed to start the instances. */
+const loadLanding = () => import('../land/landing.ts');
 
 /** The connections and processes of a run, from its start in the log to its stop. */
 interface Session {
@@ -237,6 +240,8 @@ export class HostedRun {
     const onReplaced = (): void => this.#onReplaced(monitor);
     const monitor = new RunMonitor({ ...this.#execution, beforeClose, client, key: run.key, onReplaced });
     const assignment = { runKey: run.key, workers: run.settings.roster, ...present({ staleFence: run.staleFence }) };
+    // The host is idle while its instances boot. `#openLander` reports a failure.
+    if (run.settings.worktrees !== undefined) setImmediate(() => loadLanding().catch(() => undefined));
     const host = await openHost({
       folder: swarm,
       assignment: isMember ? {} : assignment,
@@ -337,7 +342,10 @@ export class HostedRun {
     const standIn = this.#isStandIn
       ? { refusal: () => standInRefusal(run, this.#run.settings, hostWaitOptions(this.#execution)) }
       : undefined;
-    return worktrees && new Lander({ context, hasEnded: false, onEvent, run, signal, standIn, store, worktrees });
+    const landing = await loadLanding();
+    return (
+      worktrees && new landing.Lander({ context, hasEnded: false, onEvent, run, signal, standIn, store, worktrees })
+    );
   }
 
   async #currentLander(client: ClusterClient, held: RunFence): Promise<Lander | undefined> {

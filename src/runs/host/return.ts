@@ -10,7 +10,6 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { resultBranch } from '#work/git/place.ts';
-import { landOnce } from '../land/land-once.ts';
 import type { Landing } from '../land/landing-outcome.ts';
 import { logStore, type RunStore } from '../land/run-store.ts';
 import { Catalog } from '../read/catalog.ts';
@@ -103,6 +102,7 @@ async function deliver({ settings }: PlannedRun, store: RunStore, execution: Exe
   const { prePush, pullRequest } = settings.worktrees ?? {};
   const isAsStored = (pullRequest === undefined) === (worktreesOf(context.project, run)?.pullRequest === undefined);
   const pr = isAsStored ? undefined : pullRequest !== undefined;
+  const { landOnce } = await import('../land/land-once.ts');
   const { landing, mismatch } = await landOnce(context, store, { onEvent, pr, prePush, signal });
   if (mismatch === undefined) return landing;
   return { ...landing, lines: [...landing.lines, `to let an agent fix this: raft-manager land ${run.id}`] };
