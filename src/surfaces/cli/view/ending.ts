@@ -42,7 +42,7 @@ export interface EndingOptions extends TableOptions {
 }
 
 /** Something that waits for the user. */
-export interface Need {
+interface Need {
   readonly lines: (detail: Detail) => readonly string[];
   /** The command that deals with it, and then the alternatives. */
   readonly next: readonly string[];
