@@ -13,8 +13,11 @@ export interface Step {
 /** As the last line of the output: the reader presses Ctrl-C there. */
 const INTERRUPT = '^C';
 
+/** The name of a task file, with the date and time. */
+const RUN_ID = /\b([a-z-]+)-\d{4}-\d{4}\b/g;
+
 /** After the language of a block that no test can run, such as an installation from a registry. */
-export const UNTESTED = 'untested';
+const UNTESTED = 'untested';
 
 /**
  * The steps in the code blocks of a page:
@@ -50,7 +53,7 @@ function normalized(line: string): string {
     .replaceAll(/-\d{4}-\d{4}(?:-\d+)?\b/g, '-DATE')
     .replaceAll(/\b[0-9a-f]{8,40}\b/g, 'HASH')
     .replaceAll(/\$\d+\.\d+/g, 'COST')
-    .replaceAll(/\b(?:\d+(?::\d\d)+|\d+(?:\.\d)?m?s)\b/g, 'TIME')
+    .replaceAll(/\b(?:\d+(?::\d\d)+|\d+(?:\.\d)? ?(?:m?s|min)|\d+\.\d)\b/g, 'TIME')
     .replaceAll(/\b(coder|raft-manager)-\d+(?:\.\d+)?\b/g, '$1-N')
     .replaceAll(/\s+/g, ' ')
     .trim();
@@ -69,11 +72,16 @@ export function firstMissing(shown: readonly string[], output: string): string |
   });
 }
 
-/** A reader who pastes each block into bash. The working directory carries over from one block to the next. */
+/**
+ * A reader who pastes each block into bash, with the id of their own run in place of the page's. The working directory
+ * carries over from one block to the next.
+ */
 export class PageReader {
   /** The scripts whose exit code was not 0. */
   readonly failed: string[] = [];
   readonly #project: Project;
+  /** The latest id that was printed, by its name. */
+  readonly #runIds = new Map<string | undefined, string>();
   #cwd: string;
 
   constructor(project: Project, cwd: string) {
@@ -85,7 +93,8 @@ export class PageReader {
     const isInterrupted = shown.at(-1) === INTERRUPT;
     const expected = isInterrupted ? shown.slice(0, -1) : shown;
     const cwdFile = this.#project.write('cwd', this.#cwd);
-    const text = isInterrupted ? `exec ${script}` : `${script}\nprintf %s "$PWD" > "$0"`;
+    const typed = script.replaceAll(RUN_ID, (id, name) => this.#runIds.get(name) ?? id);
+    const text = isInterrupted ? `exec ${typed}` : `${typed}\nprintf %s "$PWD" > "$0"`;
     const shell = this.#project.start([`exec 2>&1\n${text}`, cwdFile], { cwd: this.#cwd, program: ['bash', '-ec'] });
     if (isInterrupted) {
       await eventually(
@@ -96,6 +105,7 @@ export class PageReader {
     }
     const { exitCode, stdout } = await shell.ended;
     expect(firstMissing(expected, stdout), `$ ${script}\n${stdout}`).toBeUndefined();
+    for (const [id, name] of stdout.matchAll(RUN_ID)) this.#runIds.set(name, id);
     if (exitCode !== 0) this.failed.push(script);
     this.#cwd = this.#project.read('cwd');
   }

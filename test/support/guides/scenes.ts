@@ -91,7 +91,7 @@ export const SCENES: Readonly<Record<string, Scene>> = {
   },
   'sandbox.md': { failing: ['run probe.yaml --sandbox strict'], isFull: true },
   'steering.md': {
-    files: { ...PLANNED, 'receipt.yaml': planOf('receipt', 'Print a receipt') },
+    files: { ...PLANNED, 'receipt.yaml': planOf('receipt', 'Print a receipt'), 'deploy.sh': 'echo deployed\n' },
     tasks: {
       shipping: [QUESTION, SHIPPING],
       checkout: [
