@@ -9,7 +9,7 @@ import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { isWaiting } from '#consensus/tasks/queue/merge-policy.ts';
 import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
 import type { CheckedTask, QueueView, RequestView } from '#consensus/tasks/queue/queue-view.ts';
-import { worksFor } from '#consensus/tasks/run/sharing.ts';
+import { isExcluded, worksFor } from '#consensus/tasks/run/sharing.ts';
 import { driveQueue } from './driver.ts';
 import { withQueue } from './hold.ts';
 import type { MergeWorkspace } from './port.ts';
@@ -104,11 +104,13 @@ export class QueueKeeper {
     return 'later';
   }
 
-  /** A worker that only helps a run is not stopped by its host. */
+  /** A worker that only helps a run is not stopped by its host, and may still have an attempt after it was excluded. */
   #isDismissed(name: string): boolean {
-    const { machine, runKey } = this.#options;
-    const { phase, plan } = machine.runs.get(name) ?? {};
-    return runKey === undefined && plan?.sharing !== undefined && (phase === 'stopped' || phase === 'cancelled');
+    const { instanceId, machine, runKey } = this.#options;
+    const run = machine.runs.get(name);
+    if (runKey !== undefined || run?.plan.sharing === undefined) return false;
+    const hasStopped = run.phase === 'stopped' || run.phase === 'cancelled';
+    return hasStopped || isExcluded(machine.instances.get(instanceId) ?? {}, run);
   }
 
   #isNeeded(name: string, { hasAttempt, workspace }: { hasAttempt: boolean; workspace: MergeWorkspace }): boolean {
