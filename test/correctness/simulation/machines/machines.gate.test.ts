@@ -27,3 +27,8 @@ test('every kind of event has occurred', () => {
 test('a tester that has failed leaves the machine on which the head has passed', async () => {
   expect((await simulateMachines({ seed: 770082 })).failure).toBeUndefined();
 });
+
+test('a second stand-in finishes the run after the first has died too', async () => {
+  const { counts, failure } = await simulateMachines({ seed: 92 });
+  expect([failure, counts.get('second stand-in')]).toEqual([undefined, 1]);
+});

@@ -35,12 +35,16 @@ export interface Fault {
 export interface MachinesPlan extends QueuePlan {
   readonly workers: readonly PlannedWorker[];
   readonly faults: readonly Fault[];
+  /** The machine of the worker that no fault touches. */
+  readonly healthy: string;
+  /** How long the first stand-in for the host lives, unless it is on that machine. Undefined: to the end. */
+  readonly standInLifeMs: Millis | undefined;
 }
 
 /** Longer than any simulation. */
 const FOR_EVER: Millis = 24 * 3_600_000;
 
-/** No fault touches one of the workers, and most of the machines stay up. */
+/** No fault touches one of the workers. The log outlives the machines, as it does in etcd or with enough voters. */
 export function planOf(chance: Chance): MachinesPlan {
   const machines = [STARTER, 'beta', 'gamma', 'delta'].slice(0, chance.integer(3, 4));
   const workers = machines.flatMap((machine) =>
@@ -48,10 +52,14 @@ export function planOf(chance: Chance): MachinesPlan {
       return { id: `${machine}-${at + 1}`, machine, executor: chance.pick(['claude-code', 'codex']) };
     }),
   );
-  const faults = faultsOf(chance, workers);
+  const healthy = chance.pick(workers);
+  const faults = faultsOf(chance, workers, healthy);
+  const standIn = chance.stream('stand-in');
   return {
     workers,
     faults,
+    healthy: healthy.machine,
+    standInLifeMs: standIn.happens(0.5) ? standIn.integer(0, 10_000) : undefined,
     tasks: tasksOf(chance),
     capacities: workers.map(() => 1),
     hasRun: true,
@@ -68,8 +76,7 @@ export function planOf(chance: Chance): MachinesPlan {
   };
 }
 
-function faultsOf(chance: Chance, workers: readonly PlannedWorker[]): readonly Fault[] {
-  const healthy = chance.pick(workers);
+function faultsOf(chance: Chance, workers: readonly PlannedWorker[], healthy: PlannedWorker): readonly Fault[] {
   const faults: Fault[] = [];
   for (let left = chance.integer(1, 6); left > 0; left--) {
     const kind = chance.pick(KINDS);
@@ -78,7 +85,7 @@ function faultsOf(chance: Chance, workers: readonly PlannedWorker[]): readonly F
     );
     const isOfMachine = kind === 'broken verify' || kind === 'dead machine';
     if (machine === healthy.machine && (isOfMachine || executor === healthy.executor)) continue;
-    // One dead machine leaves a majority. Each failing agent costs a task one of its three attempts.
+    // A second death is that of the stand-in. Each failing agent costs a task one of its three attempts.
     const limit = { 'dead machine': 1, 'failing agent': 2 }[kind as string] ?? Infinity;
     if (faults.filter((one) => one.kind === kind).length >= limit) continue;
     const from = chance.pick([0, chance.integer(0, 10_000), chance.integer(0, 30_000)]);

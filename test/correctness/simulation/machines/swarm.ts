@@ -111,9 +111,16 @@ export class SharedRun {
         helpers: 'all',
         isStandIn: true,
       };
-      if (due !== undefined && !this.#dead.has(machine) && log.execute(command).ok) this.#host(machine);
+      if (due !== undefined && !this.#dead.has(machine) && log.execute(command).ok) this.#standIn(machine);
       this.#standBy(worker);
     });
+  }
+
+  #standIn(machine: string): void {
+    const { healthy, standInLifeMs } = this.#plan;
+    this.#host(machine);
+    if (this.#dead.size > 1) this.#world.note(machine, 'second stand-in');
+    else if (standInLifeMs !== undefined && machine !== healthy) this.#after(standInLifeMs, () => this.#kill(machine));
   }
 
   /** Renews its lease, has the goal checked when the tasks are done, and then finishes the run. */

@@ -1,103 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { outageReason } from '#base/errors/reasons.ts';
-import { present } from '#base/values/present.ts';
 import { MACHINE_CHECKS_LEVEL } from '#consensus/tasks/queue/machines.ts';
-import { type Batch, MergePolicy } from '#consensus/tasks/queue/merge-policy.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { failsAlike } from '#work/checks/failure-signature.ts';
-import { MergeLog } from '../../../../support/tasks/merge-log.ts';
-import { PLAN } from '../../../../support/tasks/run-log.ts';
-
-/** Whether `verify` fails on a machine with the work of these tasks. */
-type Fails = (machine: string, work: readonly string[]) => boolean;
-
-/** A shared run whose host is on `host`. Each machine has one worker, which has its name. */
-class SharedQueue extends MergeLog {
-  readonly #level: number;
-  readonly #merged: string[] = [];
-
-  constructor(machines: readonly string[], level = MACHINE_CHECKS_LEVEL) {
-    super();
-    this.#level = level;
-    this.ok({ kind: 'raise-level', level });
-    this.resume();
-    for (const machine of machines) this.join(machine);
-  }
-
-  resume(host = 'host'): void {
-    this.start('r', { plan: { ...PLAN, sharing: { host, helpers: 'joined' } } });
-  }
-
-  join(machine: string): void {
-    const role = machine === 'host' ? { runKey: 'key-r' } : { isJoined: true };
-    this.register(machine, { capabilities: [PROMPT_WORK, WORKTREE_WORK], capacity: 1, machine, ...role });
-  }
-
-  lose(machine: string): void {
-    const { fence, renewedAt } = this.machine.runs.get('r') ?? {};
-    this.ok({ kind: 'unregister', instanceId: machine, life: 'first', cause: 'lost' });
-    if (machine === 'host') this.ok({ kind: 'expire-run', runId: 'r', fence, renewedAt });
-  }
-
-  submitWork(name: string, worktree = {}): void {
-    this.add(name, worktree);
-    this.enqueue(name);
-  }
-
-  /** Offers the queue to the machines in this order until no work waits or an outage begins, and returns what they did. */
-  drain(order: readonly string[], fails: Fails): string {
-    const story: string[] = [];
-    while (this.view.requests.some(({ status }) => status === 'waiting') && !story.at(-1)?.endsWith('waits')) {
-      const machine = order.find((one) => !this.view.avoided?.includes(one)) ?? '';
-      this.holder = this.take(machine);
-      story.push(`${machine}: ${this.#hold(machine, fails).join(', ')}`);
-      if (this.view.lease !== undefined && !story.at(-1)?.endsWith('waits'))
-        this.ok({ kind: 'release-queue', ...this.holder });
-    }
-    return story.join('; ');
-  }
-
-  #hold(machine: string, fails: Fails): readonly string[] {
-    const [policy, steps] = [new MergePolicy(failsAlike), [] as string[]];
-    while (this.view.lease !== undefined) {
-      if (this.view.recheck?.outage !== undefined && steps.length > 0) return [...steps, 'waits'];
-      const step = policy.next(this.view, [], 0);
-      if (step.kind === 'wait' || !this.view.requests.some(({ status }) => status === 'waiting')) break;
-      if (step.kind === 'verify') steps.push(this.#verify(policy, step.batch, machine, fails));
-      else {
-        const name = bareId(step.request.taskId);
-        this.reject(name, step.rejection);
-        if (this.status(name) !== 'waiting') steps.push(`returns ${name}`);
-      }
-    }
-    return steps;
-  }
-
-  #verify(policy: MergePolicy, batch: Batch, machine: string, fails: Fails): string {
-    const names = batch.requests.map(({ taskId }) => bareId(taskId));
-    const failure = fails(machine, [...this.#merged, ...names])
-      ? ({ code: 'VERIFY_FAILED', reason: `error of ${machine}`, output: '' } as const)
-      : undefined;
-    if (names.length === 0) {
-      const taskId = this.#level < MACHINE_CHECKS_LEVEL ? undefined : batch.task.taskId;
-      const base = { commit: this.view.head, ...present({ failure: failure?.reason, taskId }) };
-      if (failure === undefined || policy.hasBaseFailed(batch)) this.ok({ kind: 'report-queue', ...this.holder, base });
-      policy.onBase(batch, failure);
-    } else if (failure === undefined) {
-      this.merge(...names);
-      for (const name of names) this.ok({ kind: 'complete', ...this.held(name) });
-      this.#merged.push(...names);
-      policy.onMerged(batch.requests, this.view.head);
-    } else policy.onFailed(batch, batch.requests, failure);
-    return `${failure === undefined ? '+' : '-'}${names.join('') || 'base'}`;
-  }
-}
-
-const on =
-  (...machines: readonly string[]): Fails =>
-  (machine) =>
-    machines.includes(machine);
+import { BASE } from '../../../../support/tasks/merge-log.ts';
+import { type Fails, on, SharedQueue } from '../../../../support/tasks/shared-queue.ts';
 
 describe('a failure on one machine', () => {
   test.each<{ why: string; order: string; fails: Fails; story: string; failure?: string; level?: number }>([
@@ -227,6 +132,36 @@ describe('the other machine is lost', () => {
     const log = afterLoss();
     log.drain(['m'], on('m'));
     expect(log.drain(['m'], on())).toBe('m: +base, +b');
+  });
+
+  test.each([
+    { why: 'its return', machine: 'host' },
+    { why: 'a healthy machine, if it never returns,', machine: 'n' },
+  ])('$why ends the wait', ({ machine }) => {
+    const log = afterLoss();
+    log.drain(['m'], on('m'));
+    log.join(machine);
+    log.ok({ kind: 'report-queue', ...log.holder, base: { commit: log.view.head, failure: 'no', taskId: 'r/b' } });
+    expect(log.drain(['m', machine], on('m'))).toBe(`${machine}: +base, +b`);
+  });
+
+  test('nothing waits while a healthy machine is left', () => {
+    const log = afterLoss();
+    log.join('n');
+    expect(log.drain(['m', 'n'], on('m'))).toBe('m: -b, -base, -base; n: +base, +b');
+  });
+
+  test.each<{ why: string; event?: (log: SharedQueue) => void; commit?: string; verify?: string; awaited?: string }>([
+    { why: 'the head has passed there', awaited: 'host' },
+    { why: 'it has returned', event: (log) => log.join('host') },
+    { why: 'another commit has passed there', commit: BASE },
+    { why: 'other commands have passed there', verify: 'lint' },
+    { why: 'the user has resumed the run', event: (log) => log.resume('m') },
+  ])('an attempt whose base fails waits for $awaited if $why', ({ awaited, commit, event, verify = 'npm test' }) => {
+    const log = afterLoss();
+    log.add('c', { verify });
+    event?.(log);
+    expect(log.machine.awaitedMachine('r/c', commit ?? log.view.head)).toBe(awaited);
   });
 
   test('the base is reported after the user has resumed the run', () => {
