@@ -161,16 +161,19 @@ function conflictingFlag(
 const LEFT_DOWN = "an instance of the project's swarm is removed or quarantined";
 const OLDER_LEVEL = "a member of the project's swarm may run an older release, or a task of one is in progress";
 
-/** A run that stays on this machine does not wait for the others. */
+/** A run that stays on this machine does not wait for the others, now or after a laptop without votes has left their network. */
 async function whyNotWait(
   { settings }: PlannedRun,
   { identity, project }: RunContext,
   { host }: Roster,
 ): Promise<string | undefined> {
   if (host === undefined || isShared(settings) || settings.sharesBudget) return undefined;
-  const { nodes, quorum } = await fetchClusterStatus(standingSwarm(project), identity.version, STATUS_TIMEOUT_MS);
+  const folder = standingSwarm(project);
+  const { engine, nodes, quorum } = await fetchClusterStatus(folder, identity.version, STATUS_TIMEOUT_MS);
   const missing = votersDownElsewhere(nodes);
-  return quorum || missing.length === 0 ? undefined : `the project's swarm has no quorum without ${missing.join(', ')}`;
+  if (!quorum && missing.length > 0) return `the project's swarm has no quorum without ${missing.join(', ')}`;
+  const hasVote = nodes.some(({ agent, voter }) => voter && agent !== null);
+  return hasVote || engine !== null ? undefined : "all votes of the project's swarm are on other machines";
 }
 
 async function whyNotJoin({ identity, project }: RunContext, { level = 1 }: Roster): Promise<string | undefined> {

@@ -259,7 +259,8 @@ test('a laptop that has invited changes its address, gives its votes to the serv
   changeAddress(laptop, '192.0.2.21');
   const cutOff = /no quorum without the voters on 192\.0\.2\.11 /;
   await eventually('the server to name the laptop', async () => cutOff.test((await server.run(['runs'])).stderr));
-  await ok(laptop, ['run', project.write('local.json', JSON.stringify({ tasks: [{ id: 'x', run: 'touch x' }] }))]);
+  const runLocally = ['run', project.write('local.json', JSON.stringify({ tasks: [{ id: 'x', run: 'touch x' }] }))];
+  await ok(laptop, runLocally);
   expect(await ok(laptop, ['runs'])).toMatch(/local-\S+ +finished/);
   expect((await laptop.run(['up'])).stderr).toContain('"raft-manager up --host 192.0.2.21"');
   await follow(laptop, MOVE_ADDRESS);
@@ -271,9 +272,23 @@ test('a laptop that has invited changes its address, gives its votes to the serv
   const [, commands = 'exit 1'] = /move the votes to host-12: (.*)/.exec(host.stderr()) ?? [];
   expect(commands.replace(/host-12-1\.\d+/, 'server-1.10')).toBe(STEPS[MOVE_VOTES]?.script);
   expect(firstMissing(shownAt(MOVE_VOTES), (await laptop.shell(commands).ended).stdout)).toBeUndefined();
+  const withoutVotes = { exitCode: 0, stderr: expect.stringContaining('separate swarm, because all votes') };
+  expect(await laptop.run(runLocally)).toMatchObject(withoutVotes);
   crash(laptop);
   project.write('go-host-12', '');
   await untilTasks(server, ['one'], isCompleted);
+});
+
+test('a local run in the swarm of a laptop that has invited outlives a change of its address', async () => {
+  const { clones, project } = await openMachines(() => ({ review: false, tasks: [{ id: 'one', prompt: 'write' }] }));
+  const [laptop] = clones;
+  await follow(laptop, INVITE);
+  const host = laptop.start(['run', 'plan.yaml']);
+  await eventually('an agent to work', () => journal(project, 'call').length > 0);
+  changeAddress(laptop, '192.0.2.21');
+  project.write('go-host-11', '');
+  expect(await host.ended).toMatchObject({ exitCode: 0, stderr: expect.not.stringContaining('separate swarm') });
+  expect(laptop.git('ls-tree', '--name-only', 'main')).toContain('one.txt');
 });
 
 test('run --host needs "security init" only until that is done', async () => {
