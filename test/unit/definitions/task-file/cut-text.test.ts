@@ -106,7 +106,7 @@ test('the examples and the manual have no cut text', () => {
   );
   for (const path of ['README.md', ...paths.filter((name) => /\.(?:md|yaml)$/.test(name))]) {
     const text = readFileSync(join(top, path), 'utf8');
-    const samples = path.endsWith('.md') ? (text.match(/(?<=```yaml\n).*?(?=```)/gs) ?? []) : [text];
+    const samples = path.endsWith('.md') ? (text.match(/(?<=```yaml[^\n]*\n).*?(?=```)/gs) ?? []) : [text];
     expect(
       samples.flatMap((sample) => findCuts(sample, readYaml(sample, { depth: 20 }).root)),
       path,

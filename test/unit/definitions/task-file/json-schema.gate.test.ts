@@ -130,8 +130,9 @@ function filesIn(folder: string, ending: string): readonly string[] {
 
 test('the task files of the examples and of the manual are valid', () => {
   const pages = ['README.md', ...['docs', 'examples', 'skills'].flatMap((folder) => filesIn(folder, '.md'))];
+  // A guide shows the error that typo.yaml causes.
   const blocks = pages.flatMap((path) =>
-    [...read(path).matchAll(/^```yaml\n(.*?)^```/gms)].map(([, text = '']) => ({ path, text })),
+    [...read(path).matchAll(/^```yaml(?! title="typo)[^\n]*\n(.*?)^```/gms)].map(([, text = '']) => ({ path, text })),
   );
   const examples = filesIn('examples', '.yaml').map((path) => ({ path, text: read(path) }));
   const files = [...examples, ...blocks].filter(({ text }) => /^tasks:/m.test(text));
