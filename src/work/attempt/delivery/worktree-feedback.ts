@@ -66,7 +66,7 @@ interface Described extends Pick<Rejection, 'code' | 'isBaseRed' | 'output' | 'r
 export function rejectionReason({ code, hasOtherWork, ignored, reason }: Described): string {
   if (code === 'MERGE_CONFLICT') return reason;
   if (code === 'BASE_FAILING') return `${reason}, as it does without this task${ignoredClause(ignored)}`;
-  const where = hasOtherWork ? 'after merging with other tasks, ' : ignored.length > 0 ? 'in a clean checkout, ' : '';
+  const where = hasOtherWork ? 'on the latest result, ' : ignored.length > 0 ? 'in a clean checkout, ' : '';
   return `${where}${reason}${ignoredClause(ignored)}`;
 }
 
