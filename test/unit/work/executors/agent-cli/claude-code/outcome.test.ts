@@ -66,7 +66,11 @@ describe('how the client ended', () => {
     {
       why: 'a hook that blocks the prompt',
       steps: [line.result({ result: 'no\n\nprompt', num_turns: 0, prompt_ending: { kind: 'blocked_by_hook' } })],
-      is: { code: 'PERMISSION_DENIED', next: 'park', reason: expect.stringContaining('finished (no); resolve') },
+      is: {
+        code: 'PERMISSION_DENIED',
+        next: 'park',
+        reason: expect.stringContaining('finished (no); fix what the hook'),
+      },
     },
     {
       why: 'a hook that stops it after its answer',
