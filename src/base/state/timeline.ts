@@ -7,6 +7,7 @@ import { ifSwarmError, isSystemError, orElse } from '../errors/errors.ts';
 import { parseJson } from '../protocol/stored-format.ts';
 import { mkdirSync, writeFileSync } from '../shell/files.ts';
 import type { BareId } from '../values/ids.ts';
+import { present } from '../values/present.ts';
 import { stateAround } from './user-folder.ts';
 
 /**
@@ -15,14 +16,23 @@ import { stateAround } from './user-folder.ts';
  * - `unknown-inputs`: `setup` runs because nothing says what it reads.
  * - `seat`: `verify` waits for another one on this machine.
  * - `queued`, `batch`, `returned`: work waits in the merge queue, is being merged, or waits for an agent to revise it.
- * - `paused`: an account is paused, as at its usage limit. `stall`: the moment at which a stalled agent is interrupted.
+ * - `paused`: an account is paused, as at its usage limit. `aside`: a worker that cannot work stands aside.
+ * - `stall`: the moment at which a stalled agent is interrupted.
  */
 export type Activity =
   | ('host' | 'worktree' | 'claim' | 'work' | 'review' | 'hook')
   | ('setup' | 'unknown-inputs' | 'verify' | 'seat')
-  | ('queued' | 'batch' | 'returned' | 'person' | 'outage' | 'paused' | 'stall');
+  | ('queued' | 'batch' | 'returned' | 'person' | 'outage' | 'paused' | 'aside' | 'stall');
 
-export interface Period {
+/** What is known about an activity when it starts. */
+interface Details {
+  /** For people. */
+  readonly cause?: string | undefined;
+  /** Wall clock in ms at which it ends by itself, which nothing records. */
+  readonly until?: number | undefined;
+}
+
+export interface Period extends Details {
   readonly activity: Activity;
   /** A bare id. Absent for the host and the merge queue. */
   readonly task?: string | undefined;
@@ -47,16 +57,16 @@ export function createTimeline(path: string): void {
 }
 
 /** Records the start of an activity, and returns the function that records its end. */
-export type Timeline = (activity: Activity) => () => void;
+export type Timeline = (activity: Activity, details?: Details) => () => void;
 
 export function openTimeline(path: string, task?: string): Timeline {
   // Node accepts numeric flags, and no string appends without creating.
   const flag = (constants.O_WRONLY | constants.O_APPEND) as unknown as string;
   const append = (line: object): void =>
     orElse(() => writeFileSync(path, `${JSON.stringify(line)}\n`, { flag }), ifUnusable);
-  return (activity) => {
+  return (activity, details) => {
     const id = randomUUID().slice(-12);
-    append({ id, activity, task, from: Date.now() });
+    append({ id, activity, task, from: Date.now(), ...details });
     return () => append({ id, to: Date.now() });
   };
 }
@@ -75,9 +85,9 @@ export function timed<T>(timeline: Timeline | undefined, activity: Activity, wor
 export function readTimeline(path: string): readonly Period[] {
   const periods = new Map<unknown, Period>();
   for (const line of orElse(() => readFileSync(path, 'utf8'), ifUnusable)?.split('\n') ?? []) {
-    const { activity, from, id, task, to } = Object(parseJson(line));
+    const { activity, cause, from, id, task, to, until } = Object(parseJson(line));
     const begun = periods.get(id);
-    if (Number.isSafeInteger(from)) periods.set(id, { activity, task, from });
+    if (Number.isSafeInteger(from)) periods.set(id, { activity, task, from, ...present({ cause, until }) });
     else if (begun !== undefined && Number.isSafeInteger(to)) periods.set(id, { ...begun, to });
   }
   return [...periods.values()];

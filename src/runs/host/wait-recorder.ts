@@ -1,6 +1,7 @@
 /** Writes to a run's timeline what its host learns from the log, which keeps no times of phases. */
 import { isOutageReason } from '#base/errors/reasons.ts';
 import { type Activity, openTimeline } from '#base/state/timeline.ts';
+import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { RunEvent, RunListener } from './events.ts';
 
@@ -15,13 +16,15 @@ export function recordWaits(path: string): RunListener {
     else waits.set(task, { activity, end: openTimeline(path, task)(activity) });
   };
   const pauses = new Map<string, () => void>();
-  const onAccount = ({ account, hold }: { readonly account: string; readonly hold?: unknown }): void => {
+  const onAccount = (account: string, hold: AccountHold | undefined): void => {
     pauses.get(account)?.();
-    if (hold === undefined) pauses.delete(account);
-    else pauses.set(account, openTimeline(path)('paused'));
+    pauses.delete(account);
+    if (hold === undefined) return;
+    const activity = hold.code === 'FAILING' || hold.code === 'UNFIT' ? 'aside' : 'paused';
+    pauses.set(account, openTimeline(path)(activity, { cause: `${account}: ${hold.reason}`, until: hold.until }));
   };
   return (event) => {
-    for (const change of accountChangesIn(event)) onAccount(change);
+    for (const { account, hold } of accountChangesIn(event)) onAccount(account, hold);
     if (event.type === 'stopped') endHost();
     if (event.type === 'outage') enter(undefined, event.reason === undefined ? undefined : 'outage');
     for (const task of tasksIn(event)) enter(task.id, waitOf(task));

@@ -18,18 +18,21 @@ export function delayText(recorded: RecordedRun): string | undefined {
   const periods = [...closeTimeline(recorded).periods.values()].flat();
   const of = (activity: Period['activity']) => periods.filter((period) => period.activity === activity);
   const stalled = [...new Set(of('stall').flatMap(({ task }) => task ?? []))];
+  const aside = of('aside').at(-1);
   const causes = [
     ...(of('outage').length === 0 ? [] : [`an outage (${elapsed(coveredMs(of('outage')))})`]),
     ...(of('paused').length === 0 ? [] : [`a paused account (${elapsed(coveredMs(of('paused')))})`]),
     ...(stalled.length === 0 ? [] : [`a stall of ${listText(stalled, MAX_NAMED_TASKS)}`]),
+    ...(aside === undefined ? [] : [`a worker that stood aside (${aside.cause})`]),
   ];
   return causes.length === 0 ? undefined : `delayed by ${causes.join(' and ')}`;
 }
 
 /** Several tasks wait out the same outage, so overlaps count once. */
-function coveredMs(intervals: readonly Interval[]): number {
+function coveredMs(intervals: readonly (Interval & Period)[]): number {
   let [total, end] = [0, Number.NEGATIVE_INFINITY];
-  for (const { from, to } of intervals.toSorted((a, b) => a.from - b.from)) {
+  for (const { from, to: recorded, until = recorded } of intervals.toSorted((a, b) => a.from - b.from)) {
+    const to = Math.min(recorded, until);
     total += Math.max(0, to - Math.max(from, end));
     end = Math.max(end, to);
   }

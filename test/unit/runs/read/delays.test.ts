@@ -18,6 +18,19 @@ test.each<{ why: string; periods: Period[]; text?: string }>([
     ],
     text: 'delayed by a paused account (11s) and a stall of a',
   },
+  {
+    why: 'a pause ends when the limit resets, although nothing records that',
+    periods: [
+      { activity: 'paused', from: 10_000, until: 21_000 },
+      { activity: 'work', task: 'a', from: 21_000, to: 29_000 },
+    ],
+    text: 'delayed by a paused account (11s)',
+  },
+  {
+    why: 'a broken worker is named with its failure',
+    periods: [{ activity: 'aside', from: 10_000, cause: 'exec@vm: no licence' }],
+    text: 'delayed by a worker that stood aside (exec@vm: no licence)',
+  },
 ])('$why', ({ periods, text }) => {
   expect(delayText({ run: RUN, tasks: [], periods, now: 30_000 })).toBe(text);
 });
