@@ -14,7 +14,7 @@ import { connectClient } from '../../support/mcp/client.ts';
 import { clone, homeIn, OTHER_CONTENTS, type Stranger, strangerIn, WAYS } from './state-repository.ts';
 
 /** What opens no state folder; `mcp` is asked for its tools instead, and `node` and `run-host` are started only by other commands. */
-const OTHERS = /^(agents|bench|completion|config|demo|hooks|init|mcp|node|run-host|schema|trust|worktrees)( |$)/;
+const OTHERS = /^(agents|bench|completion|config|demo|help|hooks|init|mcp|node|run-host|schema|trust|worktrees)( |$)/;
 
 /** Commands that start a swarm or a server. */
 const STARTERS = /^(board|demo|run|run-host|up|invite|join|agent|mcp|node)$/;

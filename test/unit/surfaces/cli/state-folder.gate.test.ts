@@ -12,7 +12,7 @@ import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { ARGUMENTS, commandsOf } from '../../../support/cli/every-command.ts';
 
 /** They use no state folder, or take it from the process that starts them. */
-const OTHERS = /^(agents|bench|completion|config|demo|hooks|init|mcp|node|run-host|schema|trust|worktrees)( |$)/;
+const OTHERS = /^(agents|bench|completion|config|demo|help|hooks|init|mcp|node|run-host|schema|trust|worktrees)( |$)/;
 
 const AGENT = '---\nname: guest\ndescription: joins\n---\n';
 
