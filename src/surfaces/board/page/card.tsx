@@ -130,10 +130,15 @@ const CHOICES: Readonly<Record<Choice, string>> = {
   cancel: 'Cancel',
 };
 
-/** The label of a button. As in the terminal, a task that needs review is dropped, and any other is cancelled. */
-export function labelOf({ column, role }: Card, choice: Choice): string {
-  if (choice === 'approve' && role === 'tester') return 'Accept the result';
-  return choice === 'cancel' && (column === 'needs-you' || role === 'tester') ? 'Drop' : CHOICES[choice];
+/** As in the terminal, a task that needs review is dropped, and any other is cancelled. */
+function isDrop({ column, role }: Card, choice: Choice): boolean {
+  return choice === 'cancel' && (column === 'needs-you' || role === 'tester');
+}
+
+/** The label of the button for `choice`. */
+export function labelOf(card: Card, choice: Choice): string {
+  if (choice === 'approve' && card.role === 'tester') return 'Accept the result';
+  return isDrop(card, choice) ? 'Drop' : CHOICES[choice];
 }
 
 export const APPROVAL_EFFECT = 'Approve only verifies again; a failure goes back to the agent.';
@@ -147,7 +152,7 @@ export function Decisions({ card, without = [] }: { card: Card; without?: readon
   if (isFailing) choices.sort((one, other) => Number(other === 'answer') - Number(one === 'answer'));
   if (choices.length === 0) return null;
   const suggested = isFailing || isCheck || !card.choices.includes('approve') ? 'answer' : 'approve';
-  const keyOf = (choice: Choice): string => (labelOf(card, choice) === 'Drop' ? DROP_KEY : CHOICE_KEYS[choice]);
+  const keyOf = (choice: Choice): string => (isDrop(card, choice) ? DROP_KEY : CHOICE_KEYS[choice]);
   return (
     // biome-ignore lint/a11y/useSemanticElements: a fieldset cannot be laid out in a row everywhere
     <div class="decisions" role="group" aria-label="Task actions" aria-busy={pending.value.has(card.id)}>
