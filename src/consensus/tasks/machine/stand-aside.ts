@@ -1,6 +1,6 @@
 /**
  * A worker that cannot work stands aside, and a hold shows why. A site that fails different tasks in a row pauses while
- * others can work. A helper that is unfit for a run is excluded from it, whoever else is left.
+ * others can work. A helper that is unfit for a run is excluded from it, even if no other worker is left.
  */
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import type { Millis } from '#base/values/ids.ts';
