@@ -1,12 +1,13 @@
 /** How the surfaces word a hold on an account or on a worker. */
 
 import type { AccountHold } from '#consensus/tasks/commands/command.ts';
+import { isAccountPause } from '#consensus/tasks/machine/hold-code.ts';
 
 /** `claude-code@laptop is paused until 14:00: reason`. `timeText` formats a wall clock time in ms. The caller makes it safe to show. */
 export function holdText(
   { account, code, reason, until }: AccountHold & { readonly account: string },
   timeText: (at: number) => string,
 ): string {
-  const state = code === 'FAILING' || code === 'UNFIT' ? 'stands aside' : 'is paused';
+  const state = isAccountPause(code) ? 'is paused' : 'stands aside';
   return `${account} ${state} until ${code === 'UNFIT' ? 'it is restarted' : timeText(until)}: ${reason}`;
 }

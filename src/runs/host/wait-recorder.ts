@@ -2,6 +2,7 @@
 import { isOutageReason } from '#base/errors/reasons.ts';
 import { type Activity, openTimeline } from '#base/state/timeline.ts';
 import type { AccountHold } from '#consensus/tasks/commands/command.ts';
+import { isAccountPause } from '#consensus/tasks/machine/hold-code.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { RunEvent, RunListener } from './events.ts';
 
@@ -20,7 +21,7 @@ export function recordWaits(path: string): RunListener {
     pauses.get(account)?.();
     pauses.delete(account);
     if (hold === undefined) return;
-    const activity = hold.code === 'FAILING' || hold.code === 'UNFIT' ? 'aside' : 'paused';
+    const activity = isAccountPause(hold.code) ? 'paused' : 'aside';
     pauses.set(account, openTimeline(path)(activity, { cause: `${account}: ${hold.reason}`, until: hold.until }));
   };
   return (event) => {

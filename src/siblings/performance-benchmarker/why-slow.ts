@@ -1,5 +1,6 @@
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
+import { isAccountPause } from '#consensus/tasks/machine/hold-code.ts';
 import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { worksFor } from '#consensus/tasks/run/sharing.ts';
@@ -222,8 +223,8 @@ class Waits {
   }
 
   #heldAccount(): string | undefined {
-    const paused = this.#facts.machine.holds.filter(({ code }) => code === 'USAGE_LIMIT' || code === 'LOGIN');
-    return paused.find(({ until }) => until > this.#facts.now)?.account;
+    return this.#facts.machine.holds.find(({ code, until }) => isAccountPause(code) && until > this.#facts.now)
+      ?.account;
   }
 
   /** Since when it waits for what it waits for now, as far as the log knows. */

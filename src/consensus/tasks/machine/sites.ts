@@ -1,5 +1,6 @@
 /** The accounts and sites of workers, and the holds on them. */
 import { type TaskRecord, usesWorkerModel } from '../task/task.ts';
+import { isAccountPause } from './hold-code.ts';
 import type { Instance, MachineState } from './state.ts';
 
 /** First level at which a task leaves a worker that is on hold or has failed it. */
@@ -42,7 +43,7 @@ export function holdOn(
   if (state.holds.size === 0) return undefined;
   for (const account of accountsFor(state, instance, record)) {
     const hold = state.holds.get(account);
-    if ((hold?.code === 'USAGE_LIMIT' || hold?.code === 'LOGIN') && at < hold.until) return hold.code;
+    if (hold !== undefined && isAccountPause(hold.code) && at < hold.until) return hold.code;
   }
   return undefined;
 }
