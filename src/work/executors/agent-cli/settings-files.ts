@@ -5,7 +5,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { parse as parseJsonc } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import * as z from 'zod';
-import { ifCode, isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { ifMissing, isCode, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { AND_RETRY } from '#base/errors/reasons.ts';
 import type { Environment } from './client.ts';
 
@@ -107,8 +107,12 @@ async function directoriesOf(cwd: string): Promise<Readonly<Record<'checkout' | 
     root = dirname(root);
     directories.push(root);
   }
-  const link = await readFile(join(root, '.git'), 'utf8').catch(ifCode('EISDIR'));
-  const common = /^gitdir: (.*)\/worktrees\/[^/]+$/.exec(link?.trim() ?? '')?.[1];
+  const link = await readFile(join(root, '.git'), 'utf8').catch((error: unknown) =>
+    isCode(error, 'EISDIR') ? '' : ifMissing(error),
+  );
+  // It has vanished, as a placeholder of another agent's sandbox does.
+  if (link === undefined) return directoriesOf(cwd);
+  const common = /^gitdir: (.*)\/worktrees\/[^/]+$/.exec(link.trim())?.[1];
   if (common === undefined || basename(common) !== '.git') return { own: directories, checkout: [] };
   const main = realPathOf(dirname(resolve(root, common)));
   return { own: directories, checkout: directories.map((directory) => join(main, directory.slice(root.length))) };
