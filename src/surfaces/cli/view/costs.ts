@@ -12,9 +12,7 @@ export function costColumns(by: Grouping): readonly Column<CostRow>[] {
   const unknown = by === 'task' ? '(pruned)' : 'unknown';
   return [
     { title: by.toUpperCase(), value: ({ name }) => name ?? unknown, least: 12 },
-    ...(by === 'task'
-      ? [{ title: 'SWARM', value: ({ runId, swarm }: CostRow) => runId ?? swarm ?? '', least: 8 }]
-      : []),
+    ...(by === 'task' ? [{ title: 'RUN', value: ({ runId, swarm }: CostRow) => runId ?? swarm ?? '', least: 8 }] : []),
     { title: 'COST', value: ({ usage }) => costCell(usage), align: 'right' },
     { title: 'TOKENS', value: ({ usage }) => String(tokensOf(usage)), align: 'right' },
     { title: 'TURNS', value: ({ usage }) => String(usage.turns), align: 'right' },

@@ -49,7 +49,7 @@ test.each([
   {
     by: 'task',
     rows: [
-      'TASK   SWARM     COST  TOKENS  TURNS',
+      'TASK   RUN       COST  TOKENS  TURNS',
       'build  run-2    $3.00     100      1',
       'build  run-1    $1.00     100      1',
       'test   run-1  unknown     100      1',
