@@ -5,12 +5,16 @@ import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { isUp } from '#swarm/data-dir/discovery.ts';
 import type { Project } from '../project.ts';
+import type { NamedRun } from '../run.ts';
+import { readDelay } from './timing/delays.ts';
 
 export interface Agenda {
   /** The unfinished and followed runs, and the latest that have ended, newest first. */
   readonly runs: readonly RunJson[];
   /** The tasks that need a decision, with full ids. */
   readonly waiting: readonly TaskJson[];
+  /** What has delayed the newest run, once that has stopped. */
+  readonly delay?: string | undefined;
 }
 
 const MAX_ENDED_RUNS = 5;
@@ -37,5 +41,13 @@ export async function readAgenda(project: Project, parkedInSwarm: number): Promi
       if (waitsForPerson(task, run.id === null ? 'service' : 'run')) waiting.push({ ...task, id: run.fullId(task.id) });
     }
   }
-  return { runs: runs.filter((run) => !older.has(run)).map(({ record }) => record), waiting };
+  const records = runs.filter((run) => !older.has(run)).map(({ record }) => record);
+  return { runs: records, waiting, delay: await delayOf(runs[0]) };
+}
+
+async function delayOf(run: NamedRun | undefined): Promise<string | undefined> {
+  if (run === undefined || run.record.state === 'running') return undefined;
+  const read = (tasks: readonly TaskJson[]) => readDelay(run.context.project.state, run.record, tasks);
+  // The tasks only tell how long a delay was, and most runs have none.
+  return read([]) && read(await run.tasks());
 }

@@ -23,4 +23,5 @@ test('a run stops with the cause at its outage limit, and is resumed with anothe
   project.write('up', '');
   expect(await resumed.ended).toMatchObject({ exitCode: 0 });
   expect(await listed()).not.toHaveProperty('reason');
+  expect((await project.run(['status'])).stdout).toMatch(/^run plan-\S+ was delayed by an outage \(/m);
 });

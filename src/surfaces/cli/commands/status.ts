@@ -199,7 +199,7 @@ function screenLines(look: Look, options: ShowOptions): readonly string[] {
   const rest = [...queues, ...wordLines(blackboard)];
   // A swarm that only serves tasks without a run needs no advice on starting one.
   if (look.runs === undefined || (isOwn && runs.length + waiting.length === 0)) return [...swarm, ...rest];
-  return agendaScreen({ runs, waiting }, options, [...(swarm.length === 0 ? [] : ['', ...swarm]), ...rest]);
+  return agendaScreen({ ...look, runs, waiting }, options, [...(swarm.length === 0 ? [] : ['', ...swarm]), ...rest]);
 }
 
 function swarmLines(look: Look, { verbose }: ShowOptions): readonly string[] {

@@ -14,7 +14,7 @@ interface AgendaOptions extends EndingOptions {
   readonly swarm?: readonly string[];
 }
 
-export function agendaLines({ runs, waiting }: Agenda, options: AgendaOptions): readonly string[] {
+export function agendaLines({ delay, runs, waiting }: Agenda, options: AgendaOptions): readonly string[] {
   const { command, hasNewPlan, swarm = [] } = options;
   const decisions = waiting.map((task) => {
     const run = runs.find(({ id }) => id === task.runId);
@@ -30,6 +30,7 @@ export function agendaLines({ runs, waiting }: Agenda, options: AgendaOptions): 
   const running = runs.find(({ state }) => state === 'running');
   const start = hasNewPlan ? 'run' : 'plan "GOAL"';
   const otherwise = `${command} ${running === undefined ? start : `runs watch ${running.id}`}`;
-  const happened = () => [...(runs.length === 0 ? ['no runs'] : runTable(runs, options)), ...swarm];
+  const delayed = delay === undefined ? [] : [`run ${runs[0]?.id} was ${plain(delay)}`];
+  const happened = () => [...(runs.length === 0 ? ['no runs'] : runTable(runs, options)), ...delayed, ...swarm];
   return endingLines({ happened, needs: [...decisions, ...others], otherwise }, options);
 }
