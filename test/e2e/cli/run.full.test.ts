@@ -36,7 +36,8 @@ test('the release of this repository, from its own folder', async () => {
   const [name = ''] = readdirSync(join(project.state, 'runs'));
   onTestFinished(() => rmSync(join(ROOT, '.raft-manager/work', name), { recursive: true, force: true }));
 
-  expect({ exitCode, stderr }, failuresIn(stdout)).toEqual({ exitCode: 0, stderr: '' });
+  const roles = 'raft-manager: roles: raft-manager (.claude/agents/raft-manager.md)\n';
+  expect({ exitCode, stderr }, failuresIn(stdout)).toEqual({ exitCode: 0, stderr: roles });
   const report = JSON.parse(stdout);
   expect(report.summary).toEqual({
     completed: RELEASE.length,

@@ -21,7 +21,7 @@ test('npm installs once, and again before a failure is blamed on a task', async 
   const plan = project.write('plan.json', JSON.stringify({ workspace: 'worktree', setup, verify, tasks }));
   const stdoutOf = async (...args: string[]) => (await project.run(args, { cwd: repository.top })).stdout;
 
-  const report = await stdoutOf('run', plan, '--agents', '1');
+  const report = await stdoutOf('run', plan, '--agents', '1', '--verbose');
   expect(report).toContain(`| setup: ${setup} (reused)\n`);
   expect(report).toContain('1 task verified with a reused setup');
   expect(report).not.toContain('flaky');
