@@ -9,7 +9,8 @@ export { listRuns, openRun, runPlan } from '#surfaces/api/run-plan.ts';
 // The rest, by module.
 
 export { type ErrorCode, type ErrorKind, SwarmError } from '#base/errors/errors.ts';
-export type { ResultValues, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+export type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+export type { ResultValues } from '#consensus/tasks/commands/result.ts';
 export type { Concern, OpenConcern } from '#consensus/tasks/goal/concerns.ts';
 export type {
   AgentChoice,

@@ -3,7 +3,8 @@
 import { hasCode } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { BareId, FullId, TaskId } from '#base/values/ids.ts';
-import type { ResultValues, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { hasEnded, type RunJson, type RunState } from '#consensus/tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';

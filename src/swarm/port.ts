@@ -1,6 +1,7 @@
 import type { TaskId } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
-import type { AccountHold, ResultValues, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { AccountHold, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { Reservation, StoredRecord } from '#consensus/tasks/machine/state.ts';
 import type { QueueJson, QueueView } from '#consensus/tasks/queue/queue-view.ts';

@@ -1,6 +1,7 @@
 /** Executes a command on a task, whether or not its swarm is running. */
 import { SwarmError } from '#base/errors/errors.ts';
-import type { ResultValues, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';

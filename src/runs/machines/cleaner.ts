@@ -5,7 +5,7 @@ import { present } from '#base/values/present.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { clearRun, closeRun, hostOf, readRunOrder } from '#swarm/data-dir/run-folder.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
 import type { AttemptOptions } from '#work/attempt/worker/attempt-options.ts';

@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { readStoppedSwarm } from '#swarm/data-dir/surviving-data.ts';

@@ -1,5 +1,6 @@
 import type { Millis } from '#base/values/ids.ts';
-import type { FailCommand, ResultValues, TaskFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { FailCommand, TaskFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { OpenedClaim } from '#runs/act/claim.ts';

@@ -5,7 +5,7 @@ import { checked } from '#base/errors/checked.ts';
 import { SwarmError } from '#base/errors/errors.ts';
 import { plainLines } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
-import { usageSchema } from '#consensus/tasks/commands/schema.ts';
+import { usageSchema } from '#consensus/tasks/commands/field-schema.ts';
 import { shapeOf } from '#definitions/task-file/surface-schemas.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from '#runs/planning/goal-plan.ts';

@@ -1,6 +1,7 @@
 /** Translates between the log, where the tasks of a run are `RUN/TASK`, and a client that sees only that run, with bare ids. */
 import type { BareId, FullId, TaskId } from '#base/values/ids.ts';
-import type { ResultValues, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { worksFor } from '#consensus/tasks/run/sharing.ts';

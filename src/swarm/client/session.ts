@@ -6,7 +6,8 @@ import { systemClock, wallTimeOf } from '#base/time/clock.ts';
 import { isRefusedForNow, isRetriable, retry } from '#base/time/request-retry.ts';
 import type { FullId } from '#base/values/ids.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { ResultValues, SessionOpenCommand, TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import type { SessionOpenCommand, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { ResultValues, TaskResult } from '#consensus/tasks/commands/result.ts';
 import type { ExecuteOptions } from '../port.ts';
 
 /** Sends one encoded command to the log and returns the state machine's answer. Throws `SwarmError`. */

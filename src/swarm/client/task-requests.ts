@@ -1,6 +1,7 @@
 /** Requests about tasks that all surfaces share. */
 import { SwarmError } from '#base/errors/errors.ts';
-import type { ResultValues, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { Swarm } from '../port.ts';

@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { wallTimeOf } from '#base/time/clock.ts';
 import { spaceAt } from '#consensus/storage/offline-log.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import type { HttpText } from '#consensus/transport/port.ts';
 import type { PluginFactory, PluginHost } from '../server/instance-plugin.ts';
 import { overviewOf } from '../server/queries.ts';

@@ -1,14 +1,8 @@
 import { createHash } from 'node:crypto';
 import { systemClock, wallTimeOf } from '#base/time/clock.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import {
-  type AttemptJson,
-  isFinished,
-  readyAtOf,
-  type TaskJson,
-  type TaskRecord,
-  toJson,
-} from '#consensus/tasks/task/task.ts';
+import { type AttemptJson, isFinished, readyAtOf, type TaskJson, type TaskRecord } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { tokensOf, type Usage, usdOf } from '#consensus/tasks/task/usage.ts';
 import type { AttemptTrace } from '#work/attempt/port.ts';
 import type { Measure, PartEnd } from '#work/merge-queue/measure.ts';

@@ -1,8 +1,9 @@
 /** What the holder of a merge queue needs of the log and of git. The simulator provides both. */
 
 import type { FullId, Millis, TaskId } from '#base/values/ids.ts';
-import type { ResultValues, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
+import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { Batch, Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
 import type { TestResults } from '../checks/test-results/results.ts';

@@ -1,8 +1,9 @@
 import type { TaskFence } from '#consensus/tasks/commands/command.ts';
 import { DEFECT_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { dueCheck } from '#consensus/tasks/goal/status.ts';
-import { leaseOf, toJson } from '#consensus/tasks/task/task.ts';
+import { leaseOf } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { BASE, MergeLog } from './merge-log.ts';
 import { PLAN } from './run-log.ts';

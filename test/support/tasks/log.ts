@@ -1,7 +1,8 @@
 import type { Entry } from '#base/protocol/state.ts';
 import { logIndex, term } from '#base/values/ids.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { Envelope, ResultValues, SessionStamp, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { Envelope, SessionStamp, TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { type ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';

@@ -1,6 +1,7 @@
 import type { QueueFence } from '#consensus/tasks/commands/queue-command.ts';
 import type { ApplyResult } from '#consensus/tasks/machine/machine.ts';
-import { leaseOf, type TaskJson, toJson } from '#consensus/tasks/task/task.ts';
+import { leaseOf, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { noticeOfRun } from '#swarm/client/run-view.ts';
 import { unpackNotice } from '#swarm/client/wire.ts';
 import type { Notice } from '#swarm/port.ts';

@@ -14,7 +14,8 @@ import { STEERING_LEVEL } from '../task/messages.ts';
 import { NAMED_AGENT_LEVEL } from '../task/named-agent.ts';
 import { UNATTENDED_LEVEL } from '../task/unattended-level.ts';
 import type { Usage } from '../task/usage.ts';
-import type { AttemptResult, CommandOf, Envelope, TaskCommand, TaskResult, TaskSpec } from './command.ts';
+import type { AttemptResult, CommandOf, Envelope, TaskCommand, TaskSpec } from './command.ts';
+import type { TaskResult } from './result.ts';
 
 /** First level with members' ids and addresses in the log. */
 export const ANNOUNCE_LEVEL = 2;

@@ -1,6 +1,5 @@
 import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
-import { MAX_ARCHIVED_PATHS } from '#base/limits/local.ts';
 import {
   MAX_ATTEMPTS,
   MAX_BATCH,
@@ -10,21 +9,15 @@ import {
   MAX_DEPENDENCIES,
   MAX_ENV_CHARS,
   MAX_ENV_VARIABLES,
-  MAX_EVIDENCE_ITEMS,
   MAX_GOAL_CHARS,
-  MAX_HOOK_RECORDS,
   MAX_LEASE_MS,
-  MAX_LINE_CHARS,
   MAX_LIVE_TASKS,
   MAX_MERGE_BATCH,
   MAX_NOTE_CHARS,
-  MAX_OUTPUT_CHARS,
   MAX_PATTERNS,
   MAX_PROGRESS_CHARS,
   MAX_RECORD_CHARS,
   MAX_RECORD_WRITES,
-  MAX_REQUEST_FILES,
-  MAX_REWRITES,
   MAX_RUN_SETTINGS_CHARS,
   MAX_TASK_FILES,
   MAX_TASKS_PER_SUBMISSION,
@@ -32,56 +25,34 @@ import {
   MAX_TURN_STATE_BYTES,
   MAX_TURNS,
   MAX_UNFINISHED_RUNS,
-  MAX_USAGE,
   MAX_WORK_CHARS,
   MIN_LEASE_MS,
 } from '#base/limits/tasks.ts';
-import { ID_PATTERN } from '#base/values/ids.ts';
-import { clip } from '#base/values/text.ts';
 import { GRANT_SCOPES, MAX_DENIALS, MAX_GRANTED_CHARS } from '../task/denial.ts';
 import { isDirectoryPath } from '../task/directory.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE, SANDBOX_MODES } from '../task/sandbox.ts';
-import { bareId, TASK_ID_PATTERN } from '../task/task-id.ts';
-import { type HookRecord, PRIORITIES, type TaskCommand } from './command.ts';
+import { bareId } from '../task/task-id.ts';
+import { PRIORITIES, type TaskCommand } from './command.ts';
+import { objectId as commitId, pattern, reviewSpec, runGoal, taskRole } from './evidence-schema.ts';
 import {
-  agentResult,
-  checks,
-  objectId as commitId,
-  deniedCommands,
-  pattern,
-  review,
-  reviewSpec,
-  runGoal,
-  taskRole,
-  testCounts,
-  ungrantable,
-} from './evidence-schema.ts';
+  amount,
+  attemptResult,
+  count,
+  fenced,
+  id,
+  index,
+  key,
+  line,
+  output,
+  taskId,
+  usageSchema,
+} from './field-schema.ts';
 import { followRecord } from './follow-schema.ts';
 import { LATEST_LEVEL } from './level.ts';
-import { REJECTION_CODES } from './queue-command.ts';
+import { queueCommands } from './queue-schema.ts';
 
 /** Validates client input completely, once. Commands from the log only get the cheap type checks of `codec.ts`. */
 
-const ID_RULE = 'expected 1 to 64 characters from A-Z a-z 0-9 . _ -';
-const id = z.string().regex(ID_PATTERN, ID_RULE);
-const taskId = z.string().regex(TASK_ID_PATTERN, ID_RULE);
-
-/** A single printable line: capabilities, reasons, titles. */
-const line = z.string().max(MAX_LINE_CHARS);
-const key = z.string().min(1).max(128);
-const index = z.int().positive();
-const count = z.int().min(0);
-const amount = count.max(MAX_USAGE);
-export const usageSchema = z.strictObject({
-  turns: amount,
-  inputTokens: amount,
-  outputTokens: amount,
-  cacheReadTokens: amount,
-  cacheWriteTokens: amount,
-  costMicros: amount,
-  unpricedTokens: amount.positive().exactOptional(),
-  model: key.exactOptional(),
-});
 const blob = z.strictObject({
   sha256: z.string().regex(/^[0-9a-f]{64}$/, 'expected 64 lowercase hexadecimal digits'),
   bytes: z.int().positive().max(MAX_BLOB_BYTES),
@@ -104,7 +75,6 @@ const work = z.string().min(1).max(MAX_WORK_CHARS);
 const remoteName = z
   .string()
   .regex(/^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$/, 'expected the name of a git remote, such as origin');
-const output = z.string().transform((text) => clip(text, MAX_OUTPUT_CHARS));
 
 const taskSpec = z
   .strictObject({
@@ -162,39 +132,6 @@ const taskSpec = z
   })
   .transform((spec) => ({ ...spec, title: spec.title ?? bareId(spec.id) }));
 
-const hookRecord = z.strictObject({
-  hook: z.enum(['pre', 'post']),
-  outcome: z.enum(['succeeded', 'failed', 'timed-out', 'denied']),
-  exitCode: z.int().exactOptional(),
-  durationMs: count,
-  stdout: output,
-  stderr: output,
-});
-
-const fenced = { taskId, fence: index };
-const fencedReservation = { reservationId: id, fence: index };
-const worktreeResult = z.strictObject({
-  branch: line,
-  commit: commitId.exactOptional(),
-  merged: z.boolean(),
-  verified: z.boolean(),
-  diffstat: z.strictObject({ files: count, insertions: count, deletions: count }).exactOptional(),
-  archived: z
-    .strictObject({ location: line, files: count, bytes: count, paths: z.array(line).max(MAX_ARCHIVED_PATHS) })
-    .exactOptional(),
-  checks: checks.exactOptional(),
-});
-const attemptResult = {
-  exitCode: z.int().exactOptional(),
-  output: output.default(''),
-  hooks: z.array(hookRecord).max(MAX_HOOK_RECORDS).default([]).transform(shareRoom),
-  usage: usageSchema.exactOptional(),
-  work: worktreeResult.exactOptional(),
-  result: agentResult.exactOptional(),
-  denied: deniedCommands.exactOptional(),
-  ungrantable: ungrantable.exactOptional(),
-};
-
 const accountHold = z.strictObject({
   code: z.enum(['USAGE_LIMIT', 'LOGIN']),
   until: count,
@@ -216,6 +153,7 @@ const budget = {
   maxCostMicros: amount.positive().nullable().exactOptional(),
   hardBudget: z.boolean().exactOptional(),
 };
+const fencedReservation = { reservationId: id, fence: index };
 const fencedRun = { runId: id, fence: index };
 const sharing = { host: line.min(1), helpers: z.enum(['joined', 'all']) };
 
@@ -237,114 +175,6 @@ const runResult = z.strictObject({
   error: output.exactOptional(),
   setup: output.exactOptional(),
 });
-
-const fencedQueue = { queue: id, fence: index };
-const rewrite = { from: commitId, to: commitId };
-const queueCommands = [
-  z.strictObject({
-    kind: z.literal('report-phase'),
-    ...fenced,
-    phase: z.enum(['setup', 'working', 'review']),
-    waitsFor: line.exactOptional(),
-  }),
-  z.strictObject({
-    kind: z.literal('report-capacity'),
-    ...fenced,
-    use: z.enum(['checks', 'none', 'round']),
-    usage: usageSchema.exactOptional(),
-  }),
-  z.strictObject({
-    kind: z.literal('enqueue'),
-    ...fenced,
-    ...attemptResult,
-    work: worktreeResult,
-    requested: z.strictObject({
-      commit: commitId,
-      start: commitId,
-      onto: commitId.exactOptional(),
-      reviewed: commitId.exactOptional(),
-      tests: z.enum(['may-rename', 'may-lose']).exactOptional(),
-      obsoleteTests: z.int().positive().exactOptional(),
-      addedTests: z.array(line).min(1).max(MAX_EVIDENCE_ITEMS).exactOptional(),
-      files: z.array(line).max(MAX_REQUEST_FILES).exactOptional(),
-    }),
-    commentsUpTo: count,
-  }),
-  z.strictObject({
-    kind: z.literal('start-review'),
-    ...fenced,
-    commit: commitId,
-    output,
-    result: attemptResult.result,
-    usage: attemptResult.usage,
-    commentsUpTo: count,
-  }),
-  z.strictObject({
-    kind: z.literal('record-review'),
-    ...fenced,
-    call: key,
-    usage: attemptResult.usage,
-    review: review.exactOptional(),
-  }),
-  z.strictObject({ kind: z.literal('withdraw'), ...fenced }),
-  z.strictObject({
-    kind: z.literal('start-queue'),
-    queue: id,
-    head: commitId,
-    task: z.strictObject(fenced).exactOptional(),
-  }),
-  z.strictObject({
-    kind: z.literal('take-queue'),
-    queue: id,
-    holder: key,
-    isLastResort: z.literal(true).exactOptional(),
-  }),
-  z.strictObject({
-    kind: z.literal('report-queue'),
-    ...fencedQueue,
-    verifying: z.array(taskId).max(MAX_LIVE_TASKS).exactOptional(),
-    waitsFor: line.exactOptional(),
-    verifyTime: z.strictObject({ taskId, durationMs: z.int().min(0) }).exactOptional(),
-    base: z
-      .strictObject({ commit: commitId, failure: line.exactOptional(), taskId: taskId.exactOptional() })
-      .exactOptional(),
-    output: z.string().min(1).max(MAX_PROGRESS_CHARS).exactOptional(),
-  }),
-  z.strictObject({ kind: z.literal('release-queue'), ...fencedQueue }),
-  z.strictObject({ kind: z.literal('expire-queue'), ...fencedQueue, renewedAt: index }),
-  z.strictObject({
-    kind: z.literal('decide-merge'),
-    ...fencedQueue,
-    ...rewrite,
-    tasks: z.array(z.strictObject({ taskId, index, commit: commitId })).max(MAX_MERGE_BATCH),
-    rewritten: z.array(z.strictObject(rewrite)).max(MAX_REWRITES),
-    verified: z.boolean(),
-    output: output.exactOptional(),
-    flaky: line.exactOptional(),
-    setupReused: z.boolean().exactOptional(),
-    tree: commitId.exactOptional(),
-    tests: testCounts.exactOptional(),
-    parentTests: testCounts.exactOptional(),
-    passesEarlierTests: z.literal(true).exactOptional(),
-  }),
-  z.strictObject({ kind: z.literal('record-merge'), ...fencedQueue, head: commitId, notice: output.exactOptional() }),
-  z.strictObject({
-    kind: z.literal('reject-merge'),
-    ...fencedQueue,
-    taskId,
-    index,
-    rejection: z.strictObject({
-      code: z.enum(REJECTION_CODES),
-      reason: line,
-      output,
-      head: commitId,
-      ignored: z.array(line).max(MAX_BATCH).exactOptional(),
-      isBaseRed: z.literal(true).exactOptional(),
-      isUnchecked: z.literal(true).exactOptional(),
-    }),
-  }),
-  z.strictObject({ kind: z.literal('decide-landing'), ...fencedQueue, into: line.min(1), to: commitId }),
-] as const;
 
 const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -535,13 +365,4 @@ const MAX_FAULTS_TOLD = 5;
 function pathText(path: readonly PropertyKey[]): string {
   const text = path.map((part) => (typeof part === 'number' ? `[${part}]` : `.${String(part)}`)).join('');
   return text === '' ? 'command' : text.replace(/^\./, '');
-}
-
-/**
- * Limits the output of all hooks to four full streams. Together with the task's output that is at most 320 Ki
- * characters, which fit `MAX_COMMAND_BYTES` in any script, so that an attempt can always be reported.
- */
-function shareRoom(hooks: readonly HookRecord[]): HookRecord[] {
-  const room = Math.min(MAX_OUTPUT_CHARS, Math.floor((2 * MAX_OUTPUT_CHARS) / hooks.length));
-  return hooks.map((hook) => ({ ...hook, stdout: clip(hook.stdout, room), stderr: clip(hook.stderr, room) }));
 }

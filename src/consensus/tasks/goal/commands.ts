@@ -1,7 +1,8 @@
 /** What commands do in addition in a run with a goal. Each step is one log entry, so a crash cannot split it. */
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import type { CommandOf, TaskResult } from '../commands/command.ts';
+import type { CommandOf } from '../commands/command.ts';
+import type { TaskResult } from '../commands/result.ts';
 import { accept, type Change, findHeld, keepNetChanges, refuse } from '../machine/change.ts';
 import { tasksOfRun } from '../run/run.ts';
 import * as runs from '../run/run-lifecycle.ts';

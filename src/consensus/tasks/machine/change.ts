@@ -3,7 +3,8 @@ import { MAX_FINISHED_TASKS, MAX_HISTORY_CHARS, MAX_NOTE_CHARS, MAX_QUEUE_NOTICE
 import type { FullId, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
-import type { AccountHold, Refusal, TaskFence } from '../commands/command.ts';
+import type { AccountHold, TaskFence } from '../commands/command.ts';
+import type { Refusal } from '../commands/result.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import type { RunPhase, RunRecord } from '../run/run-record.ts';
 import { type Note, withNote } from '../task/note.ts';

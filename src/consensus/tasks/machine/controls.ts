@@ -1,5 +1,6 @@
 import { present } from '#base/values/present.ts';
-import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
+import type { CommandOf } from '../commands/command.ts';
+import type { Refusal, TaskResult } from '../commands/result.ts';
 import { hasEnded, runExhaustion, usageWithoutRuns } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import type { TaskRecord } from '../task/task.ts';

@@ -1,6 +1,7 @@
 import { MAX_INSTANCES } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import type { CommandOf, TaskResult } from '../commands/command.ts';
+import type { CommandOf } from '../commands/command.ts';
+import type { TaskResult } from '../commands/result.ts';
 import { forgetFaults, releaseQueuesOf } from '../queue/queue-lease.ts';
 import { loseLease, returnLease } from '../task/lease.ts';
 import { leaseOf } from '../task/task.ts';

@@ -3,8 +3,9 @@ import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { concernsOf } from '../goal/concerns.ts';
 import type { PlanContext } from '../task/planned.ts';
-import { isPrompt, type TaskRecord, toJson } from '../task/task.ts';
+import { isPrompt, type TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
+import { toJson } from '../task/task-json.ts';
 import type { TaskMachine } from './machine.ts';
 
 /** Further dependencies are left out. */

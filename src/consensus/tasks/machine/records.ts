@@ -1,6 +1,7 @@
 import { MAX_AUDIT_RECORDS } from '#base/limits/security.ts';
 import { MAX_ALL_RECORD_CHARS, MAX_RECORDS } from '#base/limits/tasks.ts';
-import type { CommandOf, RecordWrite, TaskResult } from '../commands/command.ts';
+import type { CommandOf, RecordWrite } from '../commands/command.ts';
+import type { TaskResult } from '../commands/result.ts';
 import { accept, type Change, refuse } from './change.ts';
 import type { MachineState, StoredRecord } from './state.ts';
 

@@ -1,6 +1,7 @@
 import { MAX_RESERVATIONS } from '#base/limits/tasks.ts';
 import type { FullId } from '#base/values/ids.ts';
-import type { CommandOf, Refusal, TaskFence, TaskResult } from '../commands/command.ts';
+import type { CommandOf, TaskFence } from '../commands/command.ts';
+import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, type Change, dropReservation, findHeld, putReservation, refuse } from './change.ts';
 import { MERGE, patternsOverlap } from './glob.ts';
 import type { MachineState, Reservation } from './state.ts';

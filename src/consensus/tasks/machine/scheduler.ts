@@ -1,6 +1,7 @@
 import { MAX_BATCH } from '#base/limits/tasks.ts';
 import type { FullId, TaskId } from '#base/values/ids.ts';
-import type { CommandOf, NextTask, Refusal, ResultValues, TaskFence, TaskResult } from '../commands/command.ts';
+import type { CommandOf, NextTask, TaskFence } from '../commands/command.ts';
+import type { Refusal, ResultValues, TaskResult } from '../commands/result.ts';
 import { grantCapacity } from '../queue/capacity.ts';
 import { isInQueue } from '../queue/queue-record.ts';
 import { RUN_LEVEL } from '../run/run.ts';

@@ -1,5 +1,6 @@
 import { MAX_SESSION_RESULTS, MAX_SESSIONS } from '#base/limits/tasks.ts';
-import type { CommandOf, Refusal, SessionStamp, TaskResult } from '../commands/command.ts';
+import type { CommandOf, SessionStamp } from '../commands/command.ts';
+import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, type Change, refuse } from './change.ts';
 import type { MachineState, Session } from './state.ts';
 

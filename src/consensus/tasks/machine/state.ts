@@ -1,6 +1,7 @@
 import { DEFAULT_ATTEMPTS, DEFAULT_LEASE_MS, MAX_LIVE_TASKS, MAX_REMEMBERED } from '#base/limits/tasks.ts';
 import type { FullId } from '#base/values/ids.ts';
-import type { AccountHold, ResultValues, TaskResult } from '../commands/command.ts';
+import type { AccountHold } from '../commands/command.ts';
+import type { ResultValues, TaskResult } from '../commands/result.ts';
 import type { QueueRecord } from '../queue/queue-record.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import type { WorkerRole } from '../run/sharing.ts';

@@ -1,6 +1,7 @@
 /** What delays the next level of the log: an operation follows the rules of one level from its start to its end. */
 import { decodeEnvelope, encodeEnvelope } from '../commands/codec.ts';
-import type { CommandOf, Refusal, TaskCommand } from '../commands/command.ts';
+import type { CommandOf, TaskCommand } from '../commands/command.ts';
+import type { Refusal } from '../commands/result.ts';
 import { leaseOf } from '../task/task.ts';
 import type { TaskMachine } from './machine.ts';
 

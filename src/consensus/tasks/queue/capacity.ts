@@ -2,7 +2,8 @@
 
 import { WAITING_FOR_AGENT } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
-import type { CommandOf, TaskResult } from '../commands/command.ts';
+import type { CommandOf } from '../commands/command.ts';
+import type { TaskResult } from '../commands/result.ts';
 import { accept, type Change, findHeld, putTask, refuse } from '../machine/change.ts';
 import { countUsage } from '../machine/controls.ts';
 import type { Instance, MachineState } from '../machine/state.ts';

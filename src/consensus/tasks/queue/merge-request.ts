@@ -2,8 +2,9 @@
 import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
-import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
+import type { CommandOf } from '../commands/command.ts';
 import type { Rejection } from '../commands/queue-command.ts';
+import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, type Change, findHeld, putTask, refuse } from '../machine/change.ts';
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { renewed } from '../task/lease.ts';

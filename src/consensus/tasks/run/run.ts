@@ -7,8 +7,9 @@ import { toGoalJson } from '../goal/status.ts';
 import type { MachineState } from '../machine/state.ts';
 import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';
 import { waitsForPerson } from '../task/decision.ts';
-import { isSettled, type StateCounts, type TaskRecord, toJson } from '../task/task.ts';
+import { isSettled, type StateCounts, type TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
+import { toJson } from '../task/task-json.ts';
 import {
   exhaustion,
   isBound,

@@ -3,7 +3,8 @@
  * another task would execute the files of a strict task outside the sandbox.
  */
 import type { FullId, TaskId } from '#base/values/ids.ts';
-import type { Refusal, TaskSpec } from '../commands/command.ts';
+import type { TaskSpec } from '../commands/command.ts';
+import type { Refusal } from '../commands/result.ts';
 import { refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 

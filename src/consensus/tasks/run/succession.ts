@@ -5,7 +5,8 @@
 
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { CommandOf, TaskResult } from '../commands/command.ts';
+import type { CommandOf } from '../commands/command.ts';
+import type { TaskResult } from '../commands/result.ts';
 import { accept, type Change, putRun, refuse, unknownRun } from '../machine/change.ts';
 import { keepExclusions } from '../machine/stand-aside.ts';
 import type { Instance } from '../machine/state.ts';

@@ -1,12 +1,14 @@
 /** The `grant` command: a user allows commands that an agent was denied. */
 import { asData } from '#base/values/text.ts';
-import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
+import type { CommandOf } from '../commands/command.ts';
+import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, type Change, putRun, putTask, refuse, unknownTask } from '../machine/change.ts';
 import { tasksOfRun } from '../run/run.ts';
 import type { RunRecord } from '../run/run-record.ts';
 import { isParkedFor, MAX_GRANTS, whyUngrantable } from './denial.ts';
 import { retry } from './lifecycle.ts';
-import { type TaskRecord, toJson } from './task.ts';
+import type { TaskRecord } from './task.ts';
+import { toJson } from './task-json.ts';
 
 type Grant = CommandOf<'grant'>;
 

@@ -1,7 +1,8 @@
 import { MAX_LINE_CHARS, MAX_LOSSES, MAX_OUTPUT_CHARS, RETRY_BASE_MS, RETRY_CAP_MS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
-import type { AccountHold, AttemptResult, CommandOf, TaskResult } from '../commands/command.ts';
+import type { AccountHold, AttemptResult, CommandOf } from '../commands/command.ts';
+import type { TaskResult } from '../commands/result.ts';
 import { accept, type Change, dropQueue, findHeld, type Held, putTask, refuse } from '../machine/change.ts';
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { releaseUnder, renewReservation } from '../machine/reservation.ts';

@@ -7,7 +7,8 @@ import {
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
-import type { CommandOf, Refusal, TaskFence, TaskResult, TaskSpec } from '../commands/command.ts';
+import type { CommandOf, TaskFence, TaskSpec } from '../commands/command.ts';
+import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from '../machine/change.ts';
 import { countUsage, taskExhaustion } from '../machine/controls.ts';
 import { holdAccount } from '../machine/holds.ts';

@@ -1,7 +1,8 @@
 /** The commands with which a user sends a message to the agent of a task, and its attempt records the delivery. */
 import { MAX_UNDELIVERED_CHARS, MAX_UNDELIVERED_MESSAGES } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import type { CommandOf, Refusal, TaskResult } from '../commands/command.ts';
+import type { CommandOf } from '../commands/command.ts';
+import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import { returnForComments, whyDecided } from '../queue/merge-request.ts';

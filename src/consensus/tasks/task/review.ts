@@ -2,8 +2,9 @@
 import { MAX_EVIDENCE_ITEMS, MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
-import type { CommandOf, Refusal, TaskResult, TaskSpec } from '../commands/command.ts';
+import type { CommandOf, TaskSpec } from '../commands/command.ts';
 import type { RequestedWork } from '../commands/queue-command.ts';
+import type { Refusal, TaskResult } from '../commands/result.ts';
 import { accept, type Change, findHeld, type Held, putTask, refuse } from '../machine/change.ts';
 import { addToTotals, countUsage } from '../machine/controls.ts';
 import type { MachineState } from '../machine/state.ts';

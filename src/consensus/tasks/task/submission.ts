@@ -1,7 +1,8 @@
 import { MAX_LIVE_TASKS } from '#base/limits/tasks.ts';
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { CommandOf, Refusal, TaskResult, TaskSpec } from '../commands/command.ts';
+import type { CommandOf, TaskSpec } from '../commands/command.ts';
+import type { Refusal, TaskResult } from '../commands/result.ts';
 import { extendChains } from '../machine/chain.ts';
 import { accept, type Change, forgetTask, refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';

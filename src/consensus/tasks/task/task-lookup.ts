@@ -1,5 +1,6 @@
 /** Resolves bare task ids to the tasks of runs. */
-import type { Refusal, TaskCommand, TaskFence } from '../commands/command.ts';
+import type { TaskCommand, TaskFence } from '../commands/command.ts';
+import type { Refusal } from '../commands/result.ts';
 import { refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
 import { hasEnded } from '../run/run.ts';

@@ -13,10 +13,10 @@ import {
 import type { Attempt, EarlierAttempt } from './attempt-record.ts';
 import type { Ungrantable } from './denial.ts';
 import type { AgentResult, Approval, Evidence, Review } from './evidence.ts';
-import { hasMessageAfter, type MessageJson, messagesIn, type Note } from './note.ts';
+import type { MessageJson, Note } from './note.ts';
 import type { PlanContext } from './planned.ts';
 import type { PendingReview, ReviewSpending } from './review-record.ts';
-import { type Usage, usdOf } from './usage.ts';
+import type { Usage } from './usage.ts';
 import type { ArchivedFiles, Diffstat, WorktreeSpec } from './worktree.ts';
 
 /** The exclusive right to work on a task. A worker with another fence is told to stop. */
@@ -297,10 +297,6 @@ export function withoutPendingReview({ pendingReview: _dropped, ...record }: Tas
 }
 
 /** Undefined once a user has written a comment that the agent must receive first. */
-function pendingReviewOf({ notes, pendingReview: pending }: TaskRecord): PendingReview | undefined {
-  return pending && !hasMessageAfter(notes, pending.commentsUpTo) ? pending : undefined;
-}
-
 /** The capability to carry out a `prompt`. Outside claimants always have it; instances must register it. */
 export const PROMPT_WORK = 'prompt-work';
 
@@ -354,84 +350,6 @@ export function isFinished(state: TaskState): boolean {
   return state === 'completed' || state === 'failed' || state === 'cancelled';
 }
 
-/**
- * The record as flat JSON for scripts. During a lease `agent`, `fence` and the start time are those of the current
- * attempt, otherwise of the latest one.
- */
-export function toJson(record: TaskRecord): TaskJson<FullId> {
-  const { spec, phase, runId = null } = record;
-  const lease = leaseOf(record);
-  const last = lease === undefined ? record.last : undefined;
-  const startedAt = phase.state === 'running' ? phase.startedAt : last?.startedAt;
-  return {
-    id: record.id,
-    runId,
-    title: spec.title,
-    source: spec.source ?? null,
-    ...present({ role: spec.role?.name, abandoned: abandonedOf(record) }),
-    state: phase.state,
-    phase: workPhaseOf(record),
-    agent: lease?.holder ?? last?.agent ?? null,
-    ...machineOf(record),
-    attempts: record.attempts,
-    failures: record.failures,
-    losses: record.losses,
-    fence: lease?.fence ?? last?.fence ?? null,
-    exitCode: last?.exitCode ?? null,
-    startedAt: startedAt ?? null,
-    endedAt: 'endedAt' in phase ? phase.endedAt : (last?.endedAt ?? null),
-    output: last?.output ?? '',
-    reason: record.reason,
-    notBefore: phase.state === 'queued' && phase.notBefore > 0 ? phase.notBefore : null,
-    priority: spec.priority,
-    isPrompt: isPrompt(spec),
-    requires: spec.requires,
-    dependsOn: spec.dependsOn,
-    hooks: last?.hooks ?? [],
-    notes: record.notes,
-    ...present({ messages: messagesIn(record.notes) }),
-    submittedIndex: record.submittedIndex,
-    submittedAt: record.submittedAt,
-    finishedIndex: 'finishedIndex' in phase ? phase.finishedIndex : null,
-    ...present({ changedIndex: record.changedIndex }),
-    history: historyOf(record),
-    ...meterOf(record),
-    code: last?.code ?? null,
-    ...workOf(record, last),
-    ...present({ ungrantable: last?.ungrantable, grantedCommands: record.granted }),
-    ...present({ result: last?.result, deniedCommands: last?.denied, evidence: evidenceOf(record, last) }),
-  };
-}
-
-/** Undefined once a user has retried the task. */
-function abandonedOf({ abandoned, phase, spec }: TaskRecord): true | undefined {
-  return phase.state === 'cancelled' || spec.role !== undefined ? abandoned : undefined;
-}
-
-function historyOf(record: TaskRecord): readonly AttemptJson[] {
-  const { earlier = [], last, phase } = record;
-  const lease = leaseOf(record);
-  const usageUnder = (fence: number): Usage | null => (record.progress?.fence === fence ? record.progress.usage : null);
-  const ended = last === undefined || earlier.at(-1)?.fence === last.fence ? earlier : [...earlier, last];
-  const history = ended.map((one): AttemptJson => {
-    const { agent, code = null, endedAt, fence, machine, outcome, startedAt = null } = one;
-    const usage = ('usage' in one ? one.usage : undefined) ?? usageUnder(fence);
-    return { fence, agent, ...present({ machine }), outcome, startedAt, endedAt, code, usage };
-  });
-  if (lease === undefined) return history;
-  const current: AttemptJson = {
-    fence: lease.fence,
-    agent: lease.holder,
-    ...present({ machine: lease.machine }),
-    outcome: null,
-    startedAt: phase.state === 'running' ? phase.startedAt : null,
-    endedAt: null,
-    code: null,
-    usage: usageUnder(lease.fence),
-  };
-  return [...history, current];
-}
-
 /** When it could begin: submitted, and its dependencies completed. Wall clock in ms. */
 export function readyAtOf(
   { dependsOn, submittedAt = 0 }: TaskJson,
@@ -454,53 +372,4 @@ export function withLast({ earlier = [], last, progress }: TaskRecord): readonly
     ...present({ code, usage, machine }),
   };
   return [...earlier, short].slice(-MAX_EARLIER_ATTEMPTS);
-}
-
-function workOf(
-  { merge }: TaskRecord,
-  last: Attempt | undefined,
-): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified' | 'diffstat' | 'archived'> {
-  // A task that was completed without changes has nothing on its branch.
-  const isUnchanged = last?.outcome === 'completed' && last.work?.commit === undefined;
-  const work = merge?.result.work ?? (isUnchanged ? undefined : last?.work);
-  const { branch = null, commit = null, merged = false, verified = false, diffstat } = work ?? {};
-  return { branch, commit, merged, verified, ...present({ diffstat, archived: last?.work?.archived }) };
-}
-
-function evidenceOf(
-  { approvals = [], merge, reviewDropped, reviews = [] }: TaskRecord,
-  last: Attempt | undefined,
-): Evidence | undefined {
-  const checks = (isInQueue(merge) || isDecided(merge) ? merge?.result : (last ?? merge?.result))?.work?.checks;
-  return (checks ?? reviewDropped) === undefined && approvals.length + reviews.length === 0
-    ? undefined
-    : { ...checks, reviews, approvals, ...present({ reviewDropped }) };
-}
-
-function meterOf({ usage, progress, reviewSpending }: TaskRecord): Pick<TaskJson, 'reviewUsage' | 'usage' | 'turn'> {
-  return { usage: usage ?? null, ...present({ reviewUsage: reviewSpending?.total }), turn: progress?.turn ?? null };
-}
-
-/** The flat record with its complete work, which may be long. */
-export function toDetail(record: TaskRecord): TaskDetail<FullId> {
-  const { prompt, run, timeoutMs, model, maxTurns, maxTokens, maxCostMicros, worktree } = record.spec;
-  const { agentName, files, goal, sandbox, sandboxHosts, stallMs } = record.spec;
-  return {
-    ...toJson(record),
-    prompt: prompt ?? null,
-    run: run ?? null,
-    timeoutMs: timeoutMs ?? null,
-    model: model ?? null,
-    maxTurns: maxTurns ?? null,
-    maxTokens: maxTokens ?? null,
-    maxCostUsd: maxCostMicros === undefined ? null : usdOf(maxCostMicros),
-    worktree: worktree ?? null,
-    ...present({ leaseMs: leaseOf(record)?.durationMs, approvedCommit: record.approvedCommit }),
-    ...present({ replannedFor: record.replannedFor }),
-    ...present({ agentName, files, goal, sandbox, sandboxHosts, stallMs, pendingReview: pendingReviewOf(record) }),
-  };
-}
-
-function machineOf(record: TaskRecord): Pick<TaskJson, 'machine'> {
-  return present({ machine: (leaseOf(record) ?? record.last)?.machine });
 }

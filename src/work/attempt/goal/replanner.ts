@@ -10,8 +10,9 @@ import { isReplaceable, proposalErrors, subjectOf } from '#consensus/tasks/goal/
 import { purposeOf } from '#consensus/tasks/goal/referral.ts';
 import { isCheck, verdictsIn } from '#consensus/tasks/goal/status.ts';
 import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
-import { type TaskRecord, toJson } from '#consensus/tasks/task/task.ts';
+import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { withAcceptance } from '#definitions/task-file/read-task.ts';
 import { objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';

@@ -6,7 +6,7 @@ import { asData, asPath } from '#base/values/text.ts';
 import { type Concern, concernsOfRun } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { latestReporter } from '#consensus/tasks/goal/status.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
 import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';

@@ -14,8 +14,9 @@ import { budgetOver, budgetOwner } from '#consensus/tasks/run/run.ts';
 import { STEERING_LEVEL } from '#consensus/tasks/task/messages.ts';
 import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
 import { spentByAgent } from '#consensus/tasks/task/review.ts';
-import { isPrompt, type TaskRecord, toDetail } from '#consensus/tasks/task/task.ts';
+import { isPrompt, type TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { toDetail } from '#consensus/tasks/task/task-json.ts';
 import { limitsOf, type Usage } from '#consensus/tasks/task/usage.ts';
 import {
   type HookContext,

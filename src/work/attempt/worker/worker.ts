@@ -11,7 +11,6 @@ import type {
   CommandOf,
   CompleteCommand,
   FailCommand,
-  ResultValues,
   TaskFence,
 } from '#consensus/tasks/commands/command.ts';
 import {
@@ -22,6 +21,7 @@ import {
   usageAt,
   WORKTREE_LEVEL,
 } from '#consensus/tasks/commands/level.ts';
+import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';

@@ -1,7 +1,8 @@
 import type { Entry } from '#base/protocol/state.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { Envelope, TaskCommand, TaskFence, TaskResult } from '#consensus/tasks/commands/command.ts';
+import type { Envelope, TaskCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { TaskResult } from '#consensus/tasks/commands/result.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { Reservation } from '#consensus/tasks/machine/state.ts';

@@ -2,7 +2,7 @@
 
 import { hasCode } from '#base/errors/errors.ts';
 import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
-import { toDetail } from '#consensus/tasks/task/task.ts';
+import { toDetail } from '#consensus/tasks/task/task-json.ts';
 import { runToEnd } from '#work/attempt/loop.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
 import { Effort } from '#work/attempt/worker/effort.ts';

@@ -3,7 +3,8 @@ import type { CommandOf, TaskCommand, TaskFence } from '#consensus/tasks/command
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { Hold } from '#consensus/tasks/task/evidence.ts';
-import { leaseOf, type TaskRecord, toJson } from '#consensus/tasks/task/task.ts';
+import { leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { Violation } from '../violation.ts';
 import { losesTests, QUEUE } from './plan.ts';
 import type { Change } from './repository.ts';

@@ -3,8 +3,9 @@
 import type { Clock } from '#base/time/clock.ts';
 import { type Millis, nodeId } from '#base/values/ids.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { type TaskJson, type TaskRecord, toJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson, TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { OutageWatch } from '#runs/host/outage-watch.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { Violation } from '../violation.ts';

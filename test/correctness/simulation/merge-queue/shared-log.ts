@@ -3,8 +3,9 @@
 import type { Entry } from '#base/protocol/state.ts';
 import { logIndex, type Millis, nodeId, term } from '#base/values/ids.ts';
 import { decodeEnvelope, encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { TaskResult } from '#consensus/tasks/commands/result.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';

@@ -4,7 +4,7 @@ import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { pause } from '#base/time/clock.ts';
 import { type Millis, type NodeId, nodeId } from '#base/values/ids.ts';
-import type { TaskResult } from '#consensus/tasks/commands/command.ts';
+import type { TaskResult } from '#consensus/tasks/commands/result.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { SessionStamp, TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import type { SessionStamp, TaskCommand } from '#consensus/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { TaskResult } from '#consensus/tasks/commands/result.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { leaseOf } from '#consensus/tasks/task/task.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';

@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
-import type { ResultValues, TaskCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { ResultValues, TaskResult } from '#consensus/tasks/commands/result.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { TaskIndex } from '#consensus/tasks/machine/task-index.ts';
 import { leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';

@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
-import type { ResultValues, TaskCommand, TaskFence, TaskResult } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { ResultValues, TaskResult } from '#consensus/tasks/commands/result.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { tokensOf } from '#consensus/tasks/task/usage.ts';
 

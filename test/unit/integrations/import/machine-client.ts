@@ -1,5 +1,5 @@
 import { SwarmError } from '#base/errors/errors.ts';
-import { toDetail, toJson } from '#consensus/tasks/task/task.ts';
+import { toDetail, toJson } from '#consensus/tasks/task/task-json.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import type { Query } from '#swarm/port.ts';
 import { Log } from '../../../support/tasks/log.ts';

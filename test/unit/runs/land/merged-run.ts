@@ -9,7 +9,7 @@ import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { DEFAULT_AGENT } from '#definitions/agents/places.ts';

@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { Board } from '#surfaces/board/board.ts';
 import { OneTimeCode } from '#surfaces/board/guard.ts';
 import { BoardMetrics } from '#surfaces/board/metrics.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { toDetail } from '#consensus/tasks/task/task.ts';
+import { toDetail } from '#consensus/tasks/task/task-json.ts';
 import { queueLines } from '#surfaces/cli/view/queue.ts';
 import { runFrame } from '#surfaces/cli/view/run-frame.ts';
 import { runLine } from '#surfaces/cli/view/run-lines.ts';

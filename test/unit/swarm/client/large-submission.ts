@@ -4,7 +4,7 @@ import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { SubmitCommand } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import type { Swarm } from '#swarm/port.ts';
 import type { Log } from '../../../support/tasks/log.ts';
 

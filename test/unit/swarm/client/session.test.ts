@@ -2,7 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { logIndex, term } from '#base/values/ids.ts';
 import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { SubmitCommand, TaskResult } from '#consensus/tasks/commands/command.ts';
+import type { SubmitCommand } from '#consensus/tasks/commands/command.ts';
+import type { TaskResult } from '#consensus/tasks/commands/result.ts';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { CommandSession } from '#swarm/client/session.ts';
 

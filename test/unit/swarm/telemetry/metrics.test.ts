@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { overviewOf } from '#swarm/server/queries.ts';
 import { SwarmMetrics, type SwarmView } from '#swarm/telemetry/swarm-metrics.ts';

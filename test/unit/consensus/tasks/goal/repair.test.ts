@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { levelOf, resultAt } from '#consensus/tasks/commands/level.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { isWorkDone } from '#views/run-result.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';

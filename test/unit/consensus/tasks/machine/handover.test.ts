@@ -3,7 +3,8 @@ import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
 import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
-import { leaseOf, PROMPT_WORK, toJson, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { leaseOf, PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';
 

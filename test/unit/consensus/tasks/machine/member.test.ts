@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 function raised(): Log {

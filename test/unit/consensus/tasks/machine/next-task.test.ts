@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { ResultValues } from '#consensus/tasks/commands/command.ts';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import { PROMPT_WORK } from '#consensus/tasks/task/task.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MergePolicy, UNCHECKED } from '#consensus/tasks/queue/merge-policy.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { failsAlike } from '#work/checks/failure-signature.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
 

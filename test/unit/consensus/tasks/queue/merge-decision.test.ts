@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
 
 function waiting(): MergeLog {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { REPAIR_TURN_MS } from '#base/limits/tasks.ts';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';

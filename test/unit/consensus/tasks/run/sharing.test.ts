@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { toJson, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';

@@ -4,7 +4,7 @@ import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { choicesOf } from '#consensus/tasks/task/decision.ts';
 import { MAX_GRANTED_CHARS, MAX_GRANTS } from '#consensus/tasks/task/denial.ts';
 import { grantsFor } from '#consensus/tasks/task/grant.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
 import { RunLog } from '../../../../support/tasks/run-log.ts';

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { spendingOf, spendingOfSwarm } from '#consensus/tasks/run/spending.ts';
-import { type TaskJson, toJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { RETRY_PAUSED_LEVEL } from '#consensus/tasks/task/lifecycle.ts';
-import { toJson } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 let log: Log;

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { MAX_NOTE_CHARS, MAX_NOTES, MAX_UNDELIVERED_MESSAGES } from '#base/limits/tasks.ts';
-import { PROMPT_WORK, toJson } from '#consensus/tasks/task/task.ts';
+import { PROMPT_WORK } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../../support/tasks/log.ts';
 import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 

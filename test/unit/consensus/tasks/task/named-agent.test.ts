@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { AGENT_UNAVAILABLE, NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
-import { leaseOf, PROMPT_WORK, toJson, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { leaseOf, PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { GoalLog } from '../../../../support/tasks/goal-log.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';
 

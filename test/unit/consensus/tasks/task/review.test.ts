@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { spendingOf } from '#consensus/tasks/run/spending.ts';
 import { spentByAgent } from '#consensus/tasks/task/review.ts';
-import { toDetail, toJson } from '#consensus/tasks/task/task.ts';
+import { toDetail, toJson } from '#consensus/tasks/task/task-json.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import { toDetail, toJson } from '#consensus/tasks/task/task.ts';
+import { toDetail, toJson } from '#consensus/tasks/task/task-json.ts';
 import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { Log, replay, restored } from '../../../../support/tasks/log.ts';
 

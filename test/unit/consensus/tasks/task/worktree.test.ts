@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { resultAt } from '#consensus/tasks/commands/level.ts';
-import { PROMPT_WORK, toJson, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { Log } from '../../../../support/tasks/log.ts';
 
 const BASE = 'a'.repeat(40);

@@ -1,0 +1,134 @@
+/** The validation of `schema.ts` for the commands of the merge queue. */
+import * as z from 'zod';
+import {
+  MAX_BATCH,
+  MAX_EVIDENCE_ITEMS,
+  MAX_LIVE_TASKS,
+  MAX_MERGE_BATCH,
+  MAX_PROGRESS_CHARS,
+  MAX_REQUEST_FILES,
+  MAX_REWRITES,
+} from '#base/limits/tasks.ts';
+import { objectId as commitId, review, testCounts } from './evidence-schema.ts';
+import {
+  attemptResult,
+  count,
+  fenced,
+  id,
+  index,
+  key,
+  line,
+  output,
+  taskId,
+  usageSchema,
+  worktreeResult,
+} from './field-schema.ts';
+import { REJECTION_CODES } from './queue-command.ts';
+
+const fencedQueue = { queue: id, fence: index };
+const rewrite = { from: commitId, to: commitId };
+export const queueCommands = [
+  z.strictObject({
+    kind: z.literal('report-phase'),
+    ...fenced,
+    phase: z.enum(['setup', 'working', 'review']),
+    waitsFor: line.exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('report-capacity'),
+    ...fenced,
+    use: z.enum(['checks', 'none', 'round']),
+    usage: usageSchema.exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('enqueue'),
+    ...fenced,
+    ...attemptResult,
+    work: worktreeResult,
+    requested: z.strictObject({
+      commit: commitId,
+      start: commitId,
+      onto: commitId.exactOptional(),
+      reviewed: commitId.exactOptional(),
+      tests: z.enum(['may-rename', 'may-lose']).exactOptional(),
+      obsoleteTests: z.int().positive().exactOptional(),
+      addedTests: z.array(line).min(1).max(MAX_EVIDENCE_ITEMS).exactOptional(),
+      files: z.array(line).max(MAX_REQUEST_FILES).exactOptional(),
+    }),
+    commentsUpTo: count,
+  }),
+  z.strictObject({
+    kind: z.literal('start-review'),
+    ...fenced,
+    commit: commitId,
+    output,
+    result: attemptResult.result,
+    usage: attemptResult.usage,
+    commentsUpTo: count,
+  }),
+  z.strictObject({
+    kind: z.literal('record-review'),
+    ...fenced,
+    call: key,
+    usage: attemptResult.usage,
+    review: review.exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('withdraw'), ...fenced }),
+  z.strictObject({
+    kind: z.literal('start-queue'),
+    queue: id,
+    head: commitId,
+    task: z.strictObject(fenced).exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('take-queue'),
+    queue: id,
+    holder: key,
+    isLastResort: z.literal(true).exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('report-queue'),
+    ...fencedQueue,
+    verifying: z.array(taskId).max(MAX_LIVE_TASKS).exactOptional(),
+    waitsFor: line.exactOptional(),
+    verifyTime: z.strictObject({ taskId, durationMs: z.int().min(0) }).exactOptional(),
+    base: z
+      .strictObject({ commit: commitId, failure: line.exactOptional(), taskId: taskId.exactOptional() })
+      .exactOptional(),
+    output: z.string().min(1).max(MAX_PROGRESS_CHARS).exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('release-queue'), ...fencedQueue }),
+  z.strictObject({ kind: z.literal('expire-queue'), ...fencedQueue, renewedAt: index }),
+  z.strictObject({
+    kind: z.literal('decide-merge'),
+    ...fencedQueue,
+    ...rewrite,
+    tasks: z.array(z.strictObject({ taskId, index, commit: commitId })).max(MAX_MERGE_BATCH),
+    rewritten: z.array(z.strictObject(rewrite)).max(MAX_REWRITES),
+    verified: z.boolean(),
+    output: output.exactOptional(),
+    flaky: line.exactOptional(),
+    setupReused: z.boolean().exactOptional(),
+    tree: commitId.exactOptional(),
+    tests: testCounts.exactOptional(),
+    parentTests: testCounts.exactOptional(),
+    passesEarlierTests: z.literal(true).exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('record-merge'), ...fencedQueue, head: commitId, notice: output.exactOptional() }),
+  z.strictObject({
+    kind: z.literal('reject-merge'),
+    ...fencedQueue,
+    taskId,
+    index,
+    rejection: z.strictObject({
+      code: z.enum(REJECTION_CODES),
+      reason: line,
+      output,
+      head: commitId,
+      ignored: z.array(line).max(MAX_BATCH).exactOptional(),
+      isBaseRed: z.literal(true).exactOptional(),
+      isUnchecked: z.literal(true).exactOptional(),
+    }),
+  }),
+  z.strictObject({ kind: z.literal('decide-landing'), ...fencedQueue, into: line.min(1), to: commitId }),
+] as const;
