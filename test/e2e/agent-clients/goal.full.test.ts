@@ -78,7 +78,7 @@ function playModel(checkout: string, { begun, killed }: { readonly begun: Gate; 
     const schema = JSON.stringify(body.tools?.find(({ name }) => name === 'StructuredOutput') ?? '');
     if (schema.includes('"tasks"')) return wants(use('StructuredOutput', { tasks: TASKS }));
     if (!schema.includes('"verdict"')) return says('fine');
-    const comments = conversation.includes('=> 13;')
+    const comments = conversation.includes('+export const reviewed = () => 13;')
       ? [{ file: 'src/reviewed.js', line: 1, text: REVIEW_COMMENT }]
       : [];
     const verdict = comments.length === 0 ? 'approve' : 'request-changes';
@@ -119,11 +119,12 @@ test('a goal becomes six clean commits on main, with a sandbox, a message, a rev
   gates.killed.open();
 
   const { exitCode, stderr, stdout } = await run.ended;
-  expect(exitCode, stderr).toBe(0);
+  expect(exitCode, `${stderr}${stdout}`).toBe(0);
   const tasks = Object.fromEntries((JSON.parse(stdout) as { tasks: TaskJson[] }).tasks.map((task) => [task.id, task]));
   expect(tasks.steered?.messages).toMatchObject([{ text: STOP, deliveredAt: expect.any(Number) }]);
   expect(tasks.reviewed?.evidence?.reviews.map(({ verdict }) => verdict)).toEqual(['request-changes', 'approve']);
-  expect(heard.get('stray')).toMatch(/stray\.txt: read-only file system/i);
+  // In the words of bash, or of zsh.
+  expect(heard.get('stray')).toMatch(/stray\.txt: Read-only file system|read-only file system: \S+stray\.txt/);
   expect(heard.get('last')).toContain(GOAL);
   expect(heard.get('last')).toContain('The function install is ready.');
 
