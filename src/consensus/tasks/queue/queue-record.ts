@@ -10,6 +10,9 @@ export const QUEUE_LEVEL = 6;
 /** Starts the notice about a failing base. */
 export const BASE_FAILS = 'the base fails without any new work';
 
+/** Follows the name of a machine, in the notice about a base that may yet pass on another. */
+export const BASE_FAILS_THERE = ', the base fails: ';
+
 /** A merge that is decided, and that the branches may not show yet. */
 export interface MergeDecision extends Rewrite {
   /** The branches of these tasks move too. */
@@ -148,8 +151,15 @@ export function isMergeable(request: Pick<MergeRequest, 'status'> | undefined): 
   return request?.status === 'waiting' || request?.status === 'verifying' || request?.status === 'standby';
 }
 
-/** The notices that are still true: of those about a failing base only the latest, and only while the head fails. */
+/**
+ * The notices that are still true: of those about a failing base only the latest, and only while the head fails. A base that
+ * has since failed on every machine says nothing about the first.
+ */
 export function validNotices({ failure, notices }: Pick<QueueRecord, 'failure' | 'notices'>): readonly string[] {
-  const current = failure === undefined ? -1 : notices.findLastIndex((notice) => notice.startsWith(BASE_FAILS));
-  return notices.filter((notice, at) => at === current || !notice.startsWith(BASE_FAILS));
+  const latest = notices.findLastIndex((notice) => notice.startsWith(BASE_FAILS));
+  return notices.filter((notice, at) =>
+    notice.startsWith(BASE_FAILS)
+      ? at === latest && failure !== undefined
+      : at > latest || !notice.includes(BASE_FAILS_THERE),
+  );
 }

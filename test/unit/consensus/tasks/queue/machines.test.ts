@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { outageReason } from '#base/errors/reasons.ts';
 import { MACHINE_CHECKS_LEVEL } from '#consensus/tasks/queue/machines.ts';
+import { BASE_FAILS, validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { BASE } from '../../../../support/tasks/merge-log.ts';
 import { type Fails, on, SharedQueue } from '../../../../support/tasks/shared-queue.ts';
 
@@ -79,6 +80,13 @@ describe('a failure on one machine', () => {
       'on host, the base passes, so the run leaves out m while other machines can work',
     ]);
     expect(log.code({ kind: 'take-queue', queue: 'r', holder: 'm' })).toBe('RESERVED');
+  });
+
+  test('is no longer reported for one machine once the base has failed on all', () => {
+    const log = new SharedQueue(['host', 'm']);
+    log.submitWork('a');
+    log.drain(['m', 'host'], () => true);
+    expect(validNotices(log.view)).toEqual([expect.stringContaining(BASE_FAILS)]);
   });
 
   test('is left to a host whose workers have yet to register', () => {
