@@ -99,10 +99,10 @@ const MAX_ERRORS = 100;
  */
 export function readYaml(text: string, limits: YamlLimits): YamlDocument {
   const nothing = { root: EMPTY, warnings: [], repeatedKeys: [] };
-  const { refusal, tokens, tree } = parse(text, limits);
+  const { refusal, tokens, tree } = withoutDebugging(() => parse(text, limits));
   if (refusal !== undefined) return { ...nothing, errors: [refusal], tokens };
 
-  const [document, second] = withoutStackTraces(() => compose(tree, text.length));
+  const [document, second] = withoutDebugging(() => compose(tree, text.length));
   const dropped = droppedProperties(text, tree, MAX_ERRORS).map((one): YamlFault => ({ ...one, code: 'DROPPED_TEXT' }));
   const isNew = ({ at }: YamlFault): boolean => !dropped.some((one) => one.at === at);
   const warnings = (document?.warnings ?? []).map(toFault).filter(isNew);
@@ -164,7 +164,7 @@ function excessOf(
     const hint = 'reduce the nesting, or quote a value that contains many `: `';
     return { code: 'TOO_DEEP', message: `lists and maps are nested more than ${depth} levels deep`, hint };
   }
-  if (stack.some((token) => 'items' in token && token.items.length > items)) {
+  if (tokens > items && stack.some((token) => 'items' in token && token.items.length > items)) {
     return { code: 'TOO_COMPLEX', message: `a list or map has more than ${items} items`, hint: MOVE_DATA };
   }
   if (tokens <= maxTokens && keys <= maxKeys) return undefined;
@@ -192,14 +192,19 @@ function compose(tree: readonly CST.Token[], end: number): readonly Document.Par
   return documents;
 }
 
-/** The parser creates an error object for every fault. Stack traces would take most of the time in a broken file. */
-function withoutStackTraces<T>(work: () => T): T {
-  const { stackTraceLimit } = Error;
+/**
+ * The library creates an error object for every fault, whose stack trace would take most of the time in a broken file. For
+ * every token it also looks up `LOG_TOKENS`, which is slow in the real environment, and prints the token if that is set.
+ */
+function withoutDebugging<T>(work: () => T): T {
+  const [{ stackTraceLimit }, { env }] = [Error, process];
   Error.stackTraceLimit = 0;
+  process.env = {};
   try {
     return work();
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
+    process.env = env;
   }
 }
 

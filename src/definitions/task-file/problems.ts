@@ -91,7 +91,7 @@ function nearest(word: string, known: readonly string[]): string | undefined {
     if (Math.abs(other.length - bare.length) >= bestDistance) continue;
     comparisons += bare.length * other.length;
     if (comparisons > MAX_COMPARISONS) break;
-    const distance = editDistance(bare, other);
+    const distance = editDistance(...withoutCommonEnds(bare, other));
     if (distance < bestDistance) [best, bestDistance] = [candidate, distance];
   }
   return best;
@@ -100,6 +100,15 @@ function nearest(word: string, known: readonly string[]): string | undefined {
 /** Ignores differences such as `depends_on` and `dependsOn`. */
 function bareForm(word: string): string {
   return word.toLowerCase().replace(/[-_. ]/g, '');
+}
+
+/** A common prefix or suffix, as generated ids have, does not change the distance. */
+function withoutCommonEnds(a: string, b: string): readonly [string, string] {
+  const shorter = Math.min(a.length, b.length);
+  let [start, end] = [0, 0];
+  while (start < shorter && a[start] === b[start]) start += 1;
+  while (start + end < shorter && a[a.length - end - 1] === b[b.length - end - 1]) end += 1;
+  return [a.slice(start, a.length - end), b.slice(start, b.length - end)];
 }
 
 /** Damerau-Levenshtein distance: insertions, deletions, replacements and swaps of adjacent characters. */
