@@ -1,4 +1,3 @@
-import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
@@ -6,9 +5,9 @@ import { expect, test } from 'vitest';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { writeScriptedCoder } from '../../support/board/scripted-coder.ts';
-import { GH_SCRIPT } from '../../support/github.ts';
 import { eventually, PATIENCE_MS } from '../../support/process/harness.ts';
 import { openGoalSetting } from '../../support/runs/goal-setting.ts';
+import { installGh } from '../../support/runs/install-gh.ts';
 import { useBrowser } from './browser.ts';
 
 const open = useBrowser();
@@ -35,8 +34,7 @@ async function openJob() {
   const origin = join(repository.folder, 'origin.git');
   repository.git('clone', '--quiet', '--bare', '.', origin);
   repository.git('remote', 'add', 'origin', origin);
-  chmodSync(project.write('gh', GH_SCRIPT), 0o755);
-  project.env.PATH = `${project.folder}:${project.env.PATH}`;
+  installGh(project);
   project.env.RAFT_MANAGER_CLAUDE = writeScriptedCoder(project.folder);
   const board = await startBoard(project, [], { cwd: repository.top });
   const page = await open(board.link);

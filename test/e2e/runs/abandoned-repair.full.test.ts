@@ -1,8 +1,6 @@
-import { chmodSync, mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { GH_SCRIPT } from '../../support/github.ts';
 import { ok } from '../../support/process/harness.ts';
+import { installGh } from '../../support/runs/install-gh.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
 import { addRemote } from '../../support/worktree/queue.ts';
 
@@ -20,11 +18,9 @@ test.each([
   { run: 'shared', flags: ['--remote', 'origin'] },
 ])('the pull request of a $run run lacks an abandoned repair, and names the defect', async ({ flags }) => {
   const project = openRepositoryProject();
-  const { env, folder, repository } = project;
+  const { repository } = project;
   const remote = addRemote(repository);
-  mkdirSync(join(folder, 'bin'));
-  env.PATH = `${folder}/bin:${env.PATH}`;
-  chmodSync(project.write('bin/gh', GH_SCRIPT), 0o755);
+  installGh(project);
   const executor = (role: keyof typeof SCRIPTS) => `exec: sh ${project.write(`${role}.sh`, SCRIPTS[role])}`;
   const plan = project.plan({
     verify: 'test -e base.txt',
@@ -38,7 +34,7 @@ test.each([
   expect(output).toContain('the repair of the defects was removed from the result');
   const result = repository.in(remote, 'for-each-ref', '--format=%(refname)', 'refs/heads/raft/*/result');
   expect(repository.in(remote, 'ls-tree', '--name-only', result).split('\n')).toEqual(['base.txt', 'feature.txt']);
-  expect(project.read('bin/pull-request')).toContain('There is no default.');
+  expect(project.read('pull-request')).toContain('There is no default.');
   const kept = repository.git('for-each-ref', '--format=%(refname)', 'refs/heads/raft/*/task/repair');
   expect(project.files(kept)).toContain('repair.txt');
 });

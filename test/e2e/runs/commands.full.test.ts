@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -11,8 +11,8 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Message } from '#integrations/notifications/message.ts';
 import type { RunHistory } from '#views/history.ts';
 import { startBoard } from '../../support/board/client.ts';
-import { GH_SCRIPT } from '../../support/github.ts';
 import { allGone, eventually, json, MAIN, ok, openProject } from '../../support/process/harness.ts';
+import { installGh } from '../../support/runs/install-gh.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 
 const idsOf = (items: readonly { readonly id: string }[]): readonly string[] => items.map(({ id }) => id);
@@ -98,8 +98,7 @@ test('a detached run outlives its terminal, notifies, and opens a pull request w
   const opened = openProject();
   const project = { ...opened, run: (args: readonly string[]) => opened.run(args, { cwd: repository.top }) };
   const { env, folder, read, write } = project;
-  chmodSync(write('gh', GH_SCRIPT), 0o755);
-  env.PATH = `${folder}:${env.PATH}`;
+  installGh(project);
   const { events, url } = await openWebhook();
   const work = `echo b > b.txt; echo x > ${folder}/begun; until [ -s ${folder}/code ]; do sleep 0.05; done; exit $(cat ${folder}/code)`;
   const plan = write(

@@ -2,8 +2,8 @@
 import { chmodSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { GH_SCRIPT } from '../../support/github.ts';
 import { eventually, ok } from '../../support/process/harness.ts';
+import { installGh } from '../../support/runs/install-gh.ts';
 import { HOLD, LandingProject, MOVES } from '../../support/runs/landing.ts';
 import { addRemote } from '../../support/worktree/queue.ts';
 import { read } from '../../support/worktree/repository.ts';
@@ -45,8 +45,7 @@ test('--no-pre-push opens the pull request that the hook of the user has refused
   const story = new LandingProject();
   const { project, repository } = story;
   addRemote(repository);
-  chmodSync(project.write('gh', GH_SCRIPT), 0o755);
-  project.env.PATH = `${project.folder}:${project.env.PATH}`;
+  installGh(project);
   chmodSync(project.write('pre-push', '#!/bin/sh\nexit 1'), 0o755);
   story.git('config', 'core.hooksPath', project.folder);
   const { exitCode, landingError, run } = await story.run('--pr');

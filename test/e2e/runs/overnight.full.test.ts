@@ -5,9 +5,9 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type ApiRequest, blocksOf } from '../../support/anthropic-api/request.ts';
 import { fails, type Reply, says, silence, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
-import { GH_SCRIPT } from '../../support/github.ts';
 import { eventually, json, kill } from '../../support/process/harness.ts';
 import { coordinatorOf, standingFolder } from '../../support/process/swarm-view.ts';
+import { installGh } from '../../support/runs/install-gh.ts';
 import { openRepositoryProject, type RepositoryProject } from '../../support/runs/repository-project.ts';
 import { addRemote } from '../../support/worktree/queue.ts';
 
@@ -40,12 +40,12 @@ const SCRIPTS = {
 /** Returns the remote, which git reaches through the script `connect` in place of ssh. */
 function installScripts(project: RepositoryProject): string {
   const { env, folder, repository } = project;
+  installGh(project);
   mkdirSync(join(folder, 'bin'));
   env.PATH = `${folder}/bin:${env.PATH}`;
   for (const [name, text] of Object.entries(SCRIPTS)) {
     chmodSync(project.write(`bin/${name}`, `#!/bin/sh\nT='${folder}'\n${text}\n`), 0o755);
   }
-  chmodSync(project.write('bin/gh', GH_SCRIPT), 0o755);
   const remote = addRemote(repository);
   repository.git('config', 'core.sshCommand', `${folder}/bin/connect`);
   repository.git('config', 'ssh.variant', 'simple');
