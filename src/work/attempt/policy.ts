@@ -1,5 +1,6 @@
-/** The verdicts on a round of work, and how many revisions an attempt allows. */
+/** The verdicts on a round of work, how many revisions an attempt allows, and how long it keeps an idle agent. */
 
+import type { Millis } from '#base/values/ids.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { failsAlike } from '../checks/failure-signature.ts';
@@ -111,4 +112,20 @@ export function countRevision(
   // An agent that has fixed some of the base's failures may fix the others.
   const after = failsAlike(rejection, shared) ? undefined : fix(MAX_FIXES - 1);
   return after && { ...after, shared: rejection };
+}
+
+/** The least that a model's round on a new task is expected to take. A quick round of one task says little about the next. */
+const USUAL_ROUND_MS: Millis = 180_000;
+/** The time for an ordinary commit. Few are refused, so an agent does not wait for slow git hooks. */
+const QUICK_COMMIT_MS: Millis = 2_000;
+
+/**
+ * How long the agent of finished work stays idle before it is given to another task, while the attempt waits for its
+ * `commit` or for the safeguards before its `review`.
+ *
+ * Once the agent is given away, the review may wait for a whole round of that task. The agent is therefore kept until its
+ * idle time equals a round, which loses at most twice as much as the best choice, however long the safeguards take.
+ */
+export function keepAgentMs(awaited: 'commit' | 'review', longestRoundMs: Millis): Millis {
+  return awaited === 'commit' ? QUICK_COMMIT_MS : Math.max(USUAL_ROUND_MS, longestRoundMs);
 }

@@ -33,6 +33,7 @@ import { type TaskWorktree, undoMerge } from '../../worktree/worktree.ts';
 import { followUpOf } from '../comments.ts';
 import type { Attempt } from '../open-attempt.ts';
 import { reportOfRound } from '../outcome.ts';
+import { keepAgentMs } from '../policy.ts';
 import type { Change, Effect, Round, Steps } from '../steps.ts';
 import { runChecks } from './findings.ts';
 import { holdBack, missingApproval } from './hold-back.ts';
@@ -45,12 +46,6 @@ import { emptyRequest, recordConcerns, recordResult, resultWith } from './worktr
 import { conflictText, ignoredNote, joinedMessage, setupText } from './worktree-feedback.ts';
 import { setUpWorktree } from './worktree-setup.ts';
 
-/**
- * How long checks keep the agent if a model may be needed next: for a refused commit, or for the review. A task that
- * released its agent for a moment could wait for the whole round of another task.
- */
-const KEEP_AGENT_MS = { forCommit: 2_000, forReview: 10_000 } as const;
-
 /** The steps of an attempt, on a real worktree. `Steps` documents them. */
 export class WorktreeSteps implements Steps {
   readonly #attempt: Attempt;
@@ -59,6 +54,7 @@ export class WorktreeSteps implements Steps {
   #correction: string | undefined;
   /** The latest note about ignored files, which is not repeated. */
   #ignoredNote = '';
+  #longestRoundMs: Millis = 0;
 
   /** `reservedTimeoutMs`: how long to wait for files that another agent has reserved. */
   constructor(attempt: Attempt, reservedTimeoutMs: Millis) {
@@ -138,12 +134,13 @@ export class WorktreeSteps implements Steps {
     return outcome;
   }
 
-  async #beginChecks({ usage }: Round): Promise<void> {
+  async #beginChecks({ durationMs = 0, usage }: Round): Promise<void> {
     const { capacity, reviewer, worktree } = this.#attempt;
+    this.#longestRoundMs = Math.max(this.#longestRoundMs, durationMs);
     await capacity.beginChecks(usage);
     // Daemons may hold ports that the `setup` of the next task needs, so their task keeps its agent.
     if ((await readRecord(worktree.record))?.needsDaemons && (await hasDaemons(worktree))) return;
-    capacity.releaseAfter(reviewer === undefined ? KEEP_AGENT_MS.forCommit : KEEP_AGENT_MS.forReview);
+    capacity.releaseAfter(keepAgentMs(reviewer === undefined ? 'commit' : 'review', this.#longestRoundMs));
   }
 
   async #commitFiles({ commitMessage, output }: Round): ReturnType<Steps['commit']> {
