@@ -10,7 +10,7 @@ const choice = { agent: text, executor: text, model: text };
 const agentChoice = record<goal.AgentChoice>({}, choice);
 
 export const runGoal = record<goal.RunGoal>(
-  { criteria: list(record<goal.Criterion>({ id: text, text })), assumptions: texts },
+  { criteria: list(record<goal.PlannedCriterion>({ id: text, text }, { coveredBy: texts })), assumptions: texts },
   { text, title: text, tester: agentChoice, planner: agentChoice },
 );
 

@@ -48,7 +48,9 @@ const criterion = z.strictObject({ id: name, text: z.string().min(1).max(MAX_STA
 export const runGoal = z.strictObject({
   text: z.string().min(1).max(MAX_GOAL_CHARS).exactOptional(),
   title: line.exactOptional(),
-  criteria: z.array(criterion).max(MAX_CRITERIA),
+  criteria: z
+    .array(criterion.extend({ coveredBy: z.array(name).max(MAX_DEPENDENCIES).exactOptional() }))
+    .max(MAX_CRITERIA),
   assumptions: z.array(statement).max(MAX_CRITERIA),
   tester: agentChoice.exactOptional(),
   planner: agentChoice.exactOptional(),

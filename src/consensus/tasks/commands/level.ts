@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import { DEFECT_LEVEL, type GoalCheck } from '../goal/goal.ts';
+import { COVERAGE_LEVEL, DEFECT_LEVEL, type GoalCheck, type RunGoal } from '../goal/goal.ts';
 import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
@@ -90,11 +90,11 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Levels up to 7 are released, and therefore closed. Level 8 is open:
+ * The highest level that this release understands. Levels up to 8 are released, and therefore closed. Level 9 is open:
  * add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as
  * `session.ts` does.
  */
-export const LATEST_LEVEL = NAMED_AGENT_LEVEL;
+export const LATEST_LEVEL = COVERAGE_LEVEL;
 
 /**
  * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach
@@ -106,11 +106,26 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (usesLevel9Fields(command)) return COVERAGE_LEVEL;
   if (LEVELS[command.kind] === NAMED_AGENT_LEVEL || usesLevel8Fields(command)) return NAMED_AGENT_LEVEL;
   if (LEVELS[command.kind] === UNATTENDED_LEVEL || usesUnattendedFields(command)) return UNATTENDED_LEVEL;
   if (LEVELS[command.kind] === QUEUE_LEVEL) return QUEUE_LEVEL;
   if ('interrupt' in command || 'steering' in command || 'commentsUpTo' in command) return STEERING_LEVEL;
   return usesRunFields(command) || usesHistoryFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
+}
+
+function usesLevel9Fields(command: TaskCommand): boolean {
+  return command.kind === 'start-run' && hasCoverage(command.plan.goal);
+}
+
+/** Whether a criterion of the goal names the tasks that cover it. */
+export function hasCoverage(goal: RunGoal | undefined): boolean {
+  return goal?.criteria.some((criterion) => 'coveredBy' in criterion) ?? false;
+}
+
+/** The goal as all members at `level` understand it. */
+export function goalAt(level: number, goal: RunGoal): RunGoal {
+  return level >= COVERAGE_LEVEL ? goal : { ...goal, criteria: goal.criteria.map(({ id, text }) => ({ id, text })) };
 }
 
 function usesLevel8Fields(command: TaskCommand): boolean {

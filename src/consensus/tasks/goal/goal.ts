@@ -1,13 +1,22 @@
-/** What the log records about the goal of a run. It belongs to log level 7, unless it names `DEFECT_LEVEL`. */
+/** What the log records about the goal of a run. It belongs to log level 7, unless it names a later level. */
 
 /** First level at which a check has `defects` and `confirmedConcerns`. */
 export const DEFECT_LEVEL = 8;
+
+/** First level at which a criterion has `coveredBy`. */
+export const COVERAGE_LEVEL = 9;
 
 /** Something observable that is true when the goal is reached. */
 export interface Criterion {
   /** Unique in its run, with the characters of a task id. */
   readonly id: string;
   readonly text: string;
+}
+
+/** A criterion as a plan states it. */
+export interface PlannedCriterion extends Criterion {
+  /** The ids of the tasks that make it true, without their run. Absent: it concerns every task. */
+  readonly coveredBy?: readonly string[];
 }
 
 /** Chooses the agent of a role. An empty object selects the defaults. */
@@ -26,7 +35,7 @@ export interface RunGoal {
   /** One short line. */
   readonly title?: string;
   /** Without criteria, neither the tester nor the planner is called. */
-  readonly criteria: readonly Criterion[];
+  readonly criteria: readonly PlannedCriterion[];
   /** What the plan takes for granted where the goal is ambiguous. */
   readonly assumptions: readonly string[];
   /** Absent: the criteria are not checked. */

@@ -64,7 +64,8 @@ export function readCheck(
     return { errors: firstItems(issues, MAX_EVIDENCE_ITEMS) };
   }
   const errors = new Set<string>();
-  const verdictOn = (criterion: Criterion): CriterionVerdict => {
+  const verdictOn = ({ id: criterionId, text }: Criterion): CriterionVerdict => {
+    const criterion = { id: criterionId, text };
     const blocked = (evidence: string): CriterionVerdict => {
       errors.add(evidence);
       return { ...criterion, status: 'blocked', evidence };
