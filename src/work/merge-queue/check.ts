@@ -4,6 +4,7 @@ import { stepReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import { runVerify } from '../checks/verify.ts';
+import { recordVerifyTime } from '../checks/verify-time.ts';
 import type { Worktree } from '../git/place.ts';
 import { hasDirectory } from '../worktree/open/directory.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
@@ -80,6 +81,7 @@ export async function checkVerify(
   if (failure !== undefined) requireSpace(worktree, failure.output);
   const tests = present({ tests: result.tests });
   if (failure !== undefined) return { kind: 'failed', failure, ...tests };
+  await recordVerifyTime(worktree.place, { directory: options.directory, verify: command }, result.durationMs);
   return { kind: 'passed', durationMs: Math.round(result.durationMs), output: outputTail(result.output), ...tests };
 }
 
