@@ -1,6 +1,8 @@
-/** Rejects the keys of log levels 7 and 8 by name, because an older member only calls their commands malformed. */
+/** Checks the keys of log levels 7 to 9 by name, because an older member only calls their commands malformed. */
 import { setTimeout } from 'node:timers/promises';
 import { SwarmError } from '#base/errors/errors.ts';
+import { goalAt, hasCoverage } from '#consensus/tasks/commands/level.ts';
+import { COVERAGE_LEVEL, type RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
@@ -73,4 +75,19 @@ export async function checkUnattendedKeys(
   if (level >= required.level) return;
   const message = `\`${required.key}\` requires log level ${required.level}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;
   throw new SwarmError('LEVEL_TOO_LOW', message);
+}
+
+/** The goal without `coveredBy` while the swarm has an older member. A run works without it, so that is only a warning. */
+export async function supportedGoal(
+  log: Log,
+  goal: RunGoal,
+  { waitMs = RAISE_MS, warn }: { readonly waitMs?: number; warn(text: string): void },
+): Promise<RunGoal> {
+  if (!hasCoverage(goal)) return goal;
+  const level = await settledLevel(log, { waitMs, wanted: COVERAGE_LEVEL });
+  if (level < COVERAGE_LEVEL) {
+    const cause = `\`coveredBy\` requires log level ${COVERAGE_LEVEL}, and the swarm is at level ${level}`;
+    warn(`every task gets all criteria, because ${cause}`);
+  }
+  return goalAt(level, goal);
 }

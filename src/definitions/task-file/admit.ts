@@ -10,6 +10,7 @@ import type { YamlEntries, YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { overlay } from './checks.ts';
 import type { Cut } from './cut-text.ts';
 import { FILE_KEYS, type Fields, type FileKey, namesOf, pickFields, SHARED_KEYS, type TaskDefaults } from './fields.ts';
+import { unknownCoverage } from './goal-keys.ts';
 import { checkGraph } from './graph.ts';
 import { FILE_ONLY } from './keys.ts';
 import { describe, MAX_TOLD, type Positions, type Problem, quoted, refuse, whileFew } from './problems.ts';
@@ -101,7 +102,9 @@ export function admitTasks(input: TaskInput, besides: Besides = {}): TaskFile {
     refuse(input, problems);
   }
   const sharedIds = tasks.flatMap(({ spec, steps }) => ((steps ?? spec.worktree) === undefined ? spec.id : []));
-  const warnings = [...describe(input, cuts).lines, ...skippedCheckWarnings(project, sharedIds)];
+  const ids = tasks.map(({ spec }) => spec.id);
+  const uncovered = known === 'any' ? [] : unknownCoverage(entries?.get('criteria'), [...ids, ...known]);
+  const warnings = [...describe(input, [...cuts, ...uncovered]).lines, ...skippedCheckWarnings(project, sharedIds)];
   const topLevel = pickFields(PROJECT_KEYS, fields);
   return {
     ...runFields,

@@ -1,13 +1,13 @@
 /** Declares the top-level keys that say when the goal of a run is reached, and who checks that. */
 
-import { MAX_CRITERIA, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
-import type { AgentChoice, Criterion, TaskRole } from '#consensus/tasks/goal/goal.ts';
-import type { YamlValue } from '../agents/yaml.ts';
+import { MAX_CRITERIA, MAX_DEPENDENCIES, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
+import type { AgentChoice, PlannedCriterion, TaskRole } from '#consensus/tasks/goal/goal.ts';
+import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import type { Keys } from './key.ts';
 import { REVIEWER } from './keys.ts';
 import { type Problem, quoted, whileFew } from './problems.ts';
 import * as types from './value-types.ts';
-import { checkText, entriesOf, kindName, limitedList, reject } from './values.ts';
+import { checkText, entriesOf, kindName, limitedList, type Placed, readNames, reject } from './values.ts';
 
 const STATEMENT = types.text(MAX_STATEMENT_CHARS);
 const QUOTING_HINT = 'quote a sentence that contains ": "';
@@ -29,35 +29,58 @@ const ASSUMPTIONS: types.ValueType<readonly string[]> = {
     ),
 };
 
+const COVERED_BY = types.list('task ids', MAX_DEPENDENCIES, types.ID.schema);
+
+/** Reads the ids in `coveredBy`, with their positions. */
+function readCoverage(item: YamlValue, problems: Problem[]): readonly Placed[] {
+  const entry = item.kind === 'map' ? item.entries.get('coveredBy') : undefined;
+  return entry === undefined ? [] : readNames(entry, { max: MAX_DEPENDENCIES }, problems);
+}
+
+/** Finds the ids in `coveredBy` that name no task. They are only warnings, because a user may remove a task from a plan. */
+export function unknownCoverage(criteria: YamlEntry | undefined, taskIds: readonly string[]): readonly Problem[] {
+  if (criteria === undefined) return [];
+  const known = new Set(taskIds);
+  const names = limitedList(criteria, MAX_CRITERIA, []).flatMap((item) => readCoverage(item, []));
+  return names
+    .filter(({ text }) => !known.has(text))
+    .map(({ at, text }) => ({
+      at,
+      message: `\`coveredBy\` names ${quoted(text)}, which is not a task; correct or remove it`,
+    }));
+}
+
 /** An absent id is empty. Adds any other to `ids`. */
-function readCriterion(item: YamlValue, ids: Set<string>, problems: Problem[]): Criterion {
+function readCriterion(item: YamlValue, ids: Set<string>, problems: Problem[]): PlannedCriterion {
   if (item.kind !== 'map' || !(item.entries.has('id') || item.entries.has('text'))) {
     return { id: '', text: readStatement(item, 'criteria', problems) ?? '' };
   }
-  entriesOf(item, { what: 'a criterion', keys: ['id', 'text'] }, problems);
+  entriesOf(item, { what: 'a criterion', keys: ['id', 'text', 'coveredBy'] }, problems);
   const [idEntry, textEntry] = [item.entries.get('id'), item.entries.get('text')];
   if (textEntry === undefined) reject(item, 'this criterion has no `text`; say what can be observed', problems);
   const text = (textEntry && readStatement(textEntry.value, 'text', problems)) ?? '';
-  if (idEntry === undefined) return { id: '', text };
+  const coveredBy = readCoverage(item, problems).map((name) => name.text);
+  const criterion = { text, ...(coveredBy.length > 0 && { coveredBy }) };
+  if (idEntry === undefined) return { id: '', ...criterion };
   const id = types.ID.read(idEntry, problems, item.entries);
   if (id === undefined) reject(idEntry.value, `\`id\` must be a name, got ${kindName(idEntry.value)}`, problems);
   else if (ids.has(id)) reject(idEntry.value, `duplicate criterion id ${quoted(id)}; rename one of them`, problems);
   else ids.add(id);
-  return { id: id ?? '', text };
+  return { id: id ?? '', ...criterion };
 }
 
 const CRITERIA: types.ValueType<
-  readonly Criterion[],
-  readonly (string | { readonly id?: string; readonly text: string })[]
+  readonly PlannedCriterion[],
+  readonly (string | { readonly id?: string; readonly text: string; readonly coveredBy?: readonly string[] })[]
 > = {
-  ...types.list('strings, or maps with `id` and `text`', MAX_CRITERIA, {
+  ...types.list('strings, or maps with `id`, `text` and `coveredBy`', MAX_CRITERIA, {
     anyOf: [
       STATEMENT.schema,
       {
         type: 'object',
         required: ['text'],
         additionalProperties: false,
-        properties: { id: types.ID.schema, text: STATEMENT.schema },
+        properties: { id: types.ID.schema, text: STATEMENT.schema, coveredBy: COVERED_BY.schema },
       },
     ],
   }),
@@ -66,7 +89,7 @@ const CRITERIA: types.ValueType<
     const items = whileFew(problems, limitedList(entry, MAX_CRITERIA, problems));
     const unusedId = (id: string): string => (ids.has(id) ? unusedId(`${id}_`) : id);
     const criteria = Array.from(items, (item) => readCriterion(item, ids, problems));
-    return criteria.map(({ id, text }, index) => ({ id: id || unusedId(`c${index + 1}`), text }));
+    return criteria.map((one, index) => ({ ...one, id: one.id || unusedId(`c${index + 1}`) }));
   },
   write: (criteria) => criteria,
 };
@@ -84,7 +107,7 @@ export const GOAL = {
   title: { type: types.LINE, description: 'A short name for the run in reports. Tasks do not inherit it.' },
   criteria: {
     type: CRITERIA,
-    description: `What can be observed once the goal is reached, each in up to ${MAX_STATEMENT_CHARS} characters. The default ids are \`c1\`, \`c2\` and so on.`,
+    description: `What a user can do once the goal is reached, each in up to ${MAX_STATEMENT_CHARS} characters. The default ids are \`c1\`, \`c2\` and so on. A criterion goes to the tasks in its \`coveredBy\`, or else to all.`,
     page: 'reference/goal.md#the-goal-check',
     aliases: ['acceptance', 'acceptanceCriteria', 'successCriteria'],
     isFreeText: true,

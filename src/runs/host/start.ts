@@ -4,9 +4,8 @@ import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { goalAt, hasCoverage } from '#consensus/tasks/commands/level.ts';
+import { goalAt } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { COVERAGE_LEVEL } from '#consensus/tasks/goal/goal.ts';
 import { isFinal } from '#consensus/tasks/run/completion.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
@@ -23,7 +22,7 @@ import { pushResult } from '#work/worktree/result/remote.ts';
 import { readResultTip } from '#work/worktree/result/result-branch.ts';
 import type { RunContext } from '../context.ts';
 import { Catalog } from '../read/catalog.ts';
-import { checkUnattendedKeys, requiredLevel, settledLevel } from '../unattended-keys.ts';
+import { checkUnattendedKeys, requiredLevel, supportedGoal } from '../unattended-keys.ts';
 import type { PlannedRun } from './plan.ts';
 import { encodeSettings } from './settings.ts';
 
@@ -123,27 +122,12 @@ export function whyStartsPaused({ changed, duty, goal, resumedIn }: PlannedRun):
 export async function recordStart(client: ClusterClient, run: PlannedRun, options: StartOptions): Promise<RunFence> {
   const limits = limitsAtStart(run, options.budget);
   const paused = present({ paused: whyStartsPaused(run) });
-  const command = takeCommand(run, options) ?? {
-    ...startCommand(await withLoggableGoal(client, run, options.context), options),
-    ...limits,
-    ...paused,
-  };
+  const goal = present({ goal: run.goal && (await supportedGoal(client, run.goal, options.context)) });
+  const command = takeCommand(run, options) ?? { ...startCommand({ ...run, ...goal }, options), ...limits, ...paused };
   const held = await client.execute(command, PATIENT);
   upgradeReleasedRun(runFolderOf(options.context.project, run.key));
   client.scopeTo(held.runId);
   return held;
-}
-
-/** Leaves out `coveredBy` while the swarm has an older member. The run works without it, so this is only a warning. */
-async function withLoggableGoal(client: ClusterClient, run: PlannedRun, { warn }: RunContext): Promise<PlannedRun> {
-  if (run.goal === undefined || !hasCoverage(run.goal)) return run;
-  const level = await settledLevel(client, { wanted: COVERAGE_LEVEL });
-  if (level < COVERAGE_LEVEL) {
-    warn(
-      `every task gets all criteria, because \`coveredBy\` requires log level ${COVERAGE_LEVEL}, and the swarm is at level ${level}`,
-    );
-  }
-  return { ...run, goal: goalAt(level, run.goal) };
 }
 
 /** Names that a new run must not get, although its own log may not know them: those of branches and of other logs. */

@@ -111,7 +111,7 @@ function checkPlan(
   if (errors.length > 0) return { errors };
   const summary = present({
     title: title ?? undefined,
-    criteria: criteria?.map(({ coveredBy: _coveredBy, ...criterion }) => criterion),
+    criteria: criteria?.map(({ coveredBy, ...criterion }) => ({ ...criterion, ...(coveredBy && { coveredBy }) })),
     assumptions: assumptions ?? undefined,
   });
   return { plan: { ...summary, tasks } };

@@ -1,7 +1,7 @@
 /** The request for a plan, and the task file that results from it. */
 import type { Readable } from 'node:stream';
 import type { Millis } from '#base/values/ids.ts';
-import type { Criterion } from '#consensus/tasks/goal/goal.ts';
+import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Fields, KeyOf } from '#definitions/task-file/fields.ts';
@@ -23,8 +23,8 @@ export interface GoalRequest extends PlanningKeys {
   readonly model?: string;
   /** The executor of the planner, also during the run. Default: that of the project's `planner`, or else of the tasks. */
   readonly planner?: ExecutorName;
-  /** Options of the run that the file does not record, but that decide what its agents may do. */
-  readonly runOptions?: Fields<'checkChanges' | 'testChanges'> & { readonly agentFile?: readonly string[] };
+  /** Options of the run that the file does not record, but that decide how many agents it has and what they may do. */
+  readonly runOptions?: Fields<'agents' | 'checkChanges' | 'testChanges'> & { readonly agentFile?: readonly string[] };
   /** The parent directory of the planner's checkout. Default: that of a run's worktrees. */
   readonly worktrees?: string;
   /** The name of the task file in its comments and in messages. Default: `plan.yaml`. */
@@ -64,7 +64,7 @@ export interface GoalSummary {
   /** One short line. */
   readonly title?: string;
   /** What is true when the goal is reached. Absent if there are none. */
-  readonly criteria?: readonly Criterion[];
+  readonly criteria?: readonly PlannedCriterion[];
   /** What the plan takes for granted. Absent if there are none. */
   readonly assumptions?: readonly string[];
 }

@@ -180,7 +180,9 @@ export function withKeys(text: string, keys: object): string {
     if (typeof value === 'string') return textNode(value);
     if (typeof value !== 'object' || value === null) return new Scalar(String(value));
     if (Array.isArray(value)) return Object.assign(new YAMLSeq(), { items: value.map((item) => nodeOf(item, before)) });
-    const items = Object.entries(value).map(([key, item]) => new Pair(new Scalar(key), nodeOf(item)));
+    const items = Object.entries(value).map(
+      ([key, item]) => new Pair(new Scalar(key), key === 'coveredBy' ? listNode(item, 'flow') : nodeOf(item)),
+    );
     return Object.assign(new YAMLMap(), { items });
   };
   for (const [key, value] of Object.entries(keys)) {

@@ -86,7 +86,10 @@ export interface TaskPlan extends WorkspaceKeys {
   /** A short name for the run. */
   readonly title?: string;
   /** What can be observed once the goal is reached; at most 50. The default ids are `c1`, `c2` and so on. */
-  readonly criteria?: readonly (string | { readonly id?: string; readonly text: string })[];
+  readonly criteria?: readonly (
+    | string
+    | { readonly id?: string; readonly text: string; readonly coveredBy?: readonly string[] }
+  )[];
   /** What the plan takes for granted, for the report. */
   readonly assumptions?: readonly string[];
   /** The agent that checks `criteria` before the result lands, which requires worktrees. Default: `true`. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { withSupportedReview } from '#runs/act/delegated-plan.ts';
-import { checkUnattendedKeys } from '#runs/unattended-keys.ts';
+import { checkUnattendedKeys, supportedGoal } from '#runs/unattended-keys.ts';
 import type { Swarm } from '#swarm/port.ts';
 
 /** Answers with these levels in turn, and then stays at the last. */
@@ -20,6 +20,15 @@ test('`agent` is rejected by name unless the log reaches level 8', async () => {
   const given = [{ stallMs: 0 }, { agentName: 'migrations' }];
   await expect(checkUnattendedKeys(logAt(7), given, 0)).rejects.toThrow('`agent` requires log level 8');
   await expect(checkUnattendedKeys(logAt(7, 8), given)).resolves.toBeUndefined();
+});
+
+test('`coveredBy` is left out with a warning unless the log reaches level 9', async () => {
+  const goal = { criteria: [{ id: 'c', text: 'It works.', coveredBy: ['a'] }], assumptions: [] };
+  const warnings: string[] = [];
+  const warn = (text: string) => warnings.push(text);
+  expect(await supportedGoal(logAt(8, 9), goal, { warn })).toEqual(goal);
+  expect((await supportedGoal(logAt(8), goal, { waitMs: 0, warn })).criteria).toEqual([{ id: 'c', text: 'It works.' }]);
+  expect(warnings).toEqual([expect.stringContaining('`coveredBy` requires log level 9')]);
 });
 
 test('level 6 accepts a reviewer for every task', async () => {

@@ -145,6 +145,11 @@ export class TaskMachine {
     return tasksOfRun(this.#state, runId);
   }
 
+  /** The ids of a run's tasks in order of submission, without a copy. */
+  taskIdsOfRun(runId: string): Iterable<FullId> {
+    return this.#state.index.ofRun(runId).ids;
+  }
+
   /** The merge queues, by name. */
   get queues(): ReadonlyMap<string, QueueRecord> {
     return this.#state.queues;

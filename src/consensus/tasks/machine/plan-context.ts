@@ -2,28 +2,30 @@
 import { present } from '#base/values/present.ts';
 import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { concernsOf } from '../goal/concerns.ts';
+import { LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
 import type { PlanContext } from '../task/planned.ts';
 import { isPrompt, type TaskRecord } from '../task/task.ts';
-import { bareId } from '../task/task-id.ts';
+import { bareId, qualifiedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import type { TaskMachine } from './machine.ts';
 
-/** Further dependencies are left out. */
-const MAX_SUMMARIES = 50;
+/** The most dependencies, and the most other tasks, that an agent is told about. */
+const MAX_LISTED_TASKS = 50;
 
-/** In UTF-16 code units: of one summary, and of all together. The same again for concerns, criteria and assumptions. */
+/** In UTF-16 code units: of one summary, and of all together. The same again for concerns, criteria, assumptions and titles. */
 const MAX_SUMMARY_CHARS = 4_000;
 const MAX_TOTAL_CHARS = 24_000;
 /** Less of a text would say nothing. */
 const MIN_SHARE_CHARS = 200;
 
 /** Empty for a shell command. The output of a dependency that is a shell command is not passed on. */
-export function planContextOf({ runId, spec }: TaskRecord, { runs, tasks }: TaskMachine): PlanContext {
+export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanContext {
+  const [{ runId, spec }, { runs, tasks }] = [task, machine];
   if (spec.prompt === undefined) return {};
   const completed = spec.dependsOn
     .flatMap((id) => tasks.get(id) ?? [])
     .filter(({ phase }) => phase.state === 'completed')
-    .slice(0, MAX_SUMMARIES);
+    .slice(0, MAX_LISTED_TASKS);
   const limit = Math.min(MAX_SUMMARY_CHARS, Math.floor(MAX_TOTAL_CHARS / completed.length));
   const dependencies = completed.map((record) => {
     const { id, last, spec: theirs } = record;
@@ -39,10 +41,32 @@ export function planContextOf({ runId, spec }: TaskRecord, { runs, tasks }: Task
   const goal = runId === undefined ? undefined : runs.get(runId)?.plan.goal;
   return present({
     goal: spec.goal,
-    criteria: within(MAX_TOTAL_CHARS, goal?.criteria.map(textOf)),
+    criteria: within(MAX_TOTAL_CHARS, goal?.criteria.filter((one) => concernsTask(one, task, machine)).map(textOf)),
     assumptions: within(MAX_TOTAL_CHARS, goal?.assumptions),
+    otherTasks: (spec.goal ?? goal) === undefined ? undefined : within(MAX_TOTAL_CHARS, titlesBeside(task, machine)),
     dependencies: dependencies.length === 0 ? undefined : dependencies,
   });
+}
+
+/** A task that checks, repairs or lands the result as a whole needs every criterion. */
+function concernsTask({ coveredBy = [] }: PlannedCriterion, task: TaskRecord, { tasks }: TaskMachine): boolean {
+  const { id, replannedFor, runId = '', spec } = task;
+  if ((replannedFor ?? spec.role) !== undefined || spec.source === LANDING_SOURCE) return true;
+  const covering = coveredBy.map((one) => qualifiedId(runId, one)).filter((one) => tasks.has(one));
+  return covering.length === 0 || covering.includes(id);
+}
+
+/** The titles of the other tasks of the run that do work, except those whose summaries the task receives. */
+function titlesBeside({ id, runId, spec }: TaskRecord, machine: TaskMachine): readonly string[] {
+  const titles: string[] = [];
+  const known = new Set([id, ...spec.dependsOn]);
+  for (const otherId of runId === undefined ? [] : machine.taskIdsOfRun(runId)) {
+    if (titles.length === MAX_LISTED_TASKS) break;
+    const other = known.has(otherId) ? undefined : machine.tasks.get(otherId);
+    if (other !== undefined && other.spec.role === undefined && other.phase.state !== 'cancelled')
+      titles.push(other.spec.title);
+  }
+  return titles;
 }
 
 const textOf = ({ text }: { readonly text: string }): string => text;

@@ -4,10 +4,12 @@ import type { BareId } from '#base/values/ids.ts';
 export interface PlanContext {
   /** What the plan achieves as a whole. Absent if it states no goal. */
   readonly goal?: string;
-  /** What is true when the goal of its run is reached. Absent if there are none, as are `assumptions`. */
+  /** The criteria of its run's goal that concern this task. Absent if there are none, as are `assumptions`. */
   readonly criteria?: readonly string[];
   /** What the plan takes for granted. */
   readonly assumptions?: readonly string[];
+  /** The titles of the first 50 other tasks for the same goal, except `dependencies`. Absent if there are none. */
+  readonly otherTasks?: readonly string[];
   /** The first 50 completed tasks that it depends on. Absent if there are none. */
   readonly dependencies?: readonly DependencySummary[];
 }

@@ -24,7 +24,7 @@ const inlineTasks = z.array(taskInput.omit({ timeoutMs: true })).min(1);
 /** A plain string is accepted as in a task file, but some clients reject arguments with two advertised types. */
 const criterion = z.preprocess(
   (value) => (typeof value === 'string' ? { text: value } : value),
-  z.strictObject({ id: z.string().exactOptional(), text: z.string() }),
+  z.strictObject({ id: z.string().exactOptional(), text: z.string(), coveredBy: z.array(z.string()).exactOptional() }),
 );
 
 const statusInput = z.strictObject({
@@ -71,9 +71,7 @@ export const runControlTools: readonly Tool[] = [
       criteria: z
         .array(criterion)
         .optional()
-        .describe(
-          'observable by running the result, each covered by a task, also where features meet; a tester checks them before landing',
-        ),
+        .describe('what a user can do with the result, also where features meet; a tester checks them before landing'),
       assumptions: z.array(z.string()).optional().describe('your choices where the goal is ambiguous'),
       attachments: attachmentsSchema.describe('paths of text files for every agent, also untracked ones'),
       reviewWhen: z.literal('findings').optional(),

@@ -242,10 +242,10 @@ function workOf(task: TaskDetail, fence: number) {
 
 /** The task was written by others, so it is marked as data. */
 function textOf(task: TaskDetail, fence: number): string {
-  const { assumptions, attempts, criteria, dependencies, goal, id, notes, prompt, run, title } = task;
+  const { assumptions, attempts, criteria, dependencies, goal, id, notes, otherTasks, prompt, run, title } = task;
   const authored = notes.map(({ agent, text }) => ({ by: agent, text }));
   const shown = authored.length === 0 ? undefined : authored;
-  const plan = { agentName: task.agentName, goal, criteria, assumptions, dependencies };
+  const plan = { agentName: task.agentName, goal, criteria, assumptions, otherTasks, dependencies };
   const work = present({ title, prompt: prompt ?? undefined, run: run ?? undefined, ...plan, notes: shown });
   return `claimed ${id} with fence ${fence}, attempt ${attempts}. ${WHEN_FINISHED} Task: ${asData(work)}`;
 }

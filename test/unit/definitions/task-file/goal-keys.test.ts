@@ -16,6 +16,15 @@ test('the keys become the goal of the run, and generated ids avoid written ones'
   expect(tasks[0]?.title).toBe('a');
 });
 
+test('a criterion keeps its tasks, and one that does not exist gets a warning', () => {
+  const { runGoal, warnings } = planWith('criteria: [{text: A, coveredBy: [a, b]}, {text: B, coveredBy: []}]');
+  expect(runGoal?.criteria).toEqual([
+    { id: 'c1', text: 'A', coveredBy: ['a', 'b'] },
+    { id: 'c2', text: 'B' },
+  ]);
+  expect(warnings).toEqual([expect.stringContaining(':2:37: `coveredBy` names `b`, which is not a task')]);
+});
+
 test('without criteria there is no tester or planner', () => {
   expect(planWith('goal: G, criteria: [], tester: true')).not.toHaveProperty('runGoal');
   expect(planWith('title: T, tester: true').runGoal).toEqual({ title: 'T', criteria: [], assumptions: [] });
@@ -37,6 +46,7 @@ test.each([
   ['2:17: invalid id', 'criteria: [{id: a b, text: A}]'],
   ['2:17: `id` must be a name', 'criteria: [{id: [], text: A}]'],
   ['2:12: this criterion has no `text`', 'criteria: [{id: a}]'],
+  ['`coveredBy` must list names', 'criteria: [{text: A, coveredBy: [[a]]}]'],
   ['quote a sentence that contains ": "', 'criteria: [It prints: hello]'],
   ['2:1: `criteria` has 51 items', `criteria: [${'A,'.repeat(51)}]`],
   ['2:15: `assumptions` has 2049 characters', `assumptions: [${'A'.repeat(2049)}]`],
