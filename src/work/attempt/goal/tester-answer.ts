@@ -18,27 +18,43 @@ import type { RoleQuestion } from './port.ts';
 
 const texts = z.array(z.string().trim());
 const verdicts = z.array(z.object({ id: z.string(), status: z.enum(CRITERION_STATUSES), evidence: z.string().trim() }));
-const defect = z.object({ summary: z.string().trim(), evidence: z.string().trim(), concerns: texts });
-const answerSchema = z.object({
-  criteria: verdicts,
-  defects: z.array(defect.extend({ evidence: defect.shape.evidence.nullish(), concerns: texts.nullish() })).nullish(),
-  uncovered: texts.nullish(),
-  resolvedConcerns: texts.nullish(),
-  confirmedConcerns: z.array(z.union([texts, z.string().transform((id) => [id])])).nullish(),
+const finding = z.object({
+  summary: z.string().trim(),
+  evidence: z.string().trim(),
+  concerns: texts,
+  status: z.enum(['defect', 'outside-goal', 'resolved']),
 });
+const looseFinding = finding.extend({ evidence: finding.shape.evidence.nullish(), concerns: texts.nullish() });
 
-type Answer = z.output<typeof answerSchema>;
+type Finding = z.output<typeof looseFinding>;
 
-/** For structured output. */
-export const CHECK_SCHEMA = z.toJSONSchema(
-  z.object({
+/** The four fields after `findings` are how testers reported up to release 0.5.0. They are read as findings. */
+const answerSchema = z
+  .object({
     criteria: verdicts,
-    defects: z.array(defect).optional(),
-    uncovered: texts.optional(),
-    resolvedConcerns: texts.optional(),
-    confirmedConcerns: z.array(texts).optional(),
-  }),
-  { target: 'openapi-3.0' },
+    findings: z.array(looseFinding.extend({ summary: finding.shape.summary.default('') })).nullish(),
+    defects: z.array(looseFinding.omit({ status: true })).nullish(),
+    uncovered: texts.nullish(),
+    resolvedConcerns: texts.nullish(),
+    confirmedConcerns: z.array(z.union([texts, z.string().transform((id) => [id])])).nullish(),
+  })
+  .transform(({ confirmedConcerns, criteria, defects, findings, resolvedConcerns, uncovered }) => ({
+    criteria,
+    findings: [
+      ...(findings ?? []),
+      ...(defects ?? []).map((one): Finding => ({ ...one, status: 'defect' })),
+      ...(uncovered ?? []).map((summary): Finding => ({ summary, status: 'outside-goal' })),
+      ...(confirmedConcerns ?? []).map((concerns): Finding => ({ summary: '', concerns, status: 'outside-goal' })),
+      { summary: '', concerns: resolvedConcerns, status: 'resolved' } satisfies Finding,
+    ],
+  }));
+
+/** The schema of a tester's structured output. It is open, so that a client does not reject the earlier fields. */
+export const CHECK_SCHEMA = z.toJSONSchema(
+  z.looseObject({ criteria: verdicts, findings: z.array(finding).optional() }),
+  {
+    target: 'openapi-3.0',
+  },
 );
 
 interface Asked extends Pick<GoalCheck, 'commit' | 'tree'> {
@@ -81,25 +97,29 @@ export function readCheck(
     commit,
     tree,
     criteria: criteria.map(verdictOn).map((one) => ({ ...one, evidence: bounded(one.evidence) })),
-    ...findingsOf(data, { concerns, whyUnproven }),
+    ...sortFindings(data.findings, { concerns, whyUnproven }),
   });
   return errors.size > 0 && outcome.kind === 'failed' ? { errors: [...errors], fallback: outcome } : outcome;
 }
 
 const bounded = (text: string): string => shortened(text, MAX_STATEMENT_CHARS);
 
-/** A defect without evidence is only reported. A concern counts once: as a defect, else as confirmed, else as resolved. */
-function findingsOf(
-  answer: Answer,
+/**
+ * Sorts the findings into the lists of a `GoalCheck`. A defect without evidence is only reported. A concern counts once: as
+ * a defect, else as confirmed, else as resolved.
+ */
+function sortFindings(
+  findings: readonly Finding[],
   { concerns, whyUnproven }: Pick<Asked, 'concerns' | 'whyUnproven'>,
 ): Omit<GoalCheck, 'commit' | 'criteria' | 'tree'> {
+  const having = (status: Finding['status']) => findings.filter((one) => one.status === status);
   const unclaimed = new Set(whyUnproven === undefined ? concerns.map(({ id }) => id) : []);
   const claim = (ids: readonly string[]): readonly string[] =>
     [...unclaimed].filter((id) => ids.includes(id) && unclaimed.delete(id));
   const defects: Defect[] = [];
   const uncovered: string[] = [];
-  for (const summary of new Set(answer.defects?.map((one) => one.summary))) {
-    const reports = answer.defects?.filter((one) => one.summary === summary) ?? [];
+  for (const summary of new Set(having('defect').map((one) => one.summary))) {
+    const reports = having('defect').filter((one) => one.summary === summary);
     const evidence = [...new Set(reports.flatMap((one) => one.evidence || []))].join('\n');
     if (summary === '' || evidence === '' || whyUnproven !== undefined || defects.length === MAX_EVIDENCE_ITEMS) {
       uncovered.push(`${summary}\n${evidence}`.trim());
@@ -112,14 +132,20 @@ function findingsOf(
       ...(ids.length > 0 && { concerns: ids }),
     });
   }
-  const confirmedConcerns = (answer.confirmedConcerns ?? []).map(claim).filter((ids) => ids.length > 0);
+  const confirmedConcerns: (readonly string[])[] = [];
+  for (const { concerns: named, evidence, summary } of having('outside-goal')) {
+    const ids = claim(named ?? []);
+    // The report shows a confirmed concern in the words of its author.
+    if (ids.length > 0) confirmedConcerns.push(ids);
+    else uncovered.push(`${summary}\n${evidence ?? ''}`.trim());
+  }
   return {
     uncovered: keptItems(
-      [...uncovered, ...(answer.uncovered ?? [])].filter(Boolean),
+      uncovered.filter(Boolean),
       MAX_EVIDENCE_ITEMS,
       (omitted) => `${omitted.length} more findings were omitted`,
     ).map(bounded),
-    resolvedConcerns: claim(answer.resolvedConcerns ?? []),
+    resolvedConcerns: claim(having('resolved').flatMap((one) => one.concerns ?? [])),
     ...(defects.length > 0 && { defects }),
     ...(confirmedConcerns.length > 0 && { confirmedConcerns }),
   };

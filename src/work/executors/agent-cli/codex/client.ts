@@ -30,9 +30,9 @@ import { readCodexSettings } from './settings.ts';
 
 const SCHEMA_FILE = 'schema.json';
 
-/** OpenAI's strict mode has no optional properties. */
+/** OpenAI's strict mode has neither optional nor undeclared properties. */
 function strictSchema(schema: NonNullable<ClientCall['schema']>): object {
-  return { ...schema, required: Object.keys(schema.properties ?? {}) };
+  return { ...schema, required: Object.keys(schema.properties ?? {}), additionalProperties: false };
 }
 
 const CONFINED_CAUSE =

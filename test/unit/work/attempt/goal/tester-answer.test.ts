@@ -26,7 +26,44 @@ test('only known criteria and concerns are reported, with the text of the plan',
   });
 });
 
-test('defects are merged by summary, need evidence, and take their concerns with them', () => {
+const SLOW = { summary: 'It is slow.', evidence: 'ran it' };
+const NOTHING = { uncovered: [], resolvedConcerns: [] };
+
+test.each([
+  { why: 'a defect', findings: [{ ...SLOW, status: 'defect' }], lists: { defects: [SLOW] } },
+  {
+    why: 'a concern that is a defect',
+    findings: [{ ...SLOW, status: 'defect', concerns: ['x#1'] }],
+    lists: { defects: [{ ...SLOW, concerns: ['x#1'] }] },
+  },
+  {
+    why: 'a problem outside the goal',
+    findings: [{ ...SLOW, status: 'outside-goal', concerns: ['unknown#1'] }],
+    lists: { uncovered: ['It is slow.\nran it'] },
+  },
+  {
+    why: 'a concern outside the goal',
+    findings: [{ ...SLOW, status: 'outside-goal', concerns: ['x#1'] }],
+    lists: { confirmedConcerns: [['x#1']] },
+  },
+  {
+    why: 'a resolved concern',
+    findings: [{ status: 'resolved', concerns: ['x#1'] }],
+    lists: { resolvedConcerns: ['x#1'] },
+  },
+  {
+    why: 'a concern with two findings, as the worse one',
+    findings: ['resolved', 'defect'].map((status) => ({ ...SLOW, status, concerns: ['x#1'] })),
+    lists: { defects: [{ ...SLOW, concerns: ['x#1'] }] },
+  },
+])('the findings report $why', ({ findings, lists }) => {
+  const criteria = [{ ...ASKED.criteria[0], coveredBy: ['x'] }];
+  const { result } = readCheck({ output: '', structured: { criteria: [MET], findings } }, { ...ASKED, criteria });
+  const verdicts = [{ ...MET, text: 'It works.' }];
+  expect(result.check).toEqual({ commit: 'c', tree: 't', criteria: verdicts, ...NOTHING, ...lists });
+});
+
+test('in the fields of earlier releases, defects are merged by summary, need evidence, and take their concerns with them', () => {
   const concerns = ['x#1', 'x#2', 'x#3', 'x#4'].map((id) => ({ ...ASKED.concerns[0], id }));
   const structured = {
     criteria: [MET],
@@ -93,13 +130,14 @@ test.each([
   });
 });
 
-test('the schema suits strict structured output', () => {
+test('the schema offers one list of findings, and suits strict structured output', () => {
+  expect(Object.keys(CHECK_SCHEMA.properties)).toEqual(['criteria', 'findings']);
+  expect(CHECK_SCHEMA.additionalProperties).not.toBe(false);
   expect(CHECK_SCHEMA).toMatchObject({
-    additionalProperties: false,
     required: ['criteria'],
     properties: {
       criteria: { items: { additionalProperties: false, required: ['id', 'status', 'evidence'] } },
-      defects: { items: { additionalProperties: false, required: ['summary', 'evidence', 'concerns'] } },
+      findings: { items: { additionalProperties: false, required: ['summary', 'evidence', 'concerns', 'status'] } },
     },
   });
 });
