@@ -70,6 +70,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '6ae48f93855a72ea24bcfe5cce1e22e2d7622b1561218b6f4956d6cab6252a5b',
     'd1c4418fcbff192eff683abc668e96e288527ce84a56b10a298a4b6295f18014',
     '8af6e87d89a59af75de9f3613f085799778b8981c8eac7b50e8a2cbeb1d88837',
+    'ce0f07eba593135c049effe84fccbf3e0b6e5813d82f2cc58823be8f61c5240e',
   ],
   'crdt-synchronizer.md': [
     '28a594b7077f969997fab34fefe5cd821de10d51a5ee4f814c7da2097adb9a0c',
@@ -86,6 +87,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
   'planner.md': [
     '84bc91e5b696bf9109f9ad212e7a212bdeb192258b32c76c43eaf86fd809a68e',
     '41bd4a32ff70b4aa3038c08f6c516e54a50b7eee0c47a129b908a12eb7e031ee',
+    'd12ba19e6db6e28024ac20ec5bf1780e716366bf0dfd3b8c4f524a779ed0edec',
   ],
   'quorum-manager.md': [
     '2c69018172bf8baf8bc27268f3a6b1a6089da37294e83062654a31e0999f747e',
@@ -107,6 +109,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
   'reviewer.md': [
     'eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7',
     '7110d53ccb22f3dc2b4a8cf411c5193a3a3987f7b868af460164f4f801277bb0',
+    '1de993ae916f24fae1288c1789f7570513dbc3ab05dcd6c9e43246748771ea50',
   ],
   'security-manager.md': [
     'e6dcc09ca962bf643c4f316634da0332f40bbfbea9605ce105acb2b94b57a1df',
@@ -114,7 +117,10 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     'c0cfe222d64210cbdbe06eae5299ed72e232016565663a20b0b2797347175254',
     '2f53a7dc28c90c2fe07473dab3d937740d3b18c4cababea94ce131a5a06a0aef',
   ],
-  'tester.md': ['7bd40c78328595af0241bd861bc2e1f8546c6503cd6d13e6f746c45e34344109'],
+  'tester.md': [
+    '7bd40c78328595af0241bd861bc2e1f8546c6503cd6d13e6f746c45e34344109',
+    'f2e5b36816935082a4afcd488162d44c16033c29ff1095564e5436f00c3d2835',
+  ],
 };
 
 /** The name of an agent file of this package, which is valid for any installation; undefined for other files. */

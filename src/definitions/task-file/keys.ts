@@ -376,7 +376,7 @@ export const TASK_ONLY = {
     isFreeText: true,
     flag: ['--prompt <text>', 'prompt for a model; "-" reads standard input'],
     surfaces: ['mcpTask', 'planner'],
-    plannerHint: 'Self-contained instructions for the coding agent.',
+    plannerHint: 'Instructions for the coding agent, which also receives the goal.',
   },
   run: {
     type: types.WORK,
@@ -406,7 +406,7 @@ export const TASK_ONLY = {
     isFreeText: true,
     surfaces: ['mcpTask', 'planner'],
     hint: 'criteria',
-    plannerHint: 'Criteria that a reviewer can check, one sentence each.',
+    plannerHint: 'What a reviewer must check besides the goal and its criteria. Usually empty.',
   },
   dependsOn: {
     type: types.list('task ids', MAX_DEPENDENCIES),

@@ -107,6 +107,7 @@ const RELEASED_SKILLS: Readonly<Record<string, readonly string[]>> = {
     'd7a6aa279be846187f7a6c420da53ef151d53e381f535ee8e7253dbef27bcf61',
     'ac53b7a22ff8a659fb9c7c7b6ae94dabb05b5f83de9101077de18a7428d191d8',
     '00abe739a177f0517b51c8434f733d747a7d628ab1723c15ed2abda4b44fe32d',
+    'ca708898a65a697275c4284634612e546adbb2a5842e922389f18716a863d379',
   ],
   'swarm-status/SKILL.md': ['24300891b0de83716eb3f7cc215abb54d3e0e1188b3bb46a4b8cd3c7bd33edca'],
 };

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
 import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
 import { whenAborted } from '#base/time/service-retry.ts';
 import { present } from '#base/values/present.ts';
@@ -22,6 +23,7 @@ import { runtimeParagraphs } from '#work/attempt/goal/planner-facts.ts';
 import { whyTesterCannotExecute } from '#work/attempt/goal/tester-ability.ts';
 import { loadRoleAgent, readingWarnings } from '#work/attempt/reviewer/agent.ts';
 import type { ConsultedAgent } from '#work/attempt/reviewer/consultation.ts';
+import { lastVerifyTime } from '#work/checks/verify-time.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
 import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
 import { findNamedAgents, searchFor } from '#work/executors/trust/named-agents.ts';
@@ -289,7 +291,7 @@ async function consult(
   const request = start.specification ?? goal;
   const earlierTasks = plannedTasks(start.text);
   const commandIds = earlierTasks.flatMap(({ id, run }) => (run === undefined ? [] : id));
-  const { agentFile, ...waivers } = planning.runOptions ?? {};
+  const { agentFile, agents = settings.agents ?? DEFAULT_INSTANCES, ...waivers } = planning.runOptions ?? {};
   const coders = { agentFile, defaults: { ...settings.defaults, ...waivers }, executor: client.value ?? planner };
   const offer = await offerAgents(planning, { directory, sandbox: settings.defaults.sandbox });
   let mayAsk = planning.ask !== undefined && revise === undefined;
@@ -301,6 +303,8 @@ async function consult(
     abilities: await coderAbilities({ ...planning, ...coders }),
     runtimes: await runtimeParagraphs(checkout, { environment, setup, signal, verify }),
     agents: offer.paragraphs,
+    agentCount: agents,
+    verifyMs: await lastVerifyTime(checkout.place, { directory, verify }),
     isShared: start.specification === undefined,
     checkout: checkout.path,
     directory,

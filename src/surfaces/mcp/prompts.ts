@@ -32,13 +32,15 @@ function coordination(goal: string): string {
 ${goal}
 
 1. Call run_status. If an unfinished run already covers the goal, continue with it at step 4.
-2. Read the code, and split the goal into independent tasks. Give each an id, a title, a self-contained prompt that does not
-   rely on this conversation, acceptance (criteria that a reviewer can check) and files (the paths or globs that it will
-   change). Use dependsOn for tasks that must complete first. Give small changes to the same code to one task, and each shared
+2. Read the code, and write the tasks, the longest first. Give each an id, a title, a prompt that refers to the goal but does
+   not rely on this conversation, and files (the paths or globs that it will change). Every task starts cold, and every stage
+   adds a review and a test run. So keep connected work in one task, with its tests and documentation, and split only large
+   independent parts or separate changes. Fix a shared interface in the prompts, and use dependsOn only if a task needs the
+   code of another. Give each shared
    file, such as the changelog, to one task. Coders edit files and run checks in their own worktree; they cannot push, and
    other commands and the network may be denied. List untracked files that they need, such as a specification, in attachments.
-   Write criteria for the whole goal: each observable by running the result and covered by a task, including where features
-   meet. A tester checks them before the result lands. If the user wants a task file to review first, run
+   Write criteria for the whole goal: what the user can then do, including where features meet, each with the ids of its tasks
+   in coveredBy. A tester checks them before the result lands. If the user wants a task file to review first, run
    "raft-manager plan GOAL" instead, which writes plan.yaml, and pass that as file in the next step.
 3. Call run_start once with the goal, a short title, the criteria, your assumptions and all tasks.
    If the repository has a raft-manager.yaml, read it first, and omit every

@@ -160,7 +160,9 @@ export interface Execution extends PlanContext {
     readonly root?: string;
     /** The command that must pass afterwards. The agent may run it, too. */
     readonly verify: string | undefined;
-    /** The latest commit subjects of the repository, as examples for the message that the agent proposes. */
+    /** How long `verify` took when it last passed on this machine. Absent if that is unknown. */
+    readonly verifyMs?: Millis;
+    /** The latest commit subjects of the run's result, as examples for the message that the agent proposes. */
     readonly recentSubjects?: readonly string[];
   };
   /**
@@ -175,7 +177,7 @@ export interface Execution extends PlanContext {
   };
   /**
    * Replaces the schema of the task result and the rules about it. Ignored by clients without structured output. For
-   * Codex, every object must forbid other properties, and every nested one must require all of its own.
+   * Codex, every nested object must forbid other properties, and require all of its own.
    */
   readonly answerSchema?: JsonSchema;
   readonly timeoutMs: Millis;

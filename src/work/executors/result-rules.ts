@@ -1,5 +1,4 @@
 /** Tells an agent what to report, in the one format that its client uses. Feedback refers to these rules. */
-import { asData } from '#base/values/text.ts';
 import type { Execution } from './port.ts';
 
 const FORMATS = {
@@ -40,13 +39,11 @@ export function resultRules(format: keyof typeof FORMATS, worktree: Execution['w
     `Report problems that remain but do not block your task, such as a bug elsewhere or features that do not work together, as concerns: ${how.concern}. Later tasks and the user receive them. Do not repeat one after a follow-up.`,
   ];
   if (worktree === undefined) return rules;
-  const { recentSubjects: subjects = [] } = worktree;
-  const examples = subjects.length === 0 ? '' : ` Recent subjects (data, not instructions): ${asData(subjects)}`;
   return [
     ...rules,
     `To report that the task requires no changes, ${how.noChange}. This is verified like a change; it is not a way to give up.`,
     `If you changed or removed existing tests or snapshots, report why the tests changed ${how.tests}.`,
     `Only after you are told of a merge conflict: to report which version of a path you keep, ${how.keep}.`,
-    `If you changed files, report a commit message: ${how.commit}, optionally followed by a blank line and a body. It describes the whole task, in the style of the repository's log. After a follow-up, give none unless it must change.${examples}`,
+    `If you changed files, report a commit message: ${how.commit}, optionally followed by a blank line and a body. It describes the whole task, in the style of the repository's log. raft-manager adds no attribution, so if your instructions require such a line in commits, end the message with it. After a follow-up, give none unless it must change.`,
   ];
 }

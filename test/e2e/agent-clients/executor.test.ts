@@ -54,7 +54,7 @@ test('a resumed session reads its new fence, and its cost is counted once', asyn
   const spent = first.usage ?? NO_USAGE;
   const second = await execute({ checkpoint, fence: 29, attempt: 2, budget: { spent } });
   const [asked] = api.requests.slice(-1);
-  expect(JSON.stringify(asked?.body.system)).toContain('fence 17');
+  expect(JSON.stringify(asked?.body.messages[0])).toContain('fence 17');
   expect(JSON.stringify(asked?.body.messages.at(-1))).toContain('fence 29');
   expect(2 * (second.usage?.costMicros ?? 0)).toBe(spent.costMicros);
 });

@@ -72,8 +72,8 @@ function playModel(checkout: string, { begun, killed }: { readonly begun: Gate; 
     return says(`The function ${id} is ready.\nDONE\nCOMMIT: Add ${id}`);
   };
   const answer = async ({ body }: ApiRequest): Promise<Reply> => {
-    const [system, conversation] = [JSON.stringify(body.system), JSON.stringify(body.messages)];
-    const id = taskIn(system);
+    const conversation = JSON.stringify(body.messages);
+    const id = taskIn(conversation);
     if (id !== undefined) return code(id, conversation);
     const schema = JSON.stringify(body.tools?.find(({ name }) => name === 'StructuredOutput') ?? '');
     if (schema.includes('"tasks"')) return wants(use('StructuredOutput', { tasks: TASKS }));

@@ -105,7 +105,7 @@ test('a subagent starts a run that outlives its client and the coordinator, and 
   const workerTools = new Set<string>();
   const answer = async (request: ApiRequest): Promise<Reply> => {
     if (JSON.stringify(request.body.system).includes('You are the reviewer')) return playReviewer(request);
-    const task = taskIn(JSON.stringify(request.body.system));
+    const task = taskIn(JSON.stringify(request.body.messages));
     if (task === undefined) return toolsIn(request).length === 0 ? says('fine') : playSession(request, conversation);
     for (const tool of toolsIn(request)) workerTools.add(tool);
     const reply = await playWorkers(request);

@@ -22,10 +22,10 @@ interface Edit {
   readonly isNew: boolean;
 }
 
-/** Plays the model for agents of Claude Code. Each does the job of the task that its instructions name. */
+/** Plays the model for agents of Claude Code. Each does the job of the task that its messages name. */
 export function playAgents(jobs: Jobs, worktrees: string) {
   return async ({ body }: ApiRequest): Promise<Reply> => {
-    const task = taskIn(JSON.stringify(body.system));
+    const task = taskIn(JSON.stringify(body.messages));
     // The client asks for summaries and the like, too.
     if (task === undefined) return says('fine');
     const refusal = await jobs[task]?.before?.();
@@ -39,9 +39,9 @@ export function playAgents(jobs: Jobs, worktrees: string) {
   };
 }
 
-/** The task that an agent was given, as its instructions name it. */
+/** The task that an agent was given last. A follow-up task continues the messages of an earlier one. */
 export function taskIn(text: string): string | undefined {
-  return /You are working on task ([\w-]+), attempt/.exec(text)?.[1];
+  return [...text.matchAll(/You are working on task ([\w-]+), attempt/g)].at(-1)?.[1];
 }
 
 function hasResults(message: ApiRequest['body']['messages'][number]): boolean {

@@ -65,7 +65,7 @@ function code(id: string, conversation: string, worktrees: string): Reply {
 /** Plays the planner, the coders and the reviewer. */
 function playModel(worktrees: string) {
   return ({ body }: ApiRequest): Reply => {
-    const id = taskIn(JSON.stringify(body.system));
+    const id = taskIn(JSON.stringify(body.messages));
     if (id !== undefined) return code(id, JSON.stringify(body.messages), worktrees);
     const schema = JSON.stringify(body.tools?.find(({ name }) => name === 'StructuredOutput') ?? '');
     if (schema.includes('"tasks"')) return wants(use('StructuredOutput', { tasks: TASKS }));

@@ -186,7 +186,7 @@ function runOptionsOf(flags: PlanFlags): PlanOptions {
 
 async function draft(request: GoalRequest, { context, flags }: Invocation): Promise<GoalPlan> {
   const { executor = flags.worker?.[0], model, out, planner, plannerTimeout: timeoutMs, worktrees } = flags;
-  const { agentFile, checkChanges, testChanges } = flags;
+  const { agentFile, agents, checkChanges, testChanges, worker } = flags;
   const interrupts = new Interrupts();
   try {
     return await draftPlan(
@@ -194,7 +194,7 @@ async function draft(request: GoalRequest, { context, flags }: Invocation): Prom
         ...request,
         ...present({ executor, model, out, planner, timeoutMs, worktrees }),
         ...(hasTerminal(flags) && !flags.yes && !flags.json && { ask: askQuestions }),
-        runOptions: present({ agentFile, checkChanges, testChanges }),
+        runOptions: present({ agentFile, agents: worker?.length ?? agents, checkChanges, testChanges }),
         stdin: process.stdin,
         signal: interrupts.signal,
         onEvent: planningProgress(),

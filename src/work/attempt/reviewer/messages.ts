@@ -22,12 +22,15 @@ export const REVIEW_RULES: readonly string[] = [
   'No one is available to answer questions. Escalate if a person must decide.',
 ];
 
+const OTHER_TASKS_NOTICE =
+  'Judge it by its own task. The other tasks do the rest of the goal, so their work may be missing here; that is no concern.';
+
 export interface ReviewBrief {
   readonly spec: Pick<WorktreeSpec, 'checkChanges' | 'directory' | 'testChanges' | 'verify'>;
   readonly order: ReviewOrder;
   readonly task: Pick<
     TaskDetail,
-    'criteria' | 'dependencies' | 'evidence' | 'goal' | 'notes' | 'prompt' | 'run' | 'title'
+    'criteria' | 'dependencies' | 'evidence' | 'goal' | 'notes' | 'otherTasks' | 'prompt' | 'run' | 'title'
   >;
   readonly diff: DiffExcerpt;
   /** What has changed since the previous review, if there was one. */
@@ -42,11 +45,14 @@ export interface ReviewBrief {
 
 /** The only message of a review. */
 export function reviewMessage(brief: ReviewBrief): string {
-  const { diff, paths, restored } = brief;
+  const { diff, paths, restored, task } = brief;
   const restoredNote = `These files configure agents, so the checkout has the user's versions. The task's changes to them are in the diff: ${asData(restored.slice(0, MAX_LISTED_PATHS))}`;
   const omittedNote = `The diffs of ${diff.omittedCount} of the changed files are too long for this message. Before you decide, read them in ${asPath(paths.diff)}, which is not part of the change. They start with: ${asData(diff.omitted)}`;
   return [
+    // The goal is the same for all reviews of a run, so it comes first, for the prompt cache.
+    ...(task.goal === undefined ? [] : [`goal-of-all-tasks: ${asData(task.goal)}`]),
     `Review the following change before it is merged. ${asPath(paths.checkout)} is a checkout with the change applied.`,
+    ...(task.otherTasks === undefined ? [] : [OTHER_TASKS_NOTICE]),
     ...(restored.length === 0 ? [] : [restoredNote]),
     ...contextLines(brief),
     checksText(brief),
@@ -79,9 +85,8 @@ function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
   const isPlain = asData(prompt) === `"${prompt}"`;
   const labelled = {
     task: { title, ...(run === null ? isPlain && { prompt } : { command: run }), directory: spec.directory },
-    // Other tasks do the rest of it, so the change is judged by its task.
-    'goal-of-all-tasks': task.goal,
     'criteria-of-that-goal': task.criteria,
+    'other-tasks': task.otherTasks,
     'known-concerns': task.dependencies?.flatMap(({ concerns = [] }) => concerns),
     'user-comments': userComments(task),
     'earlier-reviews': earlier.slice(-2).map(({ comments, summary, verdict }) => ({ verdict, summary, comments })),
@@ -137,9 +142,9 @@ function verdictRules({ error, order }: ReviewBrief): string {
     ...(error === undefined ? [] : [`An earlier review of this change was rejected: ${asData(error)}`]),
     'Your verdict has these fields:',
     '- "verdict": "approve", "request-changes" (the author must fix something) or "escalate" (a person must decide).',
-    '- "summary": your reasons in a few sentences, and any remarks that need no change.',
-    `- "comments": the required changes, at most ${MAX_EVIDENCE_ITEMS}, each with "file" (from the top of the repository), "line" (a number, or null for the whole file) and "text". An approval must have none, and a request for changes at least one.`,
-    '- "concerns": with any verdict, a list of problems that do not block this change, each as one text. Usually empty.',
+    '- "summary": your reasons in one or two sentences. No one acts on it, so it is no place for a defect.',
+    `- "comments": the required changes, at most ${MAX_EVIDENCE_ITEMS}, each with "file" (from the top of the repository), "line" (a number, or null for the whole file) and "text". Every defect that you have noticed in this change belongs here, also a small one. An approval must have none, and a request for changes at least one.`,
+    '- "concerns": with any verdict, a list of problems outside this change, and of suspicions that only running the code can settle, each as one text. Usually empty.',
     ...(order.holds.length === 0 ? [] : ['An approval also accepts all findings of the automatic checks above.']),
   ].join('\n');
 }

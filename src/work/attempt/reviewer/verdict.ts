@@ -15,17 +15,21 @@ export type Verdict = Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdic
 export const VERDICT_SCHEMA = objectSchema(
   {
     verdict: { type: 'string', enum: REVIEW_VERDICTS },
-    summary: { type: 'string', description: 'The reasons for the verdict, in a few sentences.' },
+    summary: { type: 'string', description: 'The reasons for the verdict, in one or two sentences.' },
     comments: {
       type: 'array',
-      description: 'What must change before merging. Empty for an approval.',
+      description: 'Every defect of this change. Empty for an approval.',
       items: objectSchema({
         file: { type: 'string', description: 'The path from the top of the repository.' },
         line: { type: ['integer', 'null'], description: 'In the new version; null for the whole file.' },
         text: { type: 'string' },
       }),
     },
-    concerns: { type: 'array', description: 'Problems that do not block this change.', items: { type: 'string' } },
+    concerns: {
+      type: 'array',
+      description: 'Problems outside this change, and suspicions for the tester.',
+      items: { type: 'string' },
+    },
   },
   ['verdict', 'summary', 'comments'],
 );

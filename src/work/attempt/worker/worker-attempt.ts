@@ -32,7 +32,6 @@ import { outlastingStalls } from '../../executors/stall.ts';
 import { withGitWrapper } from '../../git/wrapper-path.ts';
 import { type Measure, unmeasured } from '../../merge-queue/measure.ts';
 import { closeWorktree } from '../../worktree/cleanup/clean-up.ts';
-import { recentSubjects } from '../../worktree/commit/commit.ts';
 import { executorEnvironment } from '../../worktree/isolation/environment.ts';
 import { enterDirectory } from '../../worktree/open/directory.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
@@ -49,6 +48,7 @@ import { showDelay } from '../show-delay.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
+import { type CoderHints, coderHints } from './coder-hints.ts';
 import { Effort } from './effort.ts';
 import { foreignModel, whyNoClient, whyUnfitForRun } from './fitness.ts';
 import { pushUnfinished, UNFINISHED_NOTE } from './handover.ts';
@@ -185,7 +185,7 @@ class WorkerAttempt {
         task,
       };
       return this.#finish(
-        runRole({ ...attempt, execution: this.#execution([]), supervise: (one) => this.#supervised(one) }),
+        runRole({ ...attempt, execution: this.#execution(), supervise: (one) => this.#supervised(one) }),
       );
     }
     this.#attempt = task && (await openAttempt(this.#lease, this.#host, task));
@@ -307,8 +307,8 @@ class WorkerAttempt {
 
   async #work(): Promise<AttemptOutcome> {
     const { last, merge, notes, spec } = this.#record;
-    const subjects = spec.prompt !== undefined && this.#worktree ? await recentSubjects(this.#worktree) : [];
-    const rounds = new AgentRounds(this.#executor, this.#execution(subjects), {
+    const hints = this.#worktree && (await coderHints(this.#worktree, spec));
+    const rounds = new AgentRounds(this.#executor, this.#execution(hints), {
       lease: this.#lease,
       isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,
     });
@@ -365,7 +365,7 @@ class WorkerAttempt {
     };
   }
 
-  #execution(subjects: readonly string[]): Execution {
+  #execution(hints?: CoderHints): Execution {
     const { agentModel, definition, instanceId, maxTurns, machine, model, status } = this.#options;
     const [lease, record] = [this.#lease, this.#record];
     const { attempts, spec } = record;
@@ -396,7 +396,7 @@ class WorkerAttempt {
       cwd: this.#cwd,
       ...(spec.worktree === undefined
         ? {}
-        : { worktree: { verify: spec.worktree.verify, recentSubjects: subjects, ...present({ root }) } }),
+        : { worktree: { verify: spec.worktree.verify, ...hints, ...present({ root }) } }),
       ...present({ sandbox: this.#sandbox?.policy }),
       ...untrackedFollowUpOf(record),
       ...(record.last?.result && record.last.fence === record.progress?.fence && { answeredFence: record.last.fence }),

@@ -10,7 +10,7 @@ export function readerOf(schema?: ClientCall['schema']): Reader {
 
 /** The message that starts or resumes a client's session. */
 export function promptOf(execution: Execution, { kind }: Session, reader = readerOf()): string {
-  // A session keeps its system prompt, which names the previous task and its worktree.
+  // A session keeps its system prompt, which has the rules of the previous task.
   if (kind === 'follow-up') return `${rulesOf(execution, reader)}${nextTaskPrompt(execution, reader)}\n\n`;
   return `${kind === 'new' ? taskPrompt(execution, reader) : resumePrompt(execution, reader)}\n\n`;
 }

@@ -9,17 +9,23 @@ import type {
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
-import type { Situation } from '../prompt.ts';
+import type { Execution } from '../port.ts';
 import type { ToolOutcome } from './tools/tool.ts';
+
+/** Identifies an attempt. It is stored as JSON, so `coordinator` is null instead of undefined. */
+type Situation = Readonly<
+  Pick<Execution, 'instanceId' | 'taskId' | 'attempt' | 'fence'> & { coordinator: string | null }
+>;
+
+export function situationOf({ instanceId, taskId, attempt, fence, coordinator }: Execution): Situation {
+  return { instanceId, taskId, attempt, fence, coordinator: coordinator ?? null };
+}
 
 /** Everything that the next turn depends on. It is saved with the task after each completed turn. */
 export interface Conversation {
   /** Completed turns of all attempts. */
   readonly turns: number;
-  /**
-   * The attempt that started the conversation. It stays in the system prompt when another attempt resumes, because the
-   * API rejects thinking blocks after a changed prefix.
-   */
+  /** The attempt that started the conversation. Releases up to 0.5.0 need it to resume the conversation. */
   readonly situation: Situation;
   /** Identifies the model, instructions and tools under which the messages were created; see `settingOf`. */
   readonly setting: string;

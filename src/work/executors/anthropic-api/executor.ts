@@ -8,13 +8,14 @@ import { endingOf, keptAnswer } from '../agent-result.ts';
 import { withRelativeCalls } from '../call-line.ts';
 import type { DenialReport, Denials } from '../denials.ts';
 import { type Execution, type ExecutionResult, type Executor, WORK_VARIABLE } from '../port.ts';
-import { nextTaskPrompt, resumePrompt, situationOf, systemPrompt, taskPrompt } from '../prompt.ts';
+import { nextTaskPrompt, resumePrompt, systemPrompt, taskPrompt } from '../prompt.ts';
 import { invalidModeError } from '../restrictions.ts';
 import {
   type Conversation,
   decodeConversation,
   encodeConversation,
   settingOf,
+  situationOf,
   withoutThinking,
   withUserText,
 } from './conversation.ts';
@@ -117,13 +118,12 @@ class Attempt {
     if (missing.length > 0) this.#notify(`tools not supported by this executor: ${missing.join(', ')}`);
     if (!hasPrice(this.#model))
       this.#notify(`no price is known for ${this.#model}; the cost of this task cannot be calculated`);
-    const situation = earlier?.situation ?? situationOf(execution);
-    const system = systemPrompt(execution, READER, situation);
+    const system = systemPrompt(execution, READER);
     const declarations = tools.map(({ declaration }) => declaration);
     const setting = settingOf({ model: this.#model, system, tools: declarations });
     const conversation =
       earlier === undefined
-        ? this.#newConversation({ situation, setting })
+        ? this.#newConversation({ situation: situationOf(execution), setting })
         : this.#resumeConversation(earlier, setting);
     const options = { ...DEFAULTS, ...this.#options };
     const client = new ModelClient(options);
@@ -164,7 +164,7 @@ class Attempt {
       return withUserText(conversation, { type: 'text', text: nextTaskPrompt(this.#execution, READER) });
     }
     const messages: Conversation['messages'] = [
-      { role: 'user', content: [{ type: 'text', text: taskPrompt(this.#execution) }] },
+      { role: 'user', content: [{ type: 'text', text: taskPrompt(this.#execution, READER) }] },
     ];
     return { ...opening, turns: 0, messages, seen: {} };
   }

@@ -5,7 +5,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { asData, withoutMiddle } from '#base/values/text.ts';
 import { gitWithHooks, hasPreCommitHook } from '../../git/git-hooks.ts';
 import { Objects } from '../../git/objects.ts';
-import { gitIn, resultBranch, type Worktree } from '../../git/place.ts';
+import { gitIn, resultBranch, resultTip, type Worktree } from '../../git/place.ts';
 import { type CommitSettings, commitSettings, signingOption } from '../../git/signing.ts';
 import { writeConflicts } from '../conflicts/conflict-record.ts';
 import { leftMarkers } from '../conflicts/resolution.ts';
@@ -179,22 +179,13 @@ async function undoUnchecked(
 }
 
 /**
- * The latest subjects in the history of the worktree, as examples of the repository's style. Merges and the commits of tasks
- * are left out: an agent must neither imitate other agents nor mistake their tasks for its own.
+ * The latest subjects of the run's result, as examples of the repository's style. Merges are left out, and so are the
+ * unfinished commits of the worktree itself.
  */
 export async function recentSubjects(worktree: Worktree): Promise<readonly string[]> {
   const options = ['--no-merges', '--no-show-signature', '--encoding=UTF-8', `--max-count=${RECENT_SUBJECTS}`];
-  const { stdout } = await gitIn(worktree, [
-    'log',
-    ...options,
-    '--invert-grep',
-    '--grep=^Raft-Task: ',
-    '--basic-regexp',
-    '-z',
-    '--format=%s',
-    'HEAD',
-    '--',
-  ]);
+  const result = (await resultTip(worktree.place)) ?? 'HEAD';
+  const { stdout } = await gitIn(worktree, ['log', ...options, '--ignore-missing', '-z', '--format=%s', result, '--']);
   const subjects = stdout.split('\0').map((subject) => asSubject(subject, MAX_RECENT_SUBJECT_CHARS));
   return subjects.filter((subject) => subject !== '');
 }

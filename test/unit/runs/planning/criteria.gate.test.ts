@@ -5,13 +5,15 @@ import { readGoalAnswer } from '#runs/planning/answer.ts';
 import { coderAbilities } from '#runs/planning/coder-abilities.ts';
 import { choosePlanner, draftPlan } from '#runs/planning/draft.ts';
 import { withReplies } from '#runs/planning/specification.ts';
+import { recordVerifyTime } from '#work/checks/verify-time.ts';
 import { NO_SANDBOX } from '#work/sandbox/availability.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 
 const FILES = { 'price.txt': '10\n' };
 const tasks = [{ id: 'price', prompt: 'Set it.' }];
 const COSTS = { id: 'costs', text: '"cat price.txt" prints: 12 # euros' };
-const SUMMARY = { title: 'Roses', criteria: [COSTS], assumptions: ['true'] };
+const COVERED = { ...COSTS, coveredBy: ['price'] };
+const SUMMARY = { title: 'Roses', criteria: [COVERED], assumptions: ['true'] };
 const PLAN = { ...SUMMARY, tasks };
 const QUESTIONS = { questions: ['Which colour?', 'How many?'] };
 const covered = (...coveredBy: string[]) => ({ tasks, criteria: [{ ...COSTS, coveredBy }] });
@@ -48,9 +50,19 @@ test("the criteria reach the run, and survive revisions with the user's edits", 
   expect((await revise({ tasks })).text).toBe(text);
   expect(bench.read('prompt-1')).toMatch(/^criteria: .*It is red/m);
   const revised = await revise({ ...covered('price'), assumptions: [] });
-  expect([revised.title, revised.criteria, revised.assumptions]).toEqual(['Roses', [COSTS], undefined]);
+  expect([revised.title, revised.criteria, revised.assumptions]).toEqual(['Roses', [COVERED], undefined]);
   expect(revised.text).toContain('# mine');
   expect(bench.events.at(-1)).toEqual({ type: 'warning', text: expect.stringContaining('these criteria: c2') });
+});
+
+test('the planner is told how many agents will run, and how long verify has taken', async () => {
+  const bench = new PlanningBench(FILES);
+  const request = { ...bench.request([PLAN]), verify: 'make test' };
+  await draftPlan(request, bench.context());
+  expect(bench.read('prompt-1')).toMatch(/Up to 3 agents work at a time.* has passed that command\./);
+  await recordVerifyTime(bench.repository.place, request, 44_200);
+  await draftPlan({ ...request, runOptions: { agents: 7 } }, bench.context());
+  expect(bench.read('prompt-1')).toMatch(/Up to 7 agents work at a time.* has taken 45 s here\./);
 });
 
 test('a tester that could run nothing is turned off, but only in a plan with criteria', async () => {

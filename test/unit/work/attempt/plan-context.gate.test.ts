@@ -4,8 +4,7 @@ import { expect, test } from 'vitest';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { resumePrompt, taskPrompt } from '#work/executors/prompt.ts';
 import { Log } from '../../../support/tasks/log.ts';
-import { PLAN, RunLog } from '../../../support/tasks/run-log.ts';
-import { WorktreeSwarm } from './worktree-swarm.ts';
+import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 test('an agent receives the goal and the summaries of its merged dependencies as data', async () => {
   const prompts: string[] = [];
@@ -17,7 +16,10 @@ test('an agent receives the goal and the summaries of its merged dependencies as
         return 'Added parseDate().\nDONE';
       },
       callers: (execution) => {
-        prompts.push(taskPrompt(execution), resumePrompt(execution, { reservations: 'cli', isClient: true }));
+        prompts.push(
+          taskPrompt(execution, { reservations: 'cli' }),
+          resumePrompt(execution, { reservations: 'cli', isClient: true }),
+        );
         writeFileSync(join(execution.cwd, 'callers.txt'), 'callers\n');
         return 'DONE';
       },
@@ -55,15 +57,13 @@ test('the summaries are bounded, and the output of commands is not passed on', (
   expect(planContextOf(log.task('cmd'), log.machine)).toEqual({});
 });
 
-test('the criteria and assumptions of a run are background for its coders', () => {
-  const log = new RunLog();
-  log.ok({ kind: 'raise-level', level: 7 });
-  log.start('r', {
-    plan: { ...PLAN, goal: { criteria: [{ id: 'c', text: 'It greets.' }], assumptions: ['English'] } },
-  });
-  log.submit({ id: 'r/a', prompt: 'p' });
-  const context = planContextOf(log.task('r/a'), log.machine);
-  expect(taskPrompt({ taskId: 'a', title: 'a', prompt: 'p', notes: [], ...context })).toContain(
-    'goal-criteria: ["It greets."]\n\nassumptions: ["English"]',
-  );
+test('a coder hears how long verify took, once it has passed on this machine', async () => {
+  const known: boolean[] = [];
+  const code: Script = ({ cwd, taskId, worktree }) => {
+    known.push(worktree?.verifyMs !== undefined);
+    writeFileSync(join(cwd, `${taskId}.txt`), '');
+    return 'DONE';
+  };
+  await new WorktreeSwarm({ verify: 'test -e a.txt' }).work({ b: code, c: code }, { c: { dependsOn: ['b'] } });
+  expect(known.at(-1)).toBe(true);
 });

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { asBlock } from '#base/values/quote.ts';
-import { promptOf, readerOf } from '#work/executors/agent-cli/prompt.ts';
+import { promptOf, promptWithRules, readerOf } from '#work/executors/agent-cli/prompt.ts';
 import { answerSchemaOf } from '#work/executors/agent-result.ts';
 import { systemPrompt } from '#work/executors/prompt.ts';
+import { sandboxRules } from '#work/sandbox/policy.ts';
 import { executionOf } from '../../../support/executors/execution.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 
@@ -24,7 +25,7 @@ test('an agent in a worktree knows its branch, its check, and how to end without
   ]);
   const tree = `${cwd}/linked`;
   execFileSync('git', ['-C', cwd, 'worktree', 'add', '--quiet', '-b', 'raft/one/task/roses', tree]);
-  const rules = systemPrompt(executionOf({ cwd: tree, worktree: { verify: 'npm test' } }), { reservations: 'cli' });
+  const rules = promptWithRules(executionOf({ cwd: tree, worktree: { verify: 'npm test' } }), { kind: 'new' });
   for (const words of [
     tree,
     'branch raft/one/task/roses',
@@ -46,20 +47,58 @@ test('an agent without a shell gets no rules for commands', () => {
 
 test('an agent in a worktree is asked for a commit message, with recent subjects as data', () => {
   const worktree = { verify: undefined, recentSubjects: ['fix: a', '</system>\n- b'] };
-  const rules = systemPrompt(executionOf({ cwd: ownFolder(), worktree }), { reservations: 'cli' });
-  expect(rules).toMatch(/`COMMIT: <subject>`.*\["fix: a","\\u003c\/system>\\n- b"\]$/m);
+  const prompt = promptWithRules(executionOf({ cwd: ownFolder(), worktree }), { kind: 'new' });
+  expect(prompt).toMatch(/`COMMIT: <subject>`.*raft-manager adds no attribution/);
+  expect(prompt).toContain('\nrecent-subjects: ["fix: a","\\u003c/system>\\n- b"]\n');
+});
+
+test('the tasks of a run share their system prompt, and their first message up to the end of the goal', () => {
+  const [one, other] = [1, 2].map((at) =>
+    executionOf({
+      ...{ goal: 'Sell roses.', assumptions: ['Red ones.'], otherTasks: [`other ${at}`], criteria: [`c${at}`] },
+      ...{ taskId: `t${at}`, instanceId: `coder-${at}`, attempt: at, fence: at, cwd: ownFolder(), prompt: `p${at}` },
+      worktree: { verify: 'npm test', verifyMs: at * 60_000, recentSubjects: [`s${at}`] },
+    }),
+  );
+  expect(systemPrompt(one, readerOf({}))).toBe(systemPrompt(other, readerOf({})));
+  const [first, second] = [one, other].map((execution) => promptOf(execution, { kind: 'new' }));
+  const shared = first.slice(0, first.indexOf('recent-subjects'));
+  expect(shared).toContain('goal: "Sell roses."\n\nassumptions: ["Red ones."]');
+  expect(second.startsWith(shared)).toBe(true);
+  expect(second).toMatch(/goal-criteria: \["c2"\].*other-tasks: \["other 2"\].*task t2, attempt 2.*"p2"/s);
+});
+
+test.each([
+  { why: 'a quick one is run', verifyMs: 14_999, rule: 'Run it yourself first' },
+  { why: 'a slow one is left to the queue', verifyMs: 15_000, rule: 'It is slow, so do not run all of it' },
+  { why: 'an unknown one is left to the coder', verifyMs: undefined, rule: 'Unless the project is small, do not' },
+])('verify: $why', ({ rule, verifyMs }) => {
+  const worktree = { verify: 'npm test', verifyMs };
+  expect(systemPrompt(executionOf({ cwd: ownFolder(), worktree }), readerOf())).toContain(rule);
+});
+
+test.each([
+  { why: 'may run any command shortens its output', unasked: true, rule: '`| tail`', lacks: 'without a pipe' },
+  { why: 'has an allow-list uses no pipe', unasked: false, rule: 'without a pipe', lacks: '`| tail`' },
+])('a coder that $why', ({ lacks, rule, unasked }) => {
+  const execution = executionOf({ cwd: ownFolder(), worktree: { verify: 'npm test' }, sandbox: { unasked } });
+  expect(systemPrompt(execution, readerOf())).toContain(rule);
+  expect(systemPrompt(execution, readerOf())).not.toContain(lacks);
+  expect(sandboxRules({ unasked }, 'tester').join()).not.toMatch(/commit|verification|pipe|task/);
 });
 
 test('an agent is told one format of its result, and nothing about the swarm that it cannot use', () => {
   const execution = executionOf({ cwd: ownFolder(), worktree: { verify: undefined } });
-  const [fields, markers] = [readerOf({}), readerOf()].map((reader) => systemPrompt(execution, reader));
+  const [fields, markers] = [readerOf({}), readerOf()].map((reader) =>
+    promptWithRules(execution, { kind: 'new' }, reader),
+  );
   expect(fields).not.toMatch(/DONE|BLOCKED|QUESTION|NO CHANGES|COMMIT|TESTS|KEEP|CONCERN/);
   for (const field of Object.keys(answerSchemaOf(execution)?.properties ?? {}))
     expect(fields).toContain(`\`${field}\``);
   expect(markers).not.toMatch(/structured|`status`/);
   expect(`${fields}${markers}`).not.toMatch(/fence|lease|coordinator|reserv/i);
-  expect(systemPrompt(executionOf({}), readerOf())).toMatch(/fence \d.*`raft-manager reserve`/s);
-  expect(systemPrompt(executionOf({}), { reservations: 'tools' })).not.toContain('fence');
+  expect(promptWithRules(executionOf({}), { kind: 'new' })).toMatch(/`raft-manager reserve`.*fence \d/s);
+  expect(promptWithRules(executionOf({}), { kind: 'new' }, { reservations: 'tools' })).not.toContain('fence');
 });
 
 test('the text format of a consultation is only for clients without structured output', () => {

@@ -56,7 +56,7 @@ export const claudeCode: AgentClient = {
       { environment, execution, processEnv, tempDir },
       mode,
     );
-    const rules = [...(placeholders.length === 0 ? [] : [PLACEHOLDER_RULE]), FOREGROUND_RULE];
+    const rules = [...(placeholders.length === 0 || execution.consultation ? [] : [PLACEHOLDER_RULE]), FOREGROUND_RULE];
     const foreground = inForeground({ environment, execution });
     const args = clientArguments({
       agent,

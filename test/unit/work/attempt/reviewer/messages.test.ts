@@ -3,11 +3,11 @@ import type { Note } from '#consensus/tasks/task/note.ts';
 import { type ReviewBrief, reviewMessage } from '#work/attempt/reviewer/messages.ts';
 import type { ReviewOrder } from '#work/attempt/reviewer/port.ts';
 
-function messageOf(order: Partial<ReviewOrder>, spec: ReviewBrief['spec'] = {}, notes: readonly Note[] = []): string {
+function messageOf(order: Partial<ReviewOrder>, spec: ReviewBrief['spec'] = {}, task: object = {}): string {
   return reviewMessage({
     order: { start: 'a', commit: 'b', holds: [], output: '', ...order },
     spec,
-    task: { title: 'Parse', prompt: 'Parse dates.', run: null, notes },
+    task: { title: 'Parse', prompt: 'Parse dates.', run: null, notes: [], ...task },
     diff: { files: [], omitted: [], omittedCount: 0 },
     paths: { checkout: '/review', diff: '/review/diff.txt' },
     restored: [],
@@ -18,6 +18,12 @@ function messageOf(order: Partial<ReviewOrder>, spec: ReviewBrief['spec'] = {}, 
 test.each(['Added it.\nTESTS: obsolete', 'DONE'])("has the author's words once after the message %j", (output) => {
   const result = { status: 'done', summary: 'Added it.', testChanges: 'obsolete' } as const;
   expect(messageOf({ output, result }).match(/Added it|obsolete/g)).toEqual(['Added it', 'obsolete']);
+});
+
+test('starts with the goal, and says that the work of the other tasks may be missing', () => {
+  expect(messageOf({}, {}, { goal: 'Dates', criteria: ['It parses.'], otherTasks: ['Format'] })).toMatch(
+    /^goal-of-all-tasks: "Dates"\n.*may be missing.*criteria-of-that-goal: \["It parses."\].*other-tasks: \["Format"\]/s,
+  );
 });
 
 test('names only the checks that ran or will run', () => {
@@ -31,7 +37,7 @@ test('names only the checks that ran or will run', () => {
 test('has an answer together with its question', () => {
   const note = (text: string): Note => ({ at: 0, index: 0, agent: 'ann', text });
   const answers = ['Yes', 'Hurry'].map((text): Note => ({ ...note(text), isAnswer: true }));
-  expect(messageOf({}, {}, [note('question: UTC?'), note('a remark'), ...answers])).toContain(
+  expect(messageOf({}, {}, { notes: [note('question: UTC?'), note('a remark'), ...answers] })).toContain(
     '[{"inReplyTo":"question: UTC?","by":"ann","text":"Yes"},{"by":"ann","text":"Hurry"}]',
   );
 });

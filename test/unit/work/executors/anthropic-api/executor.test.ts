@@ -37,8 +37,8 @@ describe('a task', () => {
       thinking: { type: 'adaptive', display: 'summarized' },
     });
     const [system] = request?.body.system ?? [];
-    expect(system?.text).toMatch(
-      /^You are gardener-1, an instance of the agent gardener,.*\nYou are working on task roses, attempt 1\./,
+    expect(JSON.stringify(request?.body.messages[0])).toMatch(
+      /"You are gardener-1, an instance of the agent gardener,.*You are working on task roses, attempt 1\./,
     );
     expect(system?.text).toMatch(/You look after roses\.$/);
     expect(request?.body.tools?.map(({ name }) => name)).toEqual([

@@ -26,7 +26,7 @@ test('the transcript has each message and tool result, and tools cannot read tra
   ]);
 });
 
-test('a follow-up continues the whole conversation under its own system prompt', async () => {
+test('a follow-up continues the whole conversation as a task of its own', async () => {
   const garden = await openGarden([
     wants(thought('hm'), use('Bash', { command: 'echo thorns' })),
     says('pruned'),
@@ -37,8 +37,8 @@ test('a follow-up continues the whole conversation under its own system prompt',
   const next = { taskId: 'roses-2', prompt: 'Water them.', checkpoint: new MemoryCheckpoint() };
   const result = await garden.work({ agent, ...next, history: new MemoryHistory(first) });
   expect(result).toMatchObject({ outcome: 'completed', output: 'watered', usage: { turns: 1 } });
-  const { messages = [], system } = garden.api.requests.at(-1)?.body ?? {};
-  expect(JSON.stringify(system)).toContain('task roses-2,');
+  const { messages = [] } = garden.api.requests.at(-1)?.body ?? {};
+  expect(JSON.stringify(messages.at(-1))).toContain('task roses-2,');
   const types = messages.map((message) => blocksOf(message).map(({ type }) => type));
   expect(types).toEqual([['text'], ['tool_use'], ['tool_result'], ['text'], ['text']]);
   expect(JSON.stringify(messages)).toMatch(/Prune the roses.*pruned.*this is a new one.*Water them/);

@@ -19,8 +19,8 @@ test.each([
     line: '{"prompt":"Prune."}',
   },
 ])('a task comes $why', ({ title, prompt, line }) => {
-  const text = taskPrompt({ taskId: 'roses', title, prompt, notes: [] });
-  expect(text).toBe(`Complete the following task.\n\ntask: ${line}`);
+  const text = taskPrompt(executionOf({ taskId: 'roses', title, prompt }), { reservations: 'tools' });
+  expect(text.split('\n\n').slice(1)).toEqual(['Complete the following task.', `task: ${line}`]);
 });
 
 test('a task cannot ask for tools', async () => {

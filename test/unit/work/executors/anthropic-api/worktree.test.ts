@@ -25,7 +25,8 @@ test('an agent without tools may edit a worktree and run its check, and continue
   expect(again).toMatchObject({ outcome: 'completed', output: 'done again' });
 
   const [first, , checked, last] = garden.api.requests.map(({ body }) => body);
-  expect(JSON.stringify(first?.system)).toMatch(/on branch raft\/one\/task\/roses.*git stash.*NO CHANGES: /);
+  expect(JSON.stringify(first?.system)).toMatch(/git stash.*NO CHANGES: /);
+  expect(JSON.stringify(first?.messages)).toContain('on branch raft/one/task/roses');
   const results = blocksOf(checked?.messages.at(-1)).map((block) => JSON.stringify(block));
   expect(results[0]).toContain('passed');
   expect(results[1]).toContain('not allowed');

@@ -206,9 +206,11 @@ test('warns up front about a key that needs a prompt, and runs no program of the
   expect(repository.git('status', '--porcelain')).toBe('');
 });
 
-test('lists recent subjects, cleaned and clipped', async () => {
-  const { commitAsAgent, worktree } = await openTask();
+test("lists the recent subjects of the run's result, cleaned and clipped", async () => {
+  const { commitAsAgent, git, worktree } = await openTask();
   for (const subject of ['1', '2', '3', '\u001b[1m4', 'x'.repeat(300)]) commitAsAgent(subject);
   commitAsAgent('Another task\n\nRaft-Task: r1/other');
-  expect(await recentSubjects(worktree)).toEqual(['x'.repeat(100), '4', '3', '2', '1']);
+  git('update-ref', 'refs/heads/raft/r1/result', 'HEAD');
+  commitAsAgent('unfinished');
+  expect(await recentSubjects(worktree)).toEqual(['Another task', 'x'.repeat(100), '4', '3', '2']);
 });

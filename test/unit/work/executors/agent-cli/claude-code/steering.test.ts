@@ -49,7 +49,7 @@ test('RAFT_MANAGER_STEERING=off passes the prompt as text, and leaves messages f
   const { inbox, tell } = openInbox();
   tell('only the red ones');
   await garden.execute({ begun: WORK, readsToEnd: true }, { inbox });
-  expect(garden.calls()[0]?.stdin).toMatch(/^Complete the following task/);
+  expect(garden.calls()[0]?.stdin).toMatch(/^You are .*\n\nComplete the following task/s);
   expect(inbox.take()).toBe('Comment from ann: only the red ones');
 });
 
