@@ -133,4 +133,5 @@ export type {
   Swarm,
 } from '#swarm/port.ts';
 export type { RunTiming } from '#views/timing.ts';
+export type { PricedUsage, WholeCost } from '#views/whole-cost.ts';
 export { type HookOccasion, runHooks } from '#work/executors/trust/hook-policy.ts';

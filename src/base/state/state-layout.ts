@@ -94,6 +94,8 @@ export function locateProject(
     runs: join(state, 'runs'),
     /** What runs have cost, one file each. */
     costs: join(state, 'costs'),
+    /** What planning has cost, one file for each conversation with a planner. */
+    planningCosts: join(state, 'costs', 'planning'),
     /** Instances here that joined swarms that live elsewhere, one folder each. */
     joined: join(state, 'joined'),
     /** The one that was named, where it was not the state folder that was named but one swarm in it. */

@@ -5,6 +5,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 
 /** A comment, a failed check, or the conflict with the base, as it was sent to a task. */
 const item = z.object({
@@ -28,8 +29,11 @@ const round = z.object({
   items: z.readonly(z.array(item)),
   /** The counts of `tries` that it has yet to raise. */
   counters: z.exactOptional(z.readonly(z.array(z.string()))),
-  /** The log may forget the run before the pull request is merged. */
-  used: z.object({ tokens: z.int(), costMicros: z.int() }),
+  /**
+   * What the run has used, because the log may forget it before the pull request is merged. Releases before 0.6.0 require
+   * the two sums, and write no `usage`.
+   */
+  used: z.object({ tokens: z.int(), costMicros: z.int(), usage: z.exactOptional(storedUsage) }),
 });
 
 const answer = z.object({ revision: z.string(), outcome: z.enum(['addressed', 'answered', 'needs-decision']) });
@@ -82,8 +86,11 @@ export function isCommentKey(key: string): boolean {
 
 /** Of the run and these rounds together. One budget covers them. */
 export function usageWith({ usage }: RunJson, rounds: readonly Round[]): Usage {
-  const usages = rounds.map(({ used }) => ({ ...NO_USAGE, inputTokens: used.tokens, costMicros: used.costMicros }));
-  return usages.reduce(addUsage, usage);
+  return rounds.map(usageOfRound).reduce(addUsage, usage);
+}
+
+export function usageOfRound({ used: { costMicros, tokens, usage } }: Round): Usage {
+  return usage ?? { ...NO_USAGE, inputTokens: tokens, costMicros };
 }
 
 export function encodeJournal(journal: Journal): string {

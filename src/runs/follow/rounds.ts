@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/service-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { hasEnded, limitsOfRun } from '#consensus/tasks/run/run.ts';
+import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import { exhaustion, limitsLeft, tokensOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Answer, Comment, Forge, PullRequestState, Reply } from '#integrations/forge.ts';
 import { isAncestor, type RunPlace } from '#work/git/place.ts';
@@ -75,8 +75,12 @@ export class Rounds {
       if (event.type === 'started') recording.push(this.#recordId(event.runId).catch(ifSwarmError));
       host.onEvent(event);
     };
-    await executeRun(planned, options, { ...host, onEvent }, run.context).finally(() => Promise.all(recording));
+    const report = await executeRun(planned, options, { ...host, onEvent }, run.context).finally(() =>
+      Promise.all(recording),
+    );
     this.#tried.hosting.add(planned.key);
+    // `settle` records it too, but is not called again if the follower stops or the pull request has ended.
+    await this.#update({ runKey: planned.key }, { used: usedBy(report.run) }).catch(ifSwarmError);
   }
 
   /** What the other runs have left of the budget. */
@@ -108,7 +112,7 @@ export class Rounds {
       const repair = await this.#runOf(round);
       // It was never started, or the user has deleted it.
       if (repair === undefined) await this.#drop(round);
-      else if (repair.record.state === 'running') await this.#update(round, { used: usedBy(repair) });
+      else if (repair.record.state === 'running') await this.#update(round, { used: usedBy(repair.record) });
       else if (await this.#settle(round, repair, pull)) return true;
     }
     return false;
@@ -138,7 +142,7 @@ export class Rounds {
   async #settle(round: Round, repair: NamedRun, pull: PullRequestState): Promise<boolean> {
     const { id, key, queue, result, state } = repair.record;
     const { place } = this.#options;
-    const used = usedBy(repair);
+    const used = usedBy(repair.record);
     const head = queue?.head ?? round.head;
     const isRecorded = state === 'finished' && result?.pullRequest != null;
     const isDelivered = isRecorded || head === round.head || (await isAncestor(place, head, pull.head));
@@ -238,7 +242,7 @@ export class Rounds {
     if (this.#tried.delivery.get(key) === pull.head) {
       if (!(await isAncestor(place, pull.head, queue?.head ?? round.head))) {
         context.warn(`run ${id} does not fit the new commits of ${pull.branch}, so its work is done again on them`);
-        return this.#drop(round, usedBy(repair));
+        return this.#drop(round, usedBy(repair.record));
       }
       const cause = result?.error ?? 'its work was not pushed';
       throw new SwarmError('WRONG_STATE', `run ${id}: ${cause}\nto discard that run: raft-manager runs delete ${id}`);
@@ -249,15 +253,15 @@ export class Rounds {
     this.#tried.delivery.set(key, pull.head);
   }
 
-  #update({ runKey }: Round, change: Partial<Round>, journal: Partial<Journal> = {}): Promise<void> {
+  #update({ runKey }: Pick<Round, 'runKey'>, change: Partial<Round>, journal: Partial<Journal> = {}): Promise<void> {
     const { ledger } = this.#options;
     const rounds = ledger.journal.rounds.map((round) => (round.runKey === runKey ? { ...round, ...change } : round));
     return ledger.save({ journal: { ...journal, rounds } });
   }
 }
 
-function usedBy({ record: { usage } }: NamedRun): Round['used'] {
-  return { tokens: tokensOf(usage), costMicros: usage.costMicros };
+function usedBy({ usage }: RunJson): Round['used'] {
+  return { tokens: tokensOf(usage), costMicros: usage.costMicros, usage };
 }
 
 function answerOf({ outcome, revision }: Reply): Answer {

@@ -4,6 +4,7 @@ import { hasCode, ifSwarmError, invariant, messageOf, SwarmError } from '#base/e
 import { rmSync } from '#base/shell/files.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
+import { present } from '#base/values/present.ts';
 import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
 import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
@@ -220,4 +221,14 @@ function journalAtStart({ earlier, options, pullRequestId, run, settings }: Jour
     answers: Object.fromEntries(kept),
     tries: isRetry ? NO_TRIES : tries,
   };
+}
+
+/** The record of a run after its follower has ended with `follow`. It has the new repairs, unless the log cannot be read. */
+export async function afterFollowing(
+  run: RunJson,
+  follow: FollowStatus | undefined,
+  context: RunContext,
+): Promise<RunJson> {
+  const latest = await new Project(context).run(run.key).catch(ifSwarmError);
+  return { ...run, ...present({ follow, follower: latest?.record.follower }) };
 }

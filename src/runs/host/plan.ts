@@ -26,6 +26,7 @@ import { projectKeysForRun, sourcesText } from '../config/run-defaults.ts';
 import type { RunContext } from '../context.ts';
 import { followSettings } from '../follow/options.ts';
 import { executorFor } from '../planning/executor-choice.ts';
+import { unclaimedPlanning } from '../planning/planning-cost.ts';
 import { checkNamedAgents } from '../submit/named-agents.ts';
 import { checkReviews, checkRoles, noReviewerWarning, testerWarnings } from '../submit/review-preflight.ts';
 import { sandboxWarnings } from '../submit/sandbox-warnings.ts';
@@ -62,6 +63,8 @@ export interface PlannedRun {
   readonly goal?: RunGoal;
   /** As in `RunPlan`. */
   readonly attachments?: string;
+  /** The cost files behind `settings.planning`, which a new run claims when it starts. */
+  readonly planningFiles?: readonly string[];
   /** With bare ids. */
   readonly tasks: readonly TaskSpec[];
   /** Tasks that were edited in the task file since the run was interrupted. */
@@ -115,6 +118,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   checkCapabilities(taskFile, await capabilitiesOf(roster));
   const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);
   const outageLimitMs = { given: given.outageLimitMs, inFile: parsed.outageLimitMs };
+  const planning = unclaimedPlanning(context, parsed.defaults.goal);
   const settings = {
     roster,
     besides,
@@ -122,7 +126,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     outageLimitMs,
     ...pickFields(['keepAwake'], parsed),
     startKeys: pickFields(FIXED_KEYS, parsed),
-    ...present({ isEmbedded, merging, worktrees }),
+    ...present({ isEmbedded, merging, planning: planning?.usage, worktrees }),
     ...followSettings(taskFile, given, worktrees),
   };
   for (const notice of await checkNamedAgents(taskFile.tasks, roster, environment)) warn(notice);
@@ -142,7 +146,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     settings,
     tasks: taskFile.tasks,
     changed: [],
-    ...present({ base, file, goal, hardBudget, into, notify, retentionMs }),
+    ...present({ base, file, goal, hardBudget, into, notify, planningFiles: planning?.files, retentionMs }),
   };
 }
 

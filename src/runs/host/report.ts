@@ -1,4 +1,5 @@
 /** The outcome of a run, in the forms that all surfaces share. */
+
 import { elapsed } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
 import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
@@ -13,6 +14,7 @@ import { goalHeadline } from '#views/goal-report.ts';
 import { stateAndPhase } from '#views/queue-text.ts';
 import { isWorkDone } from '#views/run-result.ts';
 import type { Landing } from '../land/landing-outcome.ts';
+import { wholeCostOf } from '../read/whole-cost.ts';
 
 /** A run that has stopped, whether or not its tasks are completed. */
 export interface RunReport {
@@ -120,6 +122,7 @@ export function reportJson(report: RunReport): unknown {
     ...present({ landingError: record?.error }),
     tasks: priced,
     usage: sumUsage(tasks),
+    wholeCost: wholeCostOf(run),
     budgetExhausted,
     summary,
     durationMs,

@@ -24,6 +24,7 @@ import { PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-k
 import type { Form } from '#definitions/task-file/value-types.ts';
 import { realPathOf } from '#swarm/data-dir/discovery.ts';
 import { changePaths, fromStored, parseRoster, type Roster, toStored } from '#swarm/data-dir/roster.ts';
+import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 import { type RunWorktrees, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { possibleRoots } from '#work/worktree/open/directory-names.ts';
 import { defaultRoot } from '#work/worktree/open/worktree-root.ts';
@@ -83,6 +84,8 @@ const schema = z.object({
   isEmbedded: z.exactOptional(z.literal(true)),
   /** For a run that was started to revert a task of an ended run: the key of the first run with that result. */
   revertsIn: z.exactOptional(z.string()),
+  /** What the planner used for its goal before it started. A run that continues this one does not inherit it. */
+  planning: z.exactOptional(storedUsage),
   /** As in `RunPlan`. */
   sharesBudget: z.exactOptional(z.boolean()),
   /** Its pull request is followed once it has finished. */

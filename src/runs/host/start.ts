@@ -15,6 +15,7 @@ import { waitsForSubmission } from '#consensus/tasks/task/submission-gate.ts';
 import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
+import { claimPlanningFiles } from '#swarm/data-dir/planning-costs.ts';
 import { readReleasedRun, runFolderOf, upgradeReleasedRun } from '#swarm/data-dir/run-folder.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';
 import { runsWithBranches } from '#work/git/branches.ts';
@@ -125,6 +126,7 @@ export async function recordStart(client: ClusterClient, run: PlannedRun, option
   const goal = present({ goal: run.goal && (await supportedGoal(client, run.goal, options.context)) });
   const command = takeCommand(run, options) ?? { ...startCommand({ ...run, ...goal }, options), ...limits, ...paused };
   const held = await client.execute(command, PATIENT);
+  claimPlanningFiles(options.context.project, run.planningFiles ?? []);
   upgradeReleasedRun(runFolderOf(options.context.project, run.key));
   client.scopeTo(held.runId);
   return held;

@@ -1,4 +1,5 @@
 /** Asks the planner for the checks of a project. Nothing that it proposes runs here. */
+
 import * as z from 'zod';
 import { asData, asPath } from '#base/values/text.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
@@ -17,6 +18,7 @@ import type { GoalRequest } from '../planning/goal-plan.ts';
 import { TEXT_FORMAT } from '../planning/messages.ts';
 import { type Assignment, askPlanner, type CheckedAnswer } from '../planning/planner.ts';
 import { plannerConfinement } from '../planning/planner-sandbox.ts';
+import { recordPlanning } from '../planning/planning-cost.ts';
 import { trialTaskFile } from './trial.ts';
 
 /** The user has to read all of it, and padding must not push a command off the screen. */
@@ -104,7 +106,8 @@ export async function proposeChecks(
     ].join('\n\n');
     onEvent({ type: 'started', planner, choices });
     const conversation = { agent, checkout, confinement, cwd, message, timeoutMs, accept: readProposal };
-    return askPlanner({ ...options, ...ASSIGNMENT, textFormat: TEXT_FORMAT, ...conversation });
+    const onSpent = (usage: Usage): void => recordPlanning(context, usage);
+    return askPlanner({ ...options, ...ASSIGNMENT, textFormat: TEXT_FORMAT, ...conversation, onSpent });
   });
 }
 

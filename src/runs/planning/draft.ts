@@ -10,6 +10,7 @@ import { present } from '#base/values/present.ts';
 import { listText } from '#base/values/text.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { withoutFirstUse } from '#definitions/task-file/problems.ts';
@@ -47,6 +48,7 @@ import { PLANNING_RULES, planningMessage, type Reply, repliesMessage, TEXT_FORMA
 import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from './plan-file.ts';
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
+import { recordPlanning } from './planning-cost.ts';
 import { projectChoice, readPlan, summaryOf } from './read-plan.ts';
 import { checkedText, type Objective, readObjective, withReplies } from './specification.ts';
 
@@ -337,7 +339,8 @@ async function consult(
   };
   onEvent({ type: 'started', planner, choices: start.choices ?? [] });
   const conversation = { agent, checkout, confinement, cwd, environment, message, timeoutMs, signal, accept, onEvent };
-  const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...format, ...conversation, ask });
+  const onSpent = (spent: Usage): void => recordPlanning(planning, spent, clarified?.goal ?? goal);
+  const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...format, ...conversation, ask, onSpent });
   for (const { id, keys } of changed.dropped)
     warn(`the revision removed task ${id}, and with it your ${keys.join(', ')}`);
   const usage = totalOf(start.usage, used);

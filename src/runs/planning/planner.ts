@@ -57,6 +57,8 @@ export interface Conversation<Plan> extends Assignment {
   /** Asks the user the questions that `accept` has returned, and returns the next message. */
   ask?(questions: readonly string[]): Promise<string>;
   onEvent(event: PlanningEvent): void;
+  /** Receives the usage of all calls when the conversation ends, also by an error or an interrupt. */
+  onSpent(usage: Usage): void;
 }
 
 /**
@@ -68,6 +70,16 @@ export interface Conversation<Plan> extends Assignment {
 export async function askPlanner<Plan>(
   conversation: Conversation<Plan>,
 ): Promise<{ readonly plan: Plan; readonly usage: Usage | undefined }> {
+  const spent: { usage?: Usage | undefined } = {};
+  try {
+    return { plan: await converse(conversation, spent), usage: spent.usage };
+  } finally {
+    if (spent.usage !== undefined) conversation.onSpent(spent.usage);
+  }
+}
+
+/** Calls the planner until its answer is valid, and keeps the usage of all calls in `spent`. */
+async function converse<Plan>(conversation: Conversation<Plan>, spent: { usage?: Usage | undefined }): Promise<Plan> {
   const { accept, agent, checkout, confinement, noun, onEvent, signal, timeoutMs } = conversation;
   // There is no run yet that could be resumed, and a user waits for the plan.
   const executor = outlastingOutages(agent.executor, {
@@ -82,13 +94,14 @@ export async function askPlanner<Plan>(
     const execution = executionOf(conversation, state);
     const call = () => guardSubmodules(checkout, confinement, () => executor.execute(execution));
     const result = await guardSharedState(checkout, 'client', call);
-    signal.throwIfAborted();
     const usage = totalOf(state.usage, result.usage);
+    spent.usage = usage;
+    signal.throwIfAborted();
     if (result.outcome !== 'completed') {
       throw new SwarmError('PLANNING_FAILED', failureOf(result, conversation), present({ usage }));
     }
     const checked = accept(result);
-    if ('plan' in checked) return { plan: checked.plan, usage };
+    if ('plan' in checked) return checked.plan;
     if ('noPlanReason' in checked) {
       const message = `the planner wrote no ${noun}${quote('It said', checked.noPlanReason)}`;
       throw new SwarmError('PLANNING_FAILED', message, present({ usage }));

@@ -1,4 +1,5 @@
 /** Reads what the runs and swarms of a project have used, from their logs and from the cost files that outlive those. */
+
 import { existsSync } from 'node:fs';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
@@ -7,6 +8,7 @@ import { type Spending, spendingOfSwarm } from '#consensus/tasks/run/spending.ts
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { swarmFolders } from '#swarm/data-dir/discovery.ts';
+import { readPlanningCosts } from '#swarm/data-dir/planning-costs.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { saveRunCosts, storedRunCosts } from '#swarm/data-dir/run-costs.ts';
 import { keyOfRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
@@ -19,6 +21,8 @@ import type { LogReader } from './run-log.ts';
 
 export interface ProjectCosts {
   readonly costs: readonly SwarmCosts[];
+  /** What planners have used outside runs. */
+  readonly planning: readonly Spending[];
   /** Logs that could not be read, and so are missing from `costs` unless a cost file covers them. */
   readonly skipped: readonly { readonly directory: string; readonly error: SwarmError }[];
 }
@@ -43,7 +47,8 @@ export async function readProjectCosts(context: ReadContext): Promise<ProjectCos
   }
   const used = logged.filter(({ spending }) => spending.length > 0);
   const stored = project.named === undefined ? storedRunCosts(project, new Set(used.map(({ swarm }) => swarm))) : [];
-  return { costs: [...stored.map(({ run, spending }) => ({ swarm: run, spending })), ...used], skipped };
+  const costs = [...stored.map(({ run, spending }) => ({ swarm: run, spending })), ...used];
+  return { costs, planning: project.named === undefined ? readPlanningCosts(project) : [], skipped };
 }
 
 /** Writes the cost file of a run from its log. Its host does the same when it stops, unless it is killed. */

@@ -71,7 +71,7 @@ export async function planLaterRun(
   specs: readonly TaskSpec[],
 ): Promise<Pick<PlannedRun, 'changed' | 'key' | 'settings'>> {
   const settings = settingsOf(project, run);
-  const { follow: _follow, revertsIn: _revertsIn, roster: earlier, worktrees, ...rest } = settings;
+  const { follow: _follow, planning: _planning, revertsIn: _revertsIn, roster: earlier, worktrees, ...rest } = settings;
   await checkWorkersHere({ environment, project }, settings);
   const lacking = lackingVariable(
     environment,

@@ -17,6 +17,7 @@ import { planResume } from '#runs/host/resume.ts';
 import { landEndedRun } from '#runs/land/land-ended.ts';
 import { progressOf } from '#runs/read/progress.ts';
 import { readTiming } from '#runs/read/timing/timing.ts';
+import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import type { NamedRun } from '#runs/run.ts';
 import { submitTasks } from '#runs/submit/submit.ts';
 import { resumeArguments } from '#views/interruption.ts';
@@ -53,6 +54,7 @@ export function summaryOf(run: RunJson): RunSummary {
     file,
     counts,
     usage,
+    wholeCost: wholeCostOf(run),
     budget,
     paused,
     base,

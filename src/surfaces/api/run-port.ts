@@ -8,6 +8,7 @@ import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Told } from '#runs/act/tell.ts';
 import type { RunTiming } from '#views/timing.ts';
+import type { WholeCost } from '#views/whole-cost.ts';
 import type { ExecutorChoice } from './executor.ts';
 import type { PlanTask, TaskPlan } from './task-plan.ts';
 import type { Work } from './work.ts';
@@ -95,6 +96,8 @@ export type RunSummary = Pick<
   | 'state'
   | 'usage'
 > & {
+  /** `usage` together with the planning before the run and the repairs of its pull request. */
+  readonly wholeCost: WholeCost;
   /** Present if it is `interrupted`: the command line for the user. A program calls `Run.resume`. */
   readonly resumeCommand?: string;
 };

@@ -3,9 +3,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { publicRun } from '#consensus/tasks/run/run.ts';
 import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
 import { Project } from '#runs/project.ts';
+import { publicRun } from '#runs/read/public-run.ts';
 import { relativeTo } from '#runs/read/relative-paths.ts';
 import { readTiming } from '#runs/read/timing/timing.ts';
 import { openTranscript, readTranscript } from '#runs/read/transcript.ts';

@@ -1,9 +1,12 @@
 /** Builds the list of runs, and chooses the run that the board shows by default. */
+
 import { present } from '#base/values/present.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { hasOpenTasks } from '#consensus/tasks/task/task.ts';
+import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { isResultEmpty, remainingBranch } from '#views/run-result.ts';
+import { hasExtras } from '#views/whole-cost.ts';
 import { costOf } from './cards.ts';
 import type { Card, RunAction, RunEntry } from './wire.ts';
 
@@ -40,8 +43,16 @@ const MAX_GOAL_CHARS = 200;
 export function entryOf(run: RunJson, goal: string | undefined, title?: string | null): RunEntry {
   const { counts, createdAt, endedAt, id, into, result, state, usage } = run;
   const branch = isResultEmpty(run) ? null : run.branch;
+  const whole = wholeCostOf(run);
   return {
     ...{ id, state, into, branch, result, createdAt, endedAt, ...costOf(usage) },
+    ...(hasExtras(whole) && {
+      wholeCost: {
+        ...costOf(whole.total.usage),
+        planning: costOf(whole.planning.usage),
+        repairs: costOf(whole.repairs.usage),
+      },
+    }),
     // The cards show the outages of tasks, whose start and end do not refresh this list.
     ...present({ reason: state === 'running' && hasOpenTasks(counts) ? undefined : run.reason }),
     goal: excerptOf(goal),

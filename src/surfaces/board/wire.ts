@@ -114,6 +114,8 @@ export interface RunEntry extends Cost {
   readonly state: string;
   /** Why its host has stopped it, or waits to land it. */
   readonly reason?: string;
+  /** The cost of its tasks together with its planning and the repairs of its pull request. Absent without either. */
+  readonly wholeCost?: Cost & Readonly<Record<'planning' | 'repairs', Cost>>;
   /** The number of its tasks that need review. */
   readonly needsReview: number;
   /** The branch that it lands on by default; null for the current branch. */

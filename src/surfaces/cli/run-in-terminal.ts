@@ -6,7 +6,6 @@ import { plain } from '#base/shell/plain-text.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import { publicRun } from '#consensus/tasks/run/run.ts';
 import { agentFilesOfRun, reportFoundFiles } from '#runs/config/agent-files.ts';
 import type { RunContext } from '#runs/context.ts';
 import { detachRun } from '#runs/host/detach.ts';
@@ -17,6 +16,7 @@ import { hasSucceeded, type RunReport, reportJson } from '#runs/host/report.ts';
 import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
 import type { Review } from '#runs/host/start.ts';
 import { Project } from '#runs/project.ts';
+import { publicRun } from '#runs/read/public-run.ts';
 import { readDelay } from '#runs/read/timing/delays.ts';
 import { writeWhole } from '#swarm/data-dir/files.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
@@ -78,7 +78,7 @@ async function sayAgentFiles(run: PlannedRun, { context, flags }: Invocation): P
 
 /** With `--json`, the one report comes when following has ended. */
 async function followAfter(report: RunReport, { context, flags }: Invocation): Promise<void> {
-  const { followPullRequest, runToFollow } = await import('#runs/follow/start.ts');
+  const { afterFollowing, followPullRequest, runToFollow } = await import('#runs/follow/start.ts');
   let follow: FollowStatus | undefined;
   try {
     const run = await runToFollow(await new Project(context).run(report.run.key));
@@ -89,8 +89,9 @@ async function followAfter(report: RunReport, { context, flags }: Invocation): P
     warn(error.message);
   } finally {
     const next = [`to follow the pull request: ${ownCommand()} runs follow ${report.run.id}`];
-    printResult(flags, reportJson({ ...report, run: { ...report.run, ...present({ follow }) } }), () =>
-      follow === undefined ? next : followEndLines(report.run.id, follow, ownCommand()),
+    const run = await afterFollowing(report.run, follow, context);
+    printResult(flags, reportJson({ ...report, run }), () =>
+      follow === undefined ? next : followEndLines(run, follow, ownCommand()),
     );
   }
 }

@@ -8,12 +8,14 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { choicesOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText, isNothing } from '#consensus/tasks/task/usage.ts';
+import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
 import { followSummary } from '#views/follow.ts';
 import { interruptionLines, runCountsText, shownQueue } from '#views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
 import { remainingBranch, setupLines } from '#views/run-result.ts';
 import { type RunTiming, timingLines } from '#views/timing.ts';
+import { wholeCostText } from '#views/whole-cost.ts';
 import { goalView } from './goal-view.ts';
 import { queueRow, queueText } from './queue-view.ts';
 import type { Answer } from './tool.ts';
@@ -109,6 +111,7 @@ function rowOf(run: RunJson) {
     file,
     counts: runCountsText({ counts, state }),
     cost,
+    ...present({ wholeCost: wholeCostText(wholeCostOf(run)) }),
     branch: remainingBranch(run),
     result,
   };
@@ -129,10 +132,10 @@ function followRow({ checks, comments, ...status }: FollowStatus) {
 }
 
 function headOf(run: RunJson): string {
-  const { cost, counts } = rowOf(run);
+  const { cost, counts, wholeCost } = rowOf(run);
   const { into = null, pullRequest = null } = run.result ?? {};
   const landed = into ?? pullRequest;
-  const parts = [counts || 'no tasks', cost ?? [], landed === null ? [] : `landed: ${asData(landed)}`];
+  const parts = [counts || 'no tasks', wholeCost ?? cost ?? [], landed === null ? [] : `landed: ${asData(landed)}`];
   const reason = run.reason === undefined ? '' : ` (${asData(run.reason)})`;
   const open = isGoalOpen(run.goal) ? `, with its goal ${run.goal?.status}` : '';
   return `run ${run.id} is ${run.state}${reason}${open}: ${parts.flat().join('; ')}`;

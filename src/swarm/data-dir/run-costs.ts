@@ -19,8 +19,13 @@ const MAX_COST_FILES = 2_000;
 
 export function saveRunCosts({ root }: SwarmFolder, spending: readonly Spending[]): void {
   if (spending.length === 0) return;
-  const folder = join(dirname(dirname(root)), 'costs');
-  writeWhole(join(folder, `${basename(root)}.json`), JSON.stringify({ format: 1, spending }), 0o600);
+  saveCostFile(join(dirname(dirname(root)), 'costs', `${basename(root)}.json`), spending);
+}
+
+/** Writes a cost file, and removes the oldest ones beside it if there are too many. */
+export function saveCostFile(path: string, spending: readonly Spending[]): void {
+  const folder = dirname(path);
+  writeWhole(path, JSON.stringify({ format: 1, spending }), 0o600);
   for (const name of costFiles(folder).slice(0, -MAX_COST_FILES)) rmSync(join(folder, name), { force: true });
 }
 
@@ -35,11 +40,23 @@ export function storedRunCosts(
     .map((run) => ({ run, spending: readCosts(join(costs, `${run}.json`)) }));
 }
 
-/** Oldest first, because each name starts with the time of its run. */
-function costFiles(folder: string): readonly string[] {
+/** The names of the cost files in a folder. They are oldest first, because each starts with a time. */
+export function costFiles(folder: string): readonly string[] {
   const names = existsSync(folder) ? readdirSync(folder) : [];
   return names.filter((name) => name.endsWith('.json')).sort();
 }
+
+/** A `Usage` in stored JSON. */
+export const storedUsage = z.object({
+  turns: z.number(),
+  inputTokens: z.number(),
+  outputTokens: z.number(),
+  cacheReadTokens: z.number(),
+  cacheWriteTokens: z.number(),
+  costMicros: z.number(),
+  unpricedTokens: z.exactOptional(z.number()),
+  model: z.exactOptional(z.string()),
+});
 
 const costsSchema = z.object({
   spending: z.array(
@@ -48,16 +65,7 @@ const costsSchema = z.object({
       agent: z.nullable(z.string()),
       model: z.nullable(z.string()),
       at: z.nullable(z.number()),
-      usage: z.object({
-        turns: z.number(),
-        inputTokens: z.number(),
-        outputTokens: z.number(),
-        cacheReadTokens: z.number(),
-        cacheWriteTokens: z.number(),
-        costMicros: z.number(),
-        unpricedTokens: z.exactOptional(z.number()),
-        model: z.exactOptional(z.string()),
-      }),
+      usage: storedUsage,
     }),
   ),
 });

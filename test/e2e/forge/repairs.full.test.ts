@@ -130,6 +130,13 @@ test('a repair continues the conversation of its task, within one budget for the
     exitCode: 1,
     stdout: expect.stringContaining('the budget is exhausted: 60 of 50 tokens'),
   });
+  const total = /^total +\S+( tokens)?, with \S+( tokens)? for repairs$/m;
+  expect((await follower.ended).stdout).toMatch(total);
+  expect(await ok(project, ['runs', 'show'])).toMatch(total);
+  expect((await it.runs()).find(({ follow }) => follow !== undefined)).toMatchObject({
+    usage: { turns: 2 },
+    wholeCost: { repairs: { usage: { turns: 2 } }, total: { usage: { turns: 4 } } },
+  });
   await ok(project, ['runs', 'follow', '--detach', '--budget-tokens', '200']);
   expect(await it.reply(question)).toMatch(/no change\. Yes\.$/);
 

@@ -1,8 +1,8 @@
 /** Released rules that differ by surface and operation. The rows of a table share one swarm. */
 import { expect, onTestFinished, test } from 'vitest';
 import { messageOf } from '#base/errors/errors.ts';
-import type { PublicRun } from '#consensus/tasks/run/run.ts';
 import { openRun, SwarmClient } from '#index.ts';
+import type { PublicRun } from '#runs/read/public-run.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { eventually, json, ok } from '../../support/process/harness.ts';
 import { connectMcp } from '../../support/process/mcp-client.ts';

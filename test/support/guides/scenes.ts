@@ -51,7 +51,7 @@ export const SCENES: Readonly<Record<string, Scene>> = {
     failing: ['run rounding.yaml'],
   },
   'claude-code.md': {},
-  'costs.md': { files: PLANNED, failing: ['run --budget-usd 0.50'] },
+  'costs.md': { failing: ['run --budget-usd 0.50'] },
   'goal.md': {
     tasks: { checkout: [checkout('due')], 'fix-shipping': [checkout('sum', 'Decide on shipping before the discount')] },
     plans: [{ tasks: [{ id: 'fix-shipping', prompt: 'Decide on shipping before the discount.' }] }],

@@ -97,21 +97,6 @@ export interface RunJson {
   readonly plannedGoal?: RunGoal;
 }
 
-/** A run as printed by `--json`. */
-export type PublicRun = Omit<RunJson, 'fence' | 'follower' | 'plannedGoal' | 'settings' | 'settledIndex'>;
-
-/** Leaves out what only the run service uses. */
-export function publicRun({
-  fence: _fence,
-  follower: _follower,
-  plannedGoal: _goal,
-  settings: _settings,
-  settledIndex: _settled,
-  ...run
-}: RunJson): PublicRun {
-  return run;
-}
-
 /** Whether a run can never have another task or attempt. */
 export function hasEnded(state: RunPhase | RunState): state is 'finished' | 'cancelled' {
   return state === 'finished' || state === 'cancelled';

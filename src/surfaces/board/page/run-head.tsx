@@ -52,6 +52,7 @@ export function RunHead(): JSX.Element | null {
       <dl>
         <Progress />
         <Spending budget={budget} />
+        <TotalCost run={run} />
         <Result run={run} />
         {run.result?.setup !== undefined && (
           <Figure name="Run setup in your checkout">
@@ -193,6 +194,16 @@ function Progress(): JSX.Element {
       {count('failed') > 0 && `, ${count('failed')} failed`}
       {count('stopped') > 0 && `, ${count('stopped')} cancelled`}
       <Bar shares={[['done', count('done') / total]]} />
+    </Figure>
+  );
+}
+
+function TotalCost({ run: { wholeCost } }: { run: RunEntry }): JSX.Element | null {
+  if (wholeCost === undefined) return null;
+  const parts = (['planning', 'repairs'] as const).filter((name) => cost(wholeCost[name]) !== '');
+  return (
+    <Figure name="Total cost">
+      <b>{cost(wholeCost)}</b>, with {parts.map((name) => `${cost(wholeCost[name])} for ${name}`).join(' and ')}
     </Figure>
   );
 }

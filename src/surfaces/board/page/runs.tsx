@@ -60,7 +60,7 @@ function RunRow({ run }: { run: RunEntry }): JSX.Element {
         {completed} of {total} <span class="unseen">tasks completed</span>
         <Bar shares={[['done', completed / total]]} />
       </span>
-      <span class="end">{cost(run)}</span>
+      <span class="end">{cost(run.wholeCost ?? run)}</span>
     </button>
   );
 }

@@ -1,7 +1,17 @@
 import { type Command, Option } from 'commander';
 import { isNothing } from '#consensus/tasks/task/usage.ts';
 import { readProjectCosts } from '#runs/read/costs.ts';
-import { type CostRow, costRows, costUsdOf, GROUPINGS, type Grouping, lastDays, totalOf } from '#views/cost-rows.ts';
+import {
+  type CostRow,
+  costRows,
+  costUsdOf,
+  GROUPINGS,
+  type Grouping,
+  lastDays,
+  type SwarmCosts,
+  totalOf,
+} from '#views/cost-rows.ts';
+import { priced, sumOf } from '#views/whole-cost.ts';
 import { EXIT, warn } from '../exit.ts';
 import { parseInteger, type ReachOptions, withReach } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
@@ -9,7 +19,7 @@ import { readContext } from '../run-context.ts';
 import { costColumns } from '../view/costs.ts';
 import { usageWords } from '../view/status.ts';
 
-/** Shows the model costs of all swarms and runs of the project. */
+/** Shows the model costs of all swarms, runs and plans of the project. */
 export function defineCost(command: Command): void {
   command
     .addOption(new Option('--by <group>', 'show only this table, with all rows').choices(GROUPINGS))
@@ -36,18 +46,26 @@ const MAX_ROWS = 10;
 
 async function showCosts(options: CostOptions): Promise<void> {
   const { by, days } = options;
-  const { costs: all, skipped } = await readProjectCosts(readContext(options));
+  const { costs: all, planning: plans, skipped } = await readProjectCosts(readContext(options));
   for (const { directory, error } of skipped) warn(`skipped ${directory}: ${error.message}`);
   if (skipped.length > 0) process.exitCode = EXIT.failed;
-  const costs = days === undefined ? all : lastDays(all, days);
+  const inPeriod = (list: readonly SwarmCosts[]) => (days === undefined ? list : lastDays(list, days));
+  const costs = inPeriod(all);
   const usage = totalOf(costs);
+  const planning = sumOf(
+    inPeriod([{ swarm: '', spending: plans }]).flatMap(({ spending }) => spending.map((one) => one.usage)),
+  );
+  const wholeCost = { planning: priced(planning), total: priced(sumOf([usage, planning])) };
   const groups = by === undefined ? GROUPINGS : [by];
   const rows = new Map(groups.map((one) => [one, costRows(costs, one)]));
   const json = Object.fromEntries([...rows].map(([one, list]) => [`${one}s`, list.map((row) => rowJson(one, row))]));
-  printResult(options, { total: { costUsd: isNothing(usage) ? 0 : costUsdOf(usage), usage }, ...json }, () => {
-    if (costs.every(({ spending }) => spending.length === 0)) return ['no model usage recorded'];
+  printResult(options, { total: priced(usage), wholeCost, ...json }, () => {
+    const total = `total: ${usageWords(wholeCost.total.usage)}`;
+    const planned = isNothing(planning) ? [] : [`planning: ${usageWords(planning)}`];
+    if (costs.every(({ spending }) => spending.length === 0))
+      return planned.length === 0 ? ['no model usage recorded'] : [...planned, total];
     const tables = [...rows].flatMap(([one, list]) => [...tableOf(one, list, by === one), '']);
-    return [...tables, `total: ${usageWords(usage)}`];
+    return [...tables, ...(planned.length === 0 ? [] : [`tasks: ${usageWords(usage)}`]), ...planned, total];
   });
 }
 

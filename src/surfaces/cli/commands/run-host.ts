@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { RunContext } from '#runs/context.ts';
 import { detachFollower, type FollowJob, followDetached } from '#runs/follow/detach.ts';
+import { afterFollowing } from '#runs/follow/start.ts';
 import { hostDetached, type RunJob, UNATTENDED } from '#runs/host/detach.ts';
 import { type HostRequest, reportFailure } from '#runs/host/detached-process.ts';
 import { planFollowing, planTakeover, type TakeoverJob } from '#runs/host/takeover.ts';
@@ -27,7 +28,8 @@ export function defineRunHost(command: Command): void {
     if ('follow' in job) {
       const run = await new Project(context).run(job.key);
       const status = await followInTerminal((host) => followDetached(run, job.follow, host), {});
-      for (const line of followEndLines(run.record.id, status, ownCommand())) printLine(line);
+      const record = await afterFollowing(run.record, status, context);
+      for (const line of followEndLines(record, status, ownCommand())) printLine(line);
       return;
     }
     const { run, toFollow } = await hostInTerminal(job.run, { context, flags: { verbose: true } }, (host) =>

@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
-import { publicRun } from '#consensus/tasks/run/run.ts';
 import { detachFollower } from '#runs/follow/detach.ts';
 import { Project } from '#runs/project.ts';
+import { publicRun } from '#runs/read/public-run.ts';
 import { followInTerminal } from '../follow-in-terminal.ts';
 import { withKeyFlags } from '../key-flags.ts';
 import { budgetOf, budgetOptions, detachOption, type ReachOptions, withReach } from '../options.ts';
@@ -34,7 +34,7 @@ export function followCommand(): Command {
 }
 
 async function follow(name: string | undefined, flags: Flags): Promise<void> {
-  const { followPullRequest, runToFollow } = await import('#runs/follow/start.ts');
+  const { afterFollowing, followPullRequest, runToFollow } = await import('#runs/follow/start.ts');
   const run = await runToFollow(await new Project(await runContext(flags)).runFor('follow', name));
   const options = { budget: budgetOf(flags), ...present({ followBots: flags.followBots, notify: flags.notify }) };
   const [command, { id }] = [ownCommand(), run.record];
@@ -47,5 +47,6 @@ async function follow(name: string | undefined, flags: Flags): Promise<void> {
     ]);
   }
   const status = await followInTerminal((host) => followPullRequest(run, options, host), flags);
-  printResult(flags, publicRun({ ...run.record, follow: status }), () => followEndLines(id, status, command));
+  const record = await afterFollowing(run.record, status, run.context);
+  printResult(flags, publicRun(record), () => followEndLines(record, status, command));
 }

@@ -1,11 +1,12 @@
 import { Command, Option } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { plainLines } from '#base/shell/plain-text.ts';
-import { publicRun, RUN_STATES, type RunJson, type RunState } from '#consensus/tasks/run/run.ts';
+import { RUN_STATES, type RunJson, type RunState } from '#consensus/tasks/run/run.ts';
 import type { ResumeOptions } from '#runs/host/resume.ts';
 import { planResume } from '#runs/host/resume.ts';
 import type { LandOptions } from '#runs/land/land-ended.ts';
 import { Project } from '#runs/project.ts';
+import { publicRun } from '#runs/read/public-run.ts';
 import { describeRun } from '#views/history.ts';
 import { interruptionLines } from '#views/interruption.ts';
 import { compactOption } from '../compact-etcd.ts';

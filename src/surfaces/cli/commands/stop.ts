@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
-import { publicRun } from '#consensus/tasks/run/run.ts';
 import { stopProject, stopRun } from '#runs/act/stop.ts';
+import { publicRun } from '#runs/read/public-run.ts';
 import { followStateText } from '#views/follow.ts';
 import { interruptionLine } from '#views/interruption.ts';
 import { type ReachOptions, withReach } from '../options.ts';

@@ -1,10 +1,19 @@
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { costText, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
+import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import type { CostRow, Grouping } from '#views/cost-rows.ts';
+import { wholeCostText } from '#views/whole-cost.ts';
 import type { Column } from './table.ts';
 
 /** For a column with the title COST. */
 export function costCell(usage: Usage): string {
   return costText(usage).replace('cost unknown', 'unknown');
+}
+
+/** The line of a report with the whole cost of a run. Empty if its tasks are the whole cost. */
+export function wholeCostLines(run: RunJson): readonly string[] {
+  const text = wholeCostText(wholeCostOf(run));
+  return text === undefined ? [] : [`total ${text}`];
 }
 
 /** The columns of one table of `cost`. */

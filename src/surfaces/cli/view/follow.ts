@@ -1,7 +1,10 @@
 /** The state of a followed pull request, for a terminal. */
+
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import type { CheckState, CommentState, FollowItems, FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { followStateText, ITEM_TEXTS, itemCountsText, mergeText } from '#views/follow.ts';
+import { wholeCostLines } from './costs.ts';
 import { section } from './task-record.ts';
 
 export function followLines(status: FollowStatus | undefined): readonly string[] {
@@ -30,7 +33,11 @@ function itemLines({ items }: FollowItems<CheckState> | FollowItems<CommentState
 }
 
 /** For the end of `runs follow`, and of a run with `--follow`. */
-export function followEndLines(runId: string, status: FollowStatus, command: string): readonly string[] {
+export function followEndLines(run: RunJson, status: FollowStatus, command: string): readonly string[] {
   const isResumable = status.state === 'stopped' || status.state === 'needs-review';
-  return [...followLines(status), ...(isResumable ? ['', `to continue: ${command} runs follow ${runId}`] : [])];
+  return [
+    ...followLines(status),
+    ...wholeCostLines(run),
+    ...(isResumable ? ['', `to continue: ${command} runs follow ${run.id}`] : []),
+  ];
 }

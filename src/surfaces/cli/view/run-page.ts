@@ -6,10 +6,12 @@ import { shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
 import { type AttemptJson, readyAtOf, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText, tokensOf } from '#consensus/tasks/task/usage.ts';
 import { finalStateText, outcomeOf, type RunReport } from '#runs/host/report.ts';
+import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { type CostRow, costRows, totalOf } from '#views/cost-rows.ts';
 import { endingLines } from '#views/evidence-text.ts';
 import { goalTitle } from '#views/goal-report.ts';
 import { isWorkDone } from '#views/run-result.ts';
+import { wholeCostText } from '#views/whole-cost.ts';
 import { EVIDENCE_STYLE, evidenceList, evidenceSection, goalMarkup } from './evidence-page.ts';
 import { html, htmlPage, type Markup } from './html-page.ts';
 import { lastLines } from './table.ts';
@@ -32,9 +34,10 @@ export function runPage(run: RunPage): string {
   const usage = totalOf([{ swarm, spending: tasks.flatMap(spendingOf) }]);
   const span = spanOf(tasks);
   const cost = tokensOf(usage) + usage.costMicros === 0 ? [] : [costText(usage)];
+  const wholeCost = wholeCostText(wholeCostOf(run.run));
   const facts = [
     ...(span === undefined ? [] : [periodText(span)]),
-    ...cost,
+    ...(wholeCost === undefined ? cost : [wholeCost]),
     `coordinator ${coordinator ?? 'none'}, ${elections === 1 ? '1 election' : `${elections} elections`}`,
   ];
   const result = (landing?.lines ?? []).map((line) => html`<li>${line}</li>`);

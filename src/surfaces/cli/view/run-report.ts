@@ -10,6 +10,7 @@ import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { finalStateText, type RunReport, summaryOf, sumUsage } from '#runs/host/report.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
 import { isWorkDone, setupLines } from '#views/run-result.ts';
+import { wholeCostLines } from './costs.ts';
 import { type Detail, type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { goalLines } from './goal.ts';
@@ -83,6 +84,7 @@ function outcomeLines(report: StoppedRun, detail: Detail, options: ReportOptions
     `${summaryOf(report)}${cluster}`,
     ...(delay === undefined ? [] : [plain(delay)]),
     ...(isUsed ? [`used ${usageWords(usage)}`, ...(detail.hasTable ? agentCosts(tasks, columns) : [])] : []),
+    ...wholeCostLines(run),
     ...evidenceSummaryLines(tasks, detail.notes),
     ...(run.grantedCommands ?? []).map((command) => `granted for the run: ${visibleCommand(command)}`),
     ...(landing?.lines.flatMap(plainLines) ?? [...(result === '-' ? [] : [plain(result)]), ...setupLines(run.result)]),

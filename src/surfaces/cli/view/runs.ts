@@ -12,12 +12,14 @@ import { hasEnded, type RunJson, type RunState } from '#consensus/tasks/run/run.
 import { isNothing } from '#consensus/tasks/task/usage.ts';
 import type { RunPreview } from '#runs/host/plan.ts';
 import { finalStateText } from '#runs/host/report.ts';
+import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { followStateText } from '#views/follow.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '#views/history.ts';
 import { resumeArguments, runCountsText, shownQueue } from '#views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
 import { isResultEmpty, remainingBranch, setupLines } from '#views/run-result.ts';
 import { timingLines } from '#views/timing.ts';
+import { wholeCostText } from '#views/whole-cost.ts';
 import { costCell } from './costs.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { followLines } from './follow.ts';
@@ -50,7 +52,7 @@ export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<Run
     { title: 'RUN', value: ({ id }) => id },
     { title: 'STATE', value: ({ state }) => state, style: ({ state }) => STYLES[state] },
     { title: 'DONE', value: ({ counts }) => `${counts.completed}/${totalOf(counts)}`, align: 'right' },
-    { title: 'COST', value: (run) => (isUsed(run) ? costCell(run.usage) : '-'), align: 'right' },
+    { title: 'COST', value: wholeCostCell, align: 'right' },
     { title: 'AGE', value: ({ createdAt }) => durationText(Math.max(1_000, now - createdAt)), align: 'right' },
     { title: 'RESULT', value: (run) => run.reason ?? resultAndGoal(run), least: 12 },
     ...(runs.some(({ goal }) => goal?.title != null) ? [TITLE] : []),
@@ -62,8 +64,9 @@ function totalOf(counts: RunJson['counts']): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0);
 }
 
-function isUsed({ usage }: RunJson): boolean {
-  return !isNothing(usage);
+function wholeCostCell(run: RunJson): string {
+  const { usage } = wholeCostOf(run).total;
+  return isNothing(usage) ? '-' : costCell(usage);
 }
 
 function resultAndGoal(run: RunJson): string {
@@ -118,9 +121,19 @@ function hostText({ sharing }: RunJson): string | null {
   return `${sharing.host}${role}${sharing.isHostLost ? ' (not responding)' : ''}`;
 }
 
-function factsOf(run: RunJson, now: number): readonly (readonly [string, string | null])[] {
+/** A line of `runs show`, which is left out if its value is null. */
+type Fact = readonly [name: string, value: string | null];
+
+function costFacts(run: RunJson): readonly Fact[] {
+  return [
+    ['usage', isNothing(run.usage) ? null : usageWords(run.usage)],
+    ['total', wholeCostText(wholeCostOf(run)) ?? null],
+  ];
+}
+
+function factsOf(run: RunJson, now: number): readonly Fact[] {
   const branch = remainingBranch(run);
-  const { base, budget, counts, createdAt, file, id, into, paused, result, state, usage } = run;
+  const { base, budget, counts, createdAt, file, id, into, paused, result, state } = run;
   const limits = limitsText(budget);
   const outcome = result?.error ?? resultText(run);
   return [
@@ -131,7 +144,7 @@ function factsOf(run: RunJson, now: number): readonly (readonly [string, string 
     ['file', file],
     ['started', `${new Date(createdAt).toISOString()}${runningTime(run, now)}`],
     ['tasks', runCountsText({ counts, state }) || 'none'],
-    ['usage', isUsed(run) ? usageWords(usage) : null],
+    ...costFacts(run),
     ['budget', limits === '' ? null : `${limits}${budget.exhausted === null ? '' : ', exhausted'}`],
     ['branch', branch === null || base === null ? null : `${branch}, from ${base.slice(0, 12)}`],
     ['base', branch === null ? (base?.slice(0, 12) ?? null) : null],

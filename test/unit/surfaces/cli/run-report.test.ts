@@ -250,6 +250,7 @@ describe('the report', () => {
 
   test('for machines', () => {
     const { exhausted, ...facts } = run;
+    const nothing = { costUsd: 0, usage: NO_USAGE };
     expect(reportJson({ ...run, tasks: [TASK, { ...TASK, state: 'failed' }] })).toEqual({
       ...facts,
       run: 'release',
@@ -258,6 +259,7 @@ describe('the report', () => {
       concerns: [],
       budgetExhausted: exhausted,
       usage: NO_USAGE,
+      wholeCost: { planning: nothing, repairs: nothing, total: nothing },
       tasks: [
         { ...TASK, costUsd: null },
         { ...TASK, state: 'failed', costUsd: null },

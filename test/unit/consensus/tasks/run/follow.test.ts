@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { MAX_ENDED_RUNS } from '#base/limits/tasks.ts';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import { publicRun } from '#consensus/tasks/run/run.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
+import { publicRun } from '#runs/read/public-run.ts';
 import { STATUS } from '../../../../support/forge/readings.ts';
 import { RunLog } from '../../../../support/tasks/run-log.ts';
 

@@ -1,0 +1,22 @@
+/** A run as the surfaces print it. */
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { WholeCost } from '#views/whole-cost.ts';
+import { wholeCostOf } from './whole-cost.ts';
+
+/** A run as printed by `--json`. */
+export type PublicRun = Omit<RunJson, 'fence' | 'follower' | 'plannedGoal' | 'settings' | 'settledIndex'> & {
+  readonly wholeCost: WholeCost;
+};
+
+/** Leaves out what only the run service uses, and adds the whole cost. */
+export function publicRun(run: RunJson): PublicRun {
+  const {
+    fence: _fence,
+    follower: _follower,
+    plannedGoal: _goal,
+    settings: _settings,
+    settledIndex: _settled,
+    ...shown
+  } = run;
+  return { ...shown, wholeCost: wholeCostOf(run) };
+}

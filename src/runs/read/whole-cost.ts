@@ -1,0 +1,22 @@
+/** Reads the whole cost of a run from its record alone, so that all surfaces and machines report the same. */
+import * as z from 'zod/mini';
+import { ifSwarmError, orElse } from '#base/errors/errors.ts';
+import { parseJson } from '#base/protocol/stored-format.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { storedUsage } from '#swarm/data-dir/run-costs.ts';
+import { priced, sumOf, type WholeCost } from '#views/whole-cost.ts';
+import { journalOf, usageOfRound } from '../follow/journal.ts';
+
+const withPlanning = z.object({ planning: storedUsage });
+
+/** A part of the record that cannot be read counts as nothing, so that the run can still be listed and deleted. */
+export function wholeCostOf(run: RunJson): WholeCost {
+  const planning = orElse(() => planningOf(run), ifSwarmError) ?? NO_USAGE;
+  const repairs = sumOf(orElse(() => journalOf(run), ifSwarmError)?.rounds.map(usageOfRound) ?? []);
+  return { planning: priced(planning), repairs: priced(repairs), total: priced(sumOf([run.usage, planning, repairs])) };
+}
+
+function planningOf({ id, settings }: RunJson): Usage | undefined {
+  return withPlanning.safeParse(parseJson(settings, `the settings of run ${id}`)).data?.planning;
+}
