@@ -23,6 +23,7 @@ import { outliveEverybody } from './lasting-authority.ts';
 import { useLevel5 } from './level-5.ts';
 import { useLevel6 } from './level-6.ts';
 import { useLevel7 } from './level-7.ts';
+import { useLevel8 } from './level-8.ts';
 import type { Release } from './release.ts';
 
 export interface BusySwarmFacts {
@@ -79,6 +80,8 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
     await useLevel6(swarm, state);
     hashes.push(await hashOf(swarm));
     await useLevel7(swarm, state);
+    hashes.push(await hashOf(swarm));
+    await useLevel8(swarm, state);
     hashes.push(await hashOf(swarm));
     await share(release, swarm);
     hashes.push(await hashOf(swarm));

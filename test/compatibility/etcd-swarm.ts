@@ -1,5 +1,5 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { Answers, Swarm } from '#index.ts';
 import { EtcdMembers } from '../support/etcd/cluster.ts';
 import {
@@ -18,6 +18,7 @@ import { readKeys } from './etcd-prefix.ts';
 import { useLevel5 } from './level-5.ts';
 import { useLevel6 } from './level-6.ts';
 import { useLevel7 } from './level-7.ts';
+import { useLevel8 } from './level-8.ts';
 import type { Release } from './release.ts';
 import { type Answered, answerTo } from './session.ts';
 
@@ -32,6 +33,9 @@ export interface EtcdSwarmFacts {
   readonly answers: readonly Answered[];
 }
 
+/** A trusted file of this name takes the role of the packaged agent, which only `swarm.json` of format 3 can say. */
+export const ROLE_FILE = '.claude/agents/raft-manager.md';
+
 /**
  * One instance with its log in a real etcd. `keys.json` has the prefix while the instance is up: a snapshot, the log after
  * it, and the keys of the election.
@@ -40,10 +44,14 @@ export async function recordEtcdSwarm(release: Release, folder: string): Promise
   const etcd = await EtcdMembers.start({ size: 1 });
   const place = placeIn(folder, { RECORDED_SNAPSHOT: '30' });
   try {
+    mkdirSync(dirname(join(folder, ROLE_FILE)), { recursive: true });
+    writeFileSync(join(folder, ROLE_FILE), '---\nname: raft-manager\ndescription: Manages\n---\nManage.\n');
+    await release.run(['hooks', 'allow', ROLE_FILE], place);
     await release.run(['up', '--agents', '1', '--engine', etcd.engine], place);
     const facts = await withSwarm(release, join(folder, 'state'), async (swarm) => {
       await useLevel6(swarm, join(folder, 'state'));
       await useLevel7(swarm, join(folder, 'state'));
+      await useLevel8(swarm, join(folder, 'state'));
       await work(swarm);
       await hideAddresses(swarm);
       const runs = await swarm.query({ kind: 'runs' });

@@ -13,8 +13,10 @@ export function git(cwd: string, ...args: readonly string[]): string {
 }
 
 export function createRepository(top: string, files: Readonly<Record<string, string>>): void {
-  mkdirSync(top);
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(top, name), text);
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(top, name)), { recursive: true });
+    writeFileSync(join(top, name), text);
+  }
   git(top, 'init', '--quiet', '--template=', '--initial-branch=main');
   setAuthor(top);
   git(top, 'add', '--all');

@@ -3,9 +3,9 @@ import type { QueueFence, RequestedWork, RequestId } from '#consensus/tasks/comm
 import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import type { Swarm, TaskCommand } from '#index.ts';
 import { claimTask, taskOf, USAGE } from './driver.ts';
+import { attemptAsHelper } from './helper-attempt.ts';
 import { planIn } from './level-6.ts';
 
 const BASE = 'a'.repeat(40);
@@ -117,21 +117,9 @@ async function reachGoal(swarm: Swarm, holder: QueueFence): Promise<void> {
   await asHelper(swarm, 'check-2', (lease) => ({ kind: 'complete', ...lease, ...RESULT, result: met }));
 }
 
-/**
- * One attempt by an instance on another machine, since the task of a role cannot be claimed. The commands are sent together,
- * because the coordinator soon unregisters an instance that is no member.
- */
-async function asHelper(swarm: Swarm, name: string, end: (lease: TaskFence) => TaskCommand): Promise<void> {
-  const [taskId, instanceId, life] = [`${RUN}/${name}`, 'helper', name];
-  const instance = { instanceId, life, agent: 'helper', capabilities: [PROMPT_WORK, WORKTREE_WORK], capacity: 1 };
-  const { appliedIndex } = await swarm.query({ kind: 'overview' });
-  await Promise.all([
-    swarm.execute({ kind: 'register', ...instance, machine: 'second', isJoined: true, declined: [1] }),
-    swarm.execute({ kind: 'assign', assignments: [{ taskId, instanceId }] }),
-    // A fence is the log index of the assignment.
-    swarm.execute(end({ taskId, fence: appliedIndex + 2 })),
-    swarm.execute({ kind: 'unregister', instanceId, life, cause: 'stopped' }),
-  ]);
+function asHelper(swarm: Swarm, name: string, end: (lease: TaskFence) => TaskCommand): Promise<void> {
+  const helper = { taskId: `${RUN}/${name}`, instanceId: 'helper', machine: 'second', declined: [1] };
+  return attemptAsHelper(swarm, helper, (lease) => [end(lease)]);
 }
 
 function verdictOn(commit: string, status: CriterionVerdict['status']): AgentResult {

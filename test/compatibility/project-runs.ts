@@ -13,6 +13,10 @@ export interface ProjectRunsFacts {
   readonly last: HashFact;
 }
 
+/** The trusted file of the repository that takes the role of the packaged coder. */
+export const CODER_FILE = '.claude/agents/coder.md';
+const CODER = '---\nname: coder\ndescription: Codes\n---\nCode.\n';
+
 const FILES = {
   // Waits for `red` to be merged, and then leaves the conflict with it open until a person has answered.
   'agent.sh': `if grep -q Purple; then echo purple > colour.txt; echo resolved; exit; fi
@@ -25,11 +29,12 @@ echo "wrote colour.txt"
   'verify.sh': `if [ -e queued.txt ] && [ ! -e "$HOME/verifying" ]; then touch "$HOME/verifying"; exec sleep 600; fi
 printf 'TAP version 13\\nok 1 - works\\n1..1\\n' > report.tap
 `,
-  'coder.md': '---\nname: coder\ndescription: Codes\n---\nCode.\n',
+  [CODER_FILE]: CODER,
+  'coder.md': CODER,
   '.gitignore': 'report.tap\n',
 };
 
-const WORKERS = ['--agents', '2', '--agent-file', 'coder.md', '--executor', 'exec: sh agent.sh'];
+const WORKERS = ['--agents', '2', '--executor', 'exec: sh agent.sh'];
 const IN_WORKTREES = 'workspace: worktree\nsetup: touch installed\nverify: sh verify.sh\ntestReport: report.tap';
 
 /** Task files, by the name of their run. */
@@ -82,12 +87,14 @@ async function runPlans(
 ): Promise<ProjectRunsFacts> {
   const place = placeOfRun(folder);
   createRepository(place.cwd, FILES);
+  await release.run(['hooks', 'allow', CODER_FILE], place);
   const start = (name: keyof typeof PLANS, ...options: readonly string[]) => {
     writeFileSync(join(folder, `${name}.yaml`), PLANS[name]);
     return release.start(['run', `../${name}.yaml`, ...WORKERS, ...options], place);
   };
   for (const name of ['finished', 'unlanded', 'parked'] as const) await start(name).ended;
-  const running = start('interrupted');
+  // With the packaged coder, `assignment.json` would have the path of the release on this machine.
+  const running = start('interrupted', '--agent-file', 'coder.md');
   try {
     for (const name of ['begun', 'verifying'])
       await eventually(`the file ${name}`, async () => existsSync(join(folder, name)));

@@ -30,8 +30,8 @@ import { SharedStore } from '#work/worktree/shared-state/store.ts';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import type { CrashedSwarmFacts } from './crashed-swarm.ts';
 import { UNREACHABLE, USAGE } from './driver.ts';
-import type { EtcdSwarmFacts } from './etcd-swarm.ts';
-import type { ProjectRunsFacts } from './project-runs.ts';
+import { type EtcdSwarmFacts, ROLE_FILE } from './etcd-swarm.ts';
+import { CODER_FILE, type ProjectRunsFacts } from './project-runs.ts';
 import { RECORDED_IN, readFacts, releasesWith, unpack } from './recording.ts';
 import type { InterruptedRunFacts } from './resumed-run.ts';
 import type { SurfaceFacts } from './surface.ts';
@@ -146,6 +146,7 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
   const live = swarmFolder(join(crashed.folder, 'live/swarm'));
   const repository = join(run.folder, 'repository');
   const { formats = {} } = readFacts<SurfaceFacts>(release, 'surface');
+  const hasRoles = (formats['swarm.json'] ?? 1) >= 3;
 
   const checks: Checks = {
     ...('ids' in run ? checksOfProjectRuns(repository, run) : checksOfSingleRun(repository, run)),
@@ -167,7 +168,9 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
     'lock-N': () => expect(abandonedBy(live.wal(HELPER))).toBe(jsonIn(live.endpoint(HELPER)).pid),
     'swarm.json'() {
       expect(jsonIn(etcd.swarm.roster).format).toBe(formats['swarm.json']);
-      expect(loadRoster(etcd.swarm)).toMatchObject({ engine: etcd.engine, workspace: etcd.folder });
+      const { engine, roleFiles, workspace } = loadRoster(etcd.swarm);
+      expect({ engine, workspace }).toEqual({ engine: etcd.engine, workspace: etcd.folder });
+      expect(roleFiles).toEqual(hasRoles ? { 'raft-manager': join(etcd.folder, ROLE_FILE) } : undefined);
     },
     'identity.json'() {
       const standings = BUILDERS.map((name) => standingOf(busy.swarm, name, { isFounder: true }));
@@ -213,6 +216,12 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
 
   test.each(Object.entries(checks))('%s is recorded and can be read', async (_, check) => {
     await check();
+  });
+
+  test('a run keeps the file that has the role of its coder, if the release knows roles', () => {
+    const parked = 'ids' in run ? run.runs.find(({ id }) => id === run.ids.parked) : undefined;
+    const { roster } = (parked && settingsOf({ runs: join(repository, '.raft-manager/runs') }, parked)) ?? {};
+    expect(roster?.roleFiles).toEqual(hasRoles ? { coder: join(repository, CODER_FILE) } : undefined);
   });
 
   test('every format in its docs/storage.md has a test', () => {

@@ -1,9 +1,10 @@
+import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
 import type { BusySwarmFacts } from './busy-swarm.ts';
-import { type CommandTree, treeOf } from './command-tree.ts';
+import type { CommandTree } from './command-tree.ts';
 import { placeIn } from './driver.ts';
 import { type ProjectRunsFacts, placeOfRun } from './project-runs.ts';
 import { unpack } from './recording.ts';
@@ -32,8 +33,7 @@ export interface SurfaceFacts {
 const VARIABLE = /\b(?:RAFT_MANAGER|CLAUDE|ANTHROPIC)_[A-Z_]*[A-Z]\b/g;
 
 export async function recordSurface(release: Release, folder: string): Promise<SurfaceFacts> {
-  const { createProgram } = await import(sourceOf(release.folder, ['surfaces/cli/program.ts', 'cli/program.ts']));
-  const commands = treeOf(await createProgram());
+  const commands = commandsOf(release);
   const tried = [...LINES, ...RUN_LINES, ...UNATTENDED_LINES].filter((line) => line.includes('--json'));
   const untried = printingJson(commands).filter((name) => !tried.some((line) => line.startsWith(`${name} `)));
   if (untried.length > 0) throw new Error(`give session.ts a line for each of: ${untried.join(', ')}`);
@@ -49,6 +49,18 @@ export async function recordSurface(release: Release, folder: string): Promise<S
     unattendedRuns: await inTemporaryFolder((to) => recordUnattendedSession(release, to)),
     formats: formatsIn(readFileSync(join(release.folder, 'docs/internals/storage.md'), 'utf8')),
   };
+}
+
+/** Reads them in a process of the release's checkout. In this one, tsx would resolve their imports of `#…` to our sources. */
+function commandsOf({ folder }: Release): CommandTree {
+  const script = `const [{ createProgram }, { treeOf }] = await Promise.all(process.argv.slice(1).map((path) => import(path)));
+console.log(JSON.stringify(treeOf(await createProgram())));`;
+  const modules = [
+    sourceOf(folder, ['surfaces/cli/program.ts', 'cli/program.ts']),
+    join(import.meta.dirname, 'command-tree.ts'),
+  ];
+  const args = ['--import', 'tsx', '--input-type=module', '--eval', script, ...modules];
+  return JSON.parse(execFileSync(process.execPath, args, { cwd: folder, encoding: 'utf8' }));
 }
 
 function printingJson({ commands, options }: CommandTree, path = ''): readonly string[] {

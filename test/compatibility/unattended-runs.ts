@@ -16,7 +16,7 @@ import type { Running } from './session.ts';
 export interface UnattendedRunsFacts {
   /** The ids of the runs, by the names of their task files. */
   readonly ids: Readonly<Record<keyof typeof PLANS, string>>;
-  /** The state of the log just before the backup and the interruption. It also has the repairs of `followed`. */
+  /** The state of the log between the backup and the interruption. It also has the repairs of `followed`. */
   readonly runs: Answers['runs'];
   readonly tasks: readonly Answers['task'][];
   readonly last: HashFact;
@@ -132,8 +132,10 @@ async function runPlans(
       await reviewPullRequest(swarm, model);
       running.push(release.start(run('shared'), place));
       await eventually('the last task of the shared run', async () => existsSync(join(folder, 'begun')));
-      const facts = await factsOf(swarm);
+      await hideAddresses(swarm);
+      // A backup takes a snapshot, and a replay finds only the hashes from there on.
       await release.run(['backup', join(folder, 'swarm.backup')], place);
+      const facts = await factsOf(swarm);
       // Tests must not dial the recorded ports.
       cpSync(folder, image, { recursive: true, filter: (path) => !path.endsWith('/endpoint.json') });
       return { ...facts, github: structuredClone({ pulls: model.pulls, runs: model.runs }) };
@@ -160,7 +162,6 @@ async function reviewPullRequest(swarm: Swarm, model: GitHubModel): Promise<void
 }
 
 async function factsOf(swarm: Swarm): Promise<Omit<UnattendedRunsFacts, 'github'>> {
-  await hideAddresses(swarm);
   const runs = await swarm.query({ kind: 'runs' });
   const idOf = (name: string): string => runs.find(({ id }) => id.startsWith(`${name}-`))?.id ?? '';
   const ids = { checked: idOf('checked'), followed: idOf('followed'), shared: idOf('shared') };
