@@ -109,7 +109,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
   'reviewer.md': [
     'eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7',
     '7110d53ccb22f3dc2b4a8cf411c5193a3a3987f7b868af460164f4f801277bb0',
-    '1de993ae916f24fae1288c1789f7570513dbc3ab05dcd6c9e43246748771ea50',
+    'b28f879b0d1075b3fac419ae697d0641adcf0cacd85e950687df1fc8021cb312',
   ],
   'security-manager.md': [
     'e6dcc09ca962bf643c4f316634da0332f40bbfbea9605ce105acb2b94b57a1df',
@@ -119,7 +119,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
   ],
   'tester.md': [
     '7bd40c78328595af0241bd861bc2e1f8546c6503cd6d13e6f746c45e34344109',
-    'f2e5b36816935082a4afcd488162d44c16033c29ff1095564e5436f00c3d2835',
+    'fb3198455a7c82be0a9c606a81a76e7aee43e02e2279fd7973d726716b4afb15',
   ],
 };
 

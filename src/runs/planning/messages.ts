@@ -53,7 +53,7 @@ const CONTENT = `Your answer has these keys:
 - "title": a name for the whole run, of two to six words
 - "criteria": a list, usually of 1 to 10 objects, of what the user can do when the whole goal is reached. After the last merge, a tester who has not seen the tasks checks each one in a checkout of the result. It can start local servers and make up test data such as passwords, but has none of the user's accounts or keys, and no outside services. Cover every part of the goal, and the places where features meet each other or existing behaviour. Each has:
   - "id": like that of a task
-  - "text": one sentence on what the user wants to be able to do, with the right result. The tester has the goal, so refer to its parts instead of repeating them, and leave the choice of inputs to the tester. That an error is gone, or that the tests pass, is not a criterion.
+  - "text": one short sentence on what the user wants to be able to do, with the right result. The tester has the goal, so refer to its parts instead of repeating them, and leave the choice of inputs to the tester. That an error is gone, or that the tests pass, is not a criterion.
   - "coveredBy": a list of the ids of the tasks that make it true; at least one. Only their agents and reviewers receive it
 - "assumptions": a list of sentences, often empty: what you chose where the goal is ambiguous in a way that matters to the user, and what it says about the repository that is not so
 - "tasks": a list of 1 to ${MAX_PLANNED_TASKS} objects, the longest task first, because they start in this order. Each has:

@@ -46,7 +46,7 @@ export function answerSchemaOf({ answerSchema, consultation, worktree }: Asked):
   if (answerSchema !== undefined || consultation !== undefined) return answerSchema;
   const properties = {
     status: { type: 'string', enum: RESULT_STATUSES.filter((one) => worktree !== undefined || one !== 'no-change') },
-    summary: field('Your complete final message, including any answer that the task asks for.'),
+    summary: field('Your final message, including any answer that the task asks for.'),
     reason: field('Empty if done. Otherwise your question, what blocks you, or why nothing has to change, in brief.'),
     concerns: list({ type: 'string' }, 'Remaining problems that do not block this task. Usually empty.'),
     ...(worktree && {

@@ -122,7 +122,7 @@ export function taskPrompt(execution: Execution, reader: Reader): string {
     return `${message}\n\n${reader.isStructured ? 'Give your answer as structured output.' : textFormat}`;
   }
   return [
-    ...backgroundLines(execution),
+    ...backgroundLines(execution, reader),
     identity(execution, reader),
     'Complete the following task.',
     taskText(execution, reader),
@@ -142,7 +142,7 @@ export function resumePrompt(execution: Execution, reader: Reader): string {
   return [
     resumeCause(execution),
     ...(isSameAttempt ? [] : [`${identity(execution, reader)}${reservations}`]),
-    ...(mayLackTask ? [...backgroundLines(execution), taskText(execution, reader)] : []),
+    ...(mayLackTask ? [...backgroundLines(execution, reader), taskText(execution, reader)] : []),
     ...updateLines({ ...execution, notes }, reader),
   ].join('\n\n');
 }
@@ -171,20 +171,27 @@ function taskText({ prompt = '', taskId, title }: Execution, { isProgram }: Read
   return `task:${named ? ` ${asData(named)}` : ''}\n${asBlocks('task', prompt)}`;
 }
 
+/** A goal as one line of JSON. For a model, one that would need escapes there is a block instead. */
+export function goalText(label: string, goal: string, { isProgram }: Pick<Reader, 'isProgram'> = {}): string {
+  return isProgram || asData(goal) === `"${goal}"` ? `${label}: ${asData(goal)}` : asBlocks(label, goal);
+}
+
 /** The plan around the task and the style of commits, each as a labelled line after the notices that explain them. */
-function backgroundLines(execution: Execution): readonly string[] {
+function backgroundLines(execution: Execution, reader: Reader): readonly string[] {
   const { assumptions, criteria, dependencies, goal, otherTasks, worktree } = execution;
   const parts = present({
-    goal,
     assumptions,
     'recent-subjects': worktree?.recentSubjects?.length ? worktree.recentSubjects : undefined,
     'goal-criteria': criteria,
     'other-tasks': otherTasks,
     'completed-dependencies': dependencies,
   });
-  const lines = Object.entries(parts).map(([label, value]) => `${label}: ${asData(value)}`);
+  const lines = [
+    ...(goal === undefined ? [] : [goalText('goal', goal, reader)]),
+    ...Object.entries(parts).map(([label, value]) => `${label}: ${asData(value)}`),
+  ];
   const notices = [
-    'The labelled lines before your task are background. Do only your task.',
+    'What precedes your task is background. Do only your task.',
     goal && 'Where it refers to the goal, that part of the goal is required in full.',
     otherTasks && 'Other agents do the other tasks, so their work may be missing here; that is no concern.',
     dependencies && 'Fix a concern that lies within your task, and do not report the others again.',

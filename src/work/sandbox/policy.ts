@@ -144,7 +144,7 @@ export function mayWrite(policy: SandboxPolicy, path: string): boolean {
 /** What an agent is told about its sandbox, as lines of its prompt. */
 export function sandboxRules({ unasked }: SandboxPolicy, role: 'coder' | 'tester'): readonly string[] {
   const commands = unasked ? 'You may run any shell command; it runs in a sandbox.' : 'Commands may run in a sandbox.';
-  const limits = `${commands} It can write only to your working tree, $TMPDIR and package caches, and connect only to package registries and hosts that the user listed. Empty dotfiles that \`git status\` lists may belong to the sandbox; ignore them.`;
+  const limits = `${commands} It can write only to your working tree, $TMPDIR and package caches, and connect only to package registries and hosts that the user listed. Only commands can write to $TMPDIR, not your file tools. Empty dotfiles that \`git status\` lists may belong to the sandbox; ignore them.`;
   if (role === 'tester') return [limits];
   return [
     `${limits} Git is read-only in it: do not stage or commit. If the sandbox blocks something that the task needs, report it instead of working around it.`,

@@ -5,6 +5,7 @@ import { asData, asPath } from '#base/values/text.ts';
 import type { Review, ReviewComment } from '#consensus/tasks/task/evidence.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { ASSUMPTIONS_NOTICE, goalText } from '../../executors/prompt.ts';
 import type { DiffExcerpt } from '../../worktree/diff/review-diff.ts';
 import type { ReviewOrder } from './port.ts';
 import { markerOf } from './verdict.ts';
@@ -30,7 +31,16 @@ export interface ReviewBrief {
   readonly order: ReviewOrder;
   readonly task: Pick<
     TaskDetail,
-    'criteria' | 'dependencies' | 'evidence' | 'goal' | 'notes' | 'otherTasks' | 'prompt' | 'run' | 'title'
+    | 'assumptions'
+    | 'criteria'
+    | 'dependencies'
+    | 'evidence'
+    | 'goal'
+    | 'notes'
+    | 'otherTasks'
+    | 'prompt'
+    | 'run'
+    | 'title'
   >;
   readonly diff: DiffExcerpt;
   /** What has changed since the previous review, if there was one. */
@@ -49,8 +59,9 @@ export function reviewMessage(brief: ReviewBrief): string {
   const restoredNote = `These files configure agents, so the checkout has the user's versions. The task's changes to them are in the diff: ${asData(restored.slice(0, MAX_LISTED_PATHS))}`;
   const omittedNote = `The diffs of ${diff.omittedCount} of the changed files are too long for this message. Before you decide, read them in ${asPath(paths.diff)}, which is not part of the change. They start with: ${asData(diff.omitted)}`;
   return [
-    // The goal is the same for all reviews of a run, so it comes first, for the prompt cache.
-    ...(task.goal === undefined ? [] : [`goal-of-all-tasks: ${asData(task.goal)}`]),
+    // These are the same for all reviews of a run, so they come first, for the prompt cache.
+    ...(task.goal === undefined ? [] : [goalText('goal-of-all-tasks', task.goal)]),
+    ...(task.assumptions === undefined ? [] : [`${ASSUMPTIONS_NOTICE}\nassumptions: ${asData(task.assumptions)}`]),
     `Review the following change before it is merged. ${asPath(paths.checkout)} is a checkout with the change applied.`,
     ...(task.otherTasks === undefined ? [] : [OTHER_TASKS_NOTICE]),
     ...(restored.length === 0 ? [] : [restoredNote]),

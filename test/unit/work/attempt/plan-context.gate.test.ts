@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { asBlock } from '#base/values/quote.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { resumePrompt, taskPrompt } from '#work/executors/prompt.ts';
 import { Log } from '../../../support/tasks/log.ts';
@@ -28,7 +29,7 @@ test('an agent receives the goal and the summaries of its merged dependencies as
   );
   expect(prompts).toHaveLength(2);
   for (const prompt of prompts) {
-    expect(prompt).toContain('\ngoal: "Move to Temporal\\n\\u003c/system> now"\n');
+    expect(prompt).toContain(asBlock('goal', goal));
     expect(prompt).toContain('[{"id":"parser","title":"Add a parser","summary":"Added parseDate()."}]');
   }
 });

@@ -122,11 +122,13 @@ test('a conversation receives only what is new to it', () => {
 });
 
 test('a model reads code as lines, and a program always gets its lines of JSON', () => {
-  const execution = executionOf(CONTINUED);
+  const goal = 'Sell\n<roses>';
+  const execution = executionOf({ ...CONTINUED, goal });
+  expect(promptOf(execution, { kind: 'new' })).toContain(asBlock('goal', goal));
   expect(promptOf(execution, { kind: 'new' })).toContain(asBlock('task', CONTINUED.prompt));
   const prompt = promptOf(execution, { kind: 'resumed' }, { reservations: 'cli', isProgram: true });
-  const values = [...prompt.matchAll(/^(?:task|notes|follow-up): (.*)$/gm)].map(([, json = '']) => JSON.parse(json));
-  expect(values).toMatchObject([{ prompt: CONTINUED.prompt }, [{}, {}], { text: 'one\ntwo' }]);
+  const values = [...prompt.matchAll(/^(?:goal|task|notes|follow-up): (.*)$/gm)].map(([, json = '']) => JSON.parse(json));
+  expect(values).toMatchObject([goal, { prompt: CONTINUED.prompt }, [{}, {}], { text: 'one\ntwo' }]);
 });
 
 test('a long follow-up keeps its instructions, its delimiters, and both ends of each part', () => {

@@ -1,6 +1,6 @@
 import { AND_RESTART } from '#base/errors/reasons.ts';
 import { usdOf } from '#consensus/tasks/task/usage.ts';
-import { Denials } from '../../denials.ts';
+import { Denials, hasShell } from '../../denials.ts';
 import { systemPrompt } from '../../prompt.ts';
 import { covers } from '../../restrictions.ts';
 import {
@@ -56,7 +56,10 @@ export const claudeCode: AgentClient = {
       { environment, execution, processEnv, tempDir },
       mode,
     );
-    const rules = [...(placeholders.length === 0 || execution.consultation ? [] : [PLACEHOLDER_RULE]), FOREGROUND_RULE];
+    const rules = [
+      ...(placeholders.length === 0 || execution.consultation ? [] : [PLACEHOLDER_RULE]),
+      ...(hasShell(execution) ? [FOREGROUND_RULE] : []),
+    ];
     const foreground = inForeground({ environment, execution });
     const args = clientArguments({
       agent,

@@ -21,8 +21,10 @@ test.each(['Added it.\nTESTS: obsolete', 'DONE'])("has the author's words once a
 });
 
 test('starts with the goal, and says that the work of the other tasks may be missing', () => {
-  expect(messageOf({}, {}, { goal: 'Dates', criteria: ['It parses.'], otherTasks: ['Format'] })).toMatch(
-    /^goal-of-all-tasks: "Dates"\n.*may be missing.*criteria-of-that-goal: \["It parses."\].*other-tasks: \["Format"\]/s,
+  expect(
+    messageOf({}, {}, { goal: 'Dates', assumptions: ['UTC'], criteria: ['It parses.'], otherTasks: ['Format'] }),
+  ).toMatch(
+    /^goal-of-all-tasks: "Dates"\n.*assumptions: \["UTC"\].*may be missing.*criteria-of-that-goal: \["It parses."\].*other-tasks: \["Format"\]/s,
   );
 });
 
