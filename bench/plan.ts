@@ -6,7 +6,14 @@ import { type Measurement, measure } from './plan/measure.ts';
 import { Project, type Workload } from './plan/project.ts';
 import { runRaftManager } from './plan/raft-manager.ts';
 import { runSerialQueue } from './plan/serial-queue.ts';
-import { hostilePlan, type IndependentTasks, independentTasks, shortPlan, typicalPlan } from './plan/workloads.ts';
+import {
+  countsOnlyPlan,
+  hostilePlan,
+  type IndependentTasks,
+  independentTasks,
+  shortPlan,
+  typicalPlan,
+} from './plan/workloads.ts';
 
 /**
  * `npm run bench:plan [-- --baseline PATH] [SECTION...]`: the time from `run` to verified work, against its ideal, a plain
@@ -27,6 +34,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   short: { workload: shortPlan(), others: SERIAL },
   hostile: { workload: hostilePlan(), others: SERIAL },
   typical: { workload: typicalPlan(), others: SERIAL },
+  counts: { workload: countsOnlyPlan(), others: SERIAL },
   usual: { workload: independentTasks(USUAL), others: SERIAL },
   few: { workload: independentTasks({ ...USUAL, failEvery: 8 }) },
   half: {

@@ -64,6 +64,34 @@ export function typicalPlan(): Workload {
   };
 }
 
+/**
+ * Eight tasks at once under a runner that prints only counts. Each adds a test to an existing file of a suite that `verify` does
+ * not run, so no count grows. The ideal is one round of work and one `verify`.
+ */
+export function countsOnlyPlan({ verify, work } = SHORT): Workload {
+  const tasks = Array.from({ length: 8 }, (_, at) => taskOf(at + 1));
+  const passed = '$(node --test --test-reporter=tap test/unit/*.test.js | grep -c "^ *ok .* old t")';
+  return {
+    tasks,
+    agents: tasks.length,
+    idealSeconds: work + verify,
+    verify: `${COUNT_VERIFY}; sleep ${verify}; passed=${passed}; echo "$passed passed in 1.00s"; ((passed == ${tasks.length}))`,
+    scripts: {
+      agent: `
+        sleep ${work}
+        echo "module.exports = 'right';" >"$TASK_ID.js"
+        echo "test('new $TASK_ID', () => assert.equal(require('../../$TASK_ID.js'), 'right'));" >>"test/e2e/$TASK_ID.test.js"
+        echo DONE`,
+    },
+    writeBase(project) {
+      for (const { id } of tasks) {
+        const text = `${TEST_IMPORTS}test('old ${id}', () => assert.ok(true));\n`;
+        for (const suite of ['unit', 'e2e']) project.write(`test/${suite}/${id}.test.js`, text);
+      }
+    },
+  };
+}
+
 /** Eight independent tasks for four agents. Each adds a module and its test. The ideal is two rounds of work and one `verify`. */
 export function shortPlan({ verify, work } = SHORT): Workload {
   return {

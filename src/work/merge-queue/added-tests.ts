@@ -7,17 +7,15 @@ import { type Batch, hasAddedTests } from '#consensus/tasks/queue/merge-policy.t
 import {
   commitTree,
   findEditsBetween,
-  readTexts,
   type TestEdits,
   writeEarlierTree,
 } from '../checks/earlier-tests/earlier-tree.ts';
 import { foundNoTests } from '../checks/earlier-tests/judge.ts';
 import { isTestFile } from '../checks/earlier-tests/test-files.ts';
-import { mayHaveTests, testsIn } from '../checks/weakened/test-cases.ts';
 import { treeOf, type Worktree } from '../git/place.ts';
-import { changesBetween, objectOf } from '../git/versions.ts';
+import { changesBetween } from '../git/versions.ts';
 import type { CheckOutcome, TestHistory, VerifyRun } from './port.ts';
-import { mayDependOnTasks } from './test-check.ts';
+import { mayDependOnTasks } from './test-references.ts';
 
 interface AddedTestsOrder {
   /** Without the requests that could not be stacked. */
@@ -44,28 +42,6 @@ export async function passesEarlierTests(checkout: Worktree, order: AddedTestsOr
   if (tree === (await treeOf(checkout.place, baseline)) && (await hasBaselinePassed(order))) return true;
   const outcome = await order.verify(await commitTree(checkout, tree, commit));
   return outcome.kind === 'passed' && !isEmptyRun(outcome);
-}
-
-/** By how many tests the declarations in test files grow from the baseline to the candidate. */
-export async function countDeclaredTests(
-  checkout: Worktree,
-  commits: Pick<AddedTestsOrder, 'baseline' | 'commit'>,
-): Promise<number> {
-  const { changes = [] } = (await findEditsBetween(checkout, commits)) ?? {};
-  const versions = changes
-    .flatMap(({ after, before, from, to }) => [
-      { id: objectOf(after), path: to, sign: 1 },
-      { id: objectOf(before), path: from, sign: -1 },
-    ])
-    .filter(({ path }) => isTestFile(path) && mayHaveTests(path));
-  const texts = await readTexts(
-    checkout,
-    versions.flatMap(({ id }) => id ?? []),
-  );
-  const counts = versions.map(
-    ({ id, path, sign }) => sign * testsIn(path, texts.get(id)).filter(({ kind }) => kind === 'test').length,
-  );
-  return counts.reduce((sum, count) => sum + count, 0);
 }
 
 /** Tests stay as another task has left them if its gate has judged that: their earlier versions may be obsolete. */

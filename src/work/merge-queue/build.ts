@@ -4,6 +4,7 @@ import type { Batch } from '#consensus/tasks/queue/merge-policy.ts';
 import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
 import { lineOf } from './output.ts';
 import type { Candidate, CheckOutcome, CheckPhase, MergeWorkspace, WaitListener } from './port.ts';
+import type { SplitNotice } from './split-text.ts';
 import { type ComparedOutcome, TestCheck } from './test-check.ts';
 
 /** `error`: no work is to blame. `empty`: nothing could be stacked. */
@@ -20,6 +21,7 @@ interface BuildOrder {
 interface BuildListener {
   onOutput(text: string): void;
   onPhase(phase: CheckPhase): void;
+  onSplit(notice: SplitNotice): Promise<void>;
 }
 
 export class Build {
@@ -79,11 +81,11 @@ export class Build {
   }
 
   /** Starts the verification, unless the build has already ended. `ahead`: the builds that it is stacked on. */
-  verify({ onOutput, onPhase }: BuildListener, ahead: readonly Build[]): void {
+  verify({ onOutput, onPhase, onSplit }: BuildListener, ahead: readonly Build[]): void {
     if (this.#candidate === undefined || this.#end !== undefined) return;
     this.#done = this.#candidate
       .verify({ signal: this.#signal, onOutput, onPhase, onWait: this.#onWait })
-      .then((outcome) => this.#compare(outcome, { ahead, onOutput }))
+      .then((outcome) => this.#compare(outcome, { ahead, onOutput, onSplit }))
       .then(
         (outcome) => this.#finish(outcome),
         (error: unknown) => this.#finish(this.#endOf(error)),
@@ -93,7 +95,7 @@ export class Build {
   /** The test results of its parent are known when the builds ahead have passed. Otherwise this build is aborted. */
   async #compare(
     outcome: CheckOutcome,
-    { ahead, onOutput }: { readonly ahead: readonly Build[]; onOutput(text: string): void },
+    { ahead, onOutput, onSplit }: Omit<BuildListener, 'onPhase'> & { readonly ahead: readonly Build[] },
   ): Promise<ComparedOutcome> {
     const signal = this.#signal;
     this.#candidate?.release();
@@ -102,6 +104,7 @@ export class Build {
     const check = new TestCheck({
       batch,
       onOutput,
+      onSplit,
       onWait: this.#onWait,
       parent: this.parent,
       signal,

@@ -21,7 +21,7 @@ import {
   type PolicyStep,
   UNCHECKED,
 } from '#consensus/tasks/queue/merge-policy.ts';
-import { isMergeable } from '#consensus/tasks/queue/queue-record.ts';
+import { isMergeable, SPLIT_NOTICE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
 import type { QueueView, RequestView } from '#consensus/tasks/queue/queue-view.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { failsAlike } from '../checks/failure-signature.ts';
@@ -29,6 +29,7 @@ import { Build } from './build.ts';
 import type { QueueHold } from './hold.ts';
 import { lineOf } from './output.ts';
 import type { CheckPhase, MergeWorkspace, QueueReading } from './port.ts';
+import { failedBatchText, type SplitNotice } from './split-text.ts';
 
 type Passed = Extract<Build['end'], { readonly kind: 'passed' }>;
 
@@ -173,14 +174,24 @@ class Driver {
       this.#pastSetup.add(build);
       if (this.#endsWithSetup) void this.#outage.end();
     };
-    build.verify({ onOutput: show, onPhase }, ahead);
+    build.verify({ onOutput: show, onPhase, onSplit: (notice) => this.#announce(notice, view) }, ahead);
   }
 
-  /** Sends pending output, and the duration of a pass for this holder and later ones. */
-  #reportEnd(build: Build, { level = 0 }: QueueView): Promise<void> {
-    const durationMs = build.end?.kind === 'passed' ? build.end.durationMs : undefined;
-    if (durationMs === undefined || level < UNATTENDED_LEVEL) return this.#hold.flush();
-    return this.#hold.report({ verifyTime: { taskId: build.batch.task.taskId, durationMs } });
+  /** Tells the user why a batch needs further runs. An older log can show that only among the output of `verify`. */
+  async #announce({ advice, reason }: SplitNotice, { level = 0 }: QueueView): Promise<void> {
+    if (level < SPLIT_NOTICE_LEVEL) return this.#hold.write(`${reason}\n`);
+    const fields = { splitReason: lineOf(reason), ...present({ advice: advice && lineOf(advice) }) };
+    // The next step of the holder meets the same error, and handles it.
+    await this.#hold.report(fields).catch(ifSwarmError);
+  }
+
+  /** Sends pending output, the reason for splitting a batch, and the duration of a pass for this holder and later ones. */
+  async #reportEnd({ batch, end, stacked }: Build, view: QueueView): Promise<void> {
+    if (end?.kind === 'failed' && stacked.length > 1)
+      await this.#announce({ reason: failedBatchText(stacked, end.failure) }, view);
+    const durationMs = end?.kind === 'passed' ? end.durationMs : undefined;
+    if (durationMs === undefined || (view.level ?? 0) < UNATTENDED_LEVEL) return this.#hold.flush();
+    return this.#hold.report({ verifyTime: { taskId: batch.task.taskId, durationMs } });
   }
 
   /** Work that conflicts with other work of its batch stays in the queue, because that work may yet be rejected. */

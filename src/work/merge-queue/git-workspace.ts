@@ -6,6 +6,7 @@ import { timelineIn } from '#base/state/timeline.ts';
 import type { BareId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
+import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import { type Batch, hasAddedTests, UNCHECKED } from '#consensus/tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -21,10 +22,12 @@ import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../work
 import { stackWork, updateResult } from '../worktree/result/stack.ts';
 import { requireConfinement } from '../worktree/steps/confinement.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
-import { countDeclaredTests, passesEarlierTests } from './added-tests.ts';
+import { passesEarlierTests } from './added-tests.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
+import { commitWithoutSuite, countDeclaredTests } from './suite-files.ts';
 import { StoredTestHistory } from './test-history.ts';
+import type { DeclaredTests } from './test-suites.ts';
 import { withVariableAdvice } from './withheld-variables.ts';
 
 export interface GitWorkspaceOptions {
@@ -43,7 +46,7 @@ export interface GitWorkspaceOptions {
 }
 
 type Stacked = Omit<Candidate, 'release' | 'verify'>;
-type Options<Name extends 'pin' | 'follow'> = Parameters<MergeWorkspace[Name]>[1];
+type Options<Name extends 'commitWithoutSuite' | 'pin' | 'follow'> = Parameters<MergeWorkspace[Name]>[1];
 
 /** Ignored paths that a rejection names. */
 const MAX_IGNORED = 200;
@@ -102,8 +105,7 @@ export class GitWorkspace implements MergeWorkspace {
     if (base.conflicts.length > 0 || !(await passesEarlierTests(checkout, order)))
       return { kind: 'failed', failure: UNCHECKED };
     const outcome = await this.#verify(checkout, { ...candidate, isFresh, task }, options);
-    if (outcome.kind !== 'passed') return outcome;
-    return { ...outcome, declaredTests: await countDeclaredTests(checkout, commits), passesEarlierTests: true };
+    return outcome.kind === 'passed' ? { ...outcome, passesEarlierTests: true } : outcome;
   }
 
   async #verify(
@@ -140,6 +142,15 @@ export class GitWorkspace implements MergeWorkspace {
       return { ...outcome, failure: withVariableAdvice(outcome.failure, { user: own, check: environment }) };
     }
     return compareWithWorktrees(checkout, stacked, outcome);
+  }
+
+  async declaredTests(work: RequestedWork): Promise<DeclaredTests> {
+    return countDeclaredTests(await this.#open(), work);
+  }
+
+  async commitWithoutSuite(commit: string, { signal, suite }: Options<'commitWithoutSuite'>): Promise<string> {
+    const checkout = await openCheckout({ ...(await this.#open()), head: commit }, { signal });
+    return commitWithoutSuite(checkout, { commit, suite }).finally(() => checkout.release());
   }
 
   async treeOf(commit: string): Promise<string> {

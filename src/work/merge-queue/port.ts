@@ -2,11 +2,12 @@
 
 import type { FullId, Millis, TaskId } from '#base/values/ids.ts';
 import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
+import type { RequestedWork, Rewrite } from '#consensus/tasks/commands/queue-command.ts';
 import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { Batch, Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
+import type { DeclaredTests, KnownSuites } from './test-suites.ts';
 
 export interface QueueReading {
   /** Undefined if the queue does not exist. */
@@ -36,8 +37,6 @@ export type CheckOutcome = { readonly tests?: TestResults; readonly isSetupReuse
       readonly kind: 'passed';
       /** Present if the candidate has work with `addedTests`. */
       readonly passesEarlierTests?: true;
-      /** For such a candidate: the number of tests that its sources declare beyond those of its parent. */
-      readonly declaredTests?: number;
       /** Of `verify` alone, in whole milliseconds. Absent if there is none. */
       readonly durationMs?: Millis;
       readonly output: string;
@@ -57,6 +56,8 @@ export interface VerifyRun {
   /** The tasks that it ran for, if the command may depend on them; otherwise empty. */
   readonly subject: string;
   readonly tests?: TestResults;
+  /** Which suites of the commit `verify` counts, as far as that is known. */
+  readonly suites?: KnownSuites;
 }
 
 /** The files of `commit` with the commands and variables of `task`. */
@@ -121,6 +122,13 @@ export interface MergeWorkspace {
   isTransient(error: unknown): boolean;
   /** Moves no ref. The caller must `release` the candidate. */
   stack(order: { readonly parent: string; readonly batch: Batch; readonly signal: AbortSignal }): Promise<Candidate>;
+  /** The tests that the work adds to the sources of test files, or removes from them. Its commits must have been stacked. */
+  declaredTests(work: RequestedWork): Promise<DeclaredTests>;
+  /** Writes a commit that lacks the test files of a suite, only to be verified. */
+  commitWithoutSuite(
+    commit: string,
+    options: { readonly suite: string; readonly signal: AbortSignal },
+  ): Promise<string>;
   treeOf(commit: string): Promise<string>;
   /** Makes a candidate durable, and available to any later holder. */
   pin(

@@ -30,6 +30,7 @@ const fileSchema = z.object({
     z.object({
       hasPassed: z.boolean(),
       subject: z.string(),
+      suites: z.object({ counted: names, uncounted: names }).exactOptional(),
       tests: z
         .object({
           counts: z.object({

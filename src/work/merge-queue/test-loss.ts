@@ -77,7 +77,7 @@ export function findLoss(
   candidate: TestResults | undefined,
   waivers: Waivers,
 ): Loss | undefined {
-  if (waivers.every((waiver) => waiver === 'may-lose')) return undefined;
+  if (mayAllLose(waivers)) return undefined;
   if (candidate === undefined) return (baseline?.required ?? 0) > 0 ? { kind: 'vanished', tests: [] } : undefined;
   const parent = baseline?.isRed && candidate.runners.includes('go test (packages)') ? byPackage(baseline) : baseline;
   const tests = parent === undefined ? [] : lostTests(parent, candidate, waivers);
@@ -90,13 +90,21 @@ export function findLoss(
   return canSplit && !candidate.isNamed && skipped > parent.counts.skipped ? { kind: 'unclear', tests } : undefined;
 }
 
-/** For a batch of several tasks: without names, fewer new passes than new tests may mean that one task has disabled some. */
+/**
+ * For several tasks whose tests have no names: if fewer new tests pass than the `gain` that they declare, one task may have
+ * lost as many as another has added.
+ */
 export function findHiddenLoss(
   parent: Baseline | undefined,
-  { declaredTests, tests }: { readonly declaredTests?: number; readonly tests?: TestResults },
+  candidate: TestResults | undefined,
+  { gain, waivers }: { readonly gain: number; readonly waivers: Waivers },
 ): Loss | undefined {
-  if (parent?.isRed !== false || tests?.isNamed !== false || declaredTests === undefined) return undefined;
-  return tests.counts.passed < parent.required + declaredTests ? { kind: 'unclear', tests: [] } : undefined;
+  if (parent?.isRed !== false || candidate?.isNamed !== false || mayAllLose(waivers)) return undefined;
+  return candidate.counts.passed < parent.required + gain ? { kind: 'unclear', tests: [] } : undefined;
+}
+
+function mayAllLose(waivers: Waivers): boolean {
+  return waivers.every((waiver) => waiver === 'may-lose');
 }
 
 function byPackage(baseline: Baseline): Baseline {
@@ -168,6 +176,7 @@ function shortName(name: string): string {
 function summaryOf({ kind }: Loss, { candidate, parent }: Compared): string {
   const before = parent === undefined ? '' : ` (before: ${countsText(parent)})`;
   if (candidate === undefined) return `verify no longer reports any tests${before}`;
+  if (kind === 'unclear') return `one task may have lost tests: ${countsText(candidate)}${before}`;
   return `${kind === 'nothing-passes' ? 'no test passes' : 'tests were lost'}: ${countsText(candidate)}${before}`;
 }
 

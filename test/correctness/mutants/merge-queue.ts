@@ -124,7 +124,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'loss-is-not-confirmed',
     bug: 'a test with a random name is blamed on a task',
-    file: 'work/merge-queue/test-check.ts',
+    file: 'work/merge-queue/test-references.ts',
     find: 'return runs.length < 2 ||',
     replace: 'return runs.length < 1 ||',
     killedBy: SIMULATOR,

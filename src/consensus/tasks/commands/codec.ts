@@ -281,7 +281,10 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   withdraw: [fenced],
   'start-queue': [{ queue: text, head: text }, { task: taskFence }],
   'take-queue': [{ queue: text, holder: text }, { isLastResort: isTrue }],
-  'report-queue': [queueFence, { verifying: texts, waitsFor: text, base, verifyTime, output: text }],
+  'report-queue': [
+    queueFence,
+    { verifying: texts, waitsFor: text, base, verifyTime, splitReason: text, advice: text, output: text },
+  ],
   'release-queue': [queueFence],
   'expire-queue': [{ ...queueFence, renewedAt: positive }],
   'decide-merge': [

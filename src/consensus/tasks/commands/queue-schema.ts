@@ -91,6 +91,8 @@ export const queueCommands = [
     ...fencedQueue,
     verifying: z.array(taskId).max(MAX_LIVE_TASKS).exactOptional(),
     waitsFor: line.exactOptional(),
+    splitReason: line.exactOptional(),
+    advice: line.exactOptional(),
     verifyTime: z.strictObject({ taskId, durationMs: z.int().min(0) }).exactOptional(),
     base: z
       .strictObject({ commit: commitId, failure: line.exactOptional(), taskId: taskId.exactOptional() })

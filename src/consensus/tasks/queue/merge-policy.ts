@@ -41,6 +41,12 @@ interface Trial {
   readonly isSetupReused?: boolean;
 }
 
+/** What else a failed run of a batch has shown. */
+interface FailureDetails extends Pick<Trial, 'isSetupReused'> {
+  /** The request that is known to lose tests. It is tried alone next, because in a smaller batch its loss could be hidden. */
+  readonly culprit?: RequestView | undefined;
+}
+
 interface Situation {
   readonly queue: QueueView;
   readonly running: readonly Batch[];
@@ -235,7 +241,12 @@ export class MergePolicy {
   }
 
   /** `stacked`: the requests of `batch` that had no conflict. */
-  onFailed(batch: Batch, stacked: readonly RequestView[], failure: Failure, { isSetupReused = false } = {}): void {
+  onFailed(
+    batch: Batch,
+    stacked: readonly RequestView[],
+    failure: Failure,
+    { culprit, isSetupReused = false }: FailureDetails = {},
+  ): void {
     for (const key of new Set([keyOf(batch.requests), keyOf(stacked)])) {
       const count = isSetupReused ? 1 : (this.#trials.get(key)?.count ?? 0) + 1;
       this.#trials.set(key, { count, failure, isSetupReused, requests: batch.requests });
@@ -248,7 +259,7 @@ export class MergePolicy {
     if (hasHeldPort(failure.reason) && this.#bases.get(group) === 'passed') this.#bases.delete(group);
     const base = this.#bases.get(group);
     const isBlameless = base !== undefined && base !== 'passed';
-    this.#suspects = isBlameless ? [] : stacked.filter(isWaiting);
+    this.#suspects = isBlameless ? [] : (culprit ? [culprit] : stacked).filter(isWaiting);
     if (!isBlameless) this.#window = Math.max(1, Math.floor(this.#window / 2));
   }
 

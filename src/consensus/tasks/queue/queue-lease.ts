@@ -64,9 +64,10 @@ export function takeQueue(change: Change, command: CommandOf<'take-queue'>): Tas
 export function reportQueue(change: Change, command: CommandOf<'report-queue'>): TaskResult<'report-queue'> {
   const held = findQueue(change.state, command);
   if ('ok' in held) return held;
-  const { base, output, verifying, verifyTime, waitsFor = held.waitsFor ?? '' } = command;
+  const { advice, base, output, splitReason, verifying, verifyTime, waitsFor = held.waitsFor ?? '' } = command;
   if (verifying !== undefined) markVerifying(change, held.name, verifying);
   if (output !== undefined) emitOutput(change, held, output);
+  if (splitReason !== undefined) change.events.push({ type: 'queue', queue: held.name, notice: splitReason });
   const isDelayNew = waitsFor !== (held.waitsFor ?? '');
   if (isDelayNew) explainDelay(change, held.name, waitsFor);
   const { waitsFor: _replaced, ...rest } = held;
@@ -74,7 +75,13 @@ export function reportQueue(change: Change, command: CommandOf<'report-queue'>):
   const renewed = { ...queue, lease: { ...held.lease, renewedAt: change.index } };
   if (base?.commit === held.head) reportBase(change, renewed, base);
   else putQueue(change, renewed, isDelayNew ? {} : undefined);
+  if (advice !== undefined) adviseOnce(change, held.name, advice);
   return accept(fenceOf(command));
+}
+
+function adviseOnce(change: Change, name: string, notice: string): void {
+  const queue = change.state.queues.get(name);
+  if (queue !== undefined && !queue.notices.includes(notice)) putQueue(change, queue, { notice });
 }
 
 function reportBase(change: Change, held: QueueRecord, { failure: reason, taskId }: BaseOutcome): void {

@@ -68,7 +68,7 @@ const MAX_COMPARED_BYTES = 1024 * 1024;
 
 /** The contents of blobs by id, without those over 1 MiB. */
 export async function readTexts(
-  { place }: Worktree,
+  { place }: Pick<Worktree, 'place'>,
   ids: readonly string[],
 ): Promise<ReadonlyMap<string | undefined, string>> {
   const texts = new Map<string, string>();

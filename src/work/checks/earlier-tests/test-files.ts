@@ -53,6 +53,7 @@ export function isTestFile(path: string): boolean {
   return testFileKind(path) !== undefined;
 }
 
-function isTestDirectory(name: string): boolean {
+/** True for the name of a directory that holds tests or their data. */
+export function isTestDirectory(name: string): boolean {
   return TEST_DIRECTORIES.some((pattern) => pattern.test(name));
 }

@@ -4,7 +4,7 @@ import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { mentionsOutage } from '../outages.ts';
 import { Violation } from '../violation.ts';
-import { QUEUE } from './plan.ts';
+import { losesTests, QUEUE, type QueuePlan } from './plan.ts';
 import type { QueueSwarm } from './swarm.ts';
 import type { World } from './world.ts';
 
@@ -13,6 +13,24 @@ export function checkOutcome(world: World, swarm: QueueSwarm): void {
   checkQueue(world, swarm);
   checkOutagesAreOver(world, swarm);
   swarm.log.checkReplay();
+}
+
+/**
+ * Work that passes needs at most the runs of `verify` of a serial queue: one for the base, one for each task, and one for its
+ * earlier tests. A loss with a waiver may take two more, to confirm it and to try a suite. If whole suites explain the counts,
+ * a batch needs only its own two runs, once the suites are known.
+ */
+export function checkRuns({ isCalm, tasks }: QueuePlan, counts: ReadonlyMap<string, number>): void {
+  const effects = tasks.map(({ effect }) => effect);
+  if (!isCalm || effects.some(losesTests)) return;
+  const count = (event: string): number => counts.get(event) ?? 0;
+  const runs = count('verify passed') + count('earlier tests');
+  const serial = 1 + tasks.length + effects.filter(({ earlierTests }) => earlierTests).length;
+  const waived = effects.filter(({ waiver }) => waiver).length;
+  const suites = new Set(effects.map(({ suite }) => suite));
+  const batched = 2 * suites.size + 2 * count('decide-merge ok');
+  const bound = waived === 0 && !suites.has('filtered') ? Math.min(serial, batched) : serial + 2 * waived;
+  if (runs > bound) throw new Violation('A green batch is cheap', `verify ran ${runs} times, and ${bound} suffice`);
 }
 
 /** A task stays parked only if it is bad, or if a task that the base needs was cancelled. */

@@ -17,6 +17,8 @@ export interface Effect {
   readonly fixes?: string;
   /** How many tests it adds. */
   readonly adds?: number;
+  /** The suite of the added tests. Default: `main`. */
+  readonly suite?: Suite;
   /** What it does to a test of the base that no other change touches. `vanish`: the command then reports no tests. */
   readonly alters?: { readonly test: string; readonly how: 'delete' | 'skip' | 'rename' | 'vanish' };
   readonly waiver?: RequestedWork['tests'];
@@ -25,6 +27,9 @@ export interface Effect {
   /** It weakens a check, so a user or a reviewer must accept it. */
   readonly weakens?: true;
 }
+
+/** `verify` runs all tests of `main`, none of `other`, and only the earlier ones of `filtered`. */
+type Suite = 'main' | 'other' | 'filtered';
 
 export interface PlannedTask {
   /** Without the run. */
@@ -63,6 +68,10 @@ export interface QueuePlan {
   readonly flakiness: number;
   /** The runner has a test whose name differs in every run. */
   readonly hasRandomName: boolean;
+  /** The runner prints only counts. */
+  readonly hasNoNames?: true;
+  /** Only the tasks' changes to tests can cause further runs of `verify`, so their number has a bound. */
+  readonly isCalm?: true;
   /** Probability of a fault at each step of a process. */
   readonly faultRate: number;
   /** No faults start after this time. */
@@ -142,6 +151,40 @@ export function withDecisions(drawn: QueuePlan, chance: Chance): QueuePlan {
     asks: chance.happens(0.2),
   }));
   return { ...plan, hasChecks: true, hasRepairTurns: true, tasks };
+}
+
+/**
+ * Turns most plans without faults and with a passing base into calm ones, whose tasks all pass `verify`. They add tests that
+ * `verify` may not run, or lose some with or without a waiver, mostly under a runner that prints only counts.
+ */
+export function withCalmBatches(plan: QueuePlan, chance: Chance): QueuePlan {
+  if (plan.faultRate > 0 || plan.failing.length > 0 || plan.flakiness > 0 || chance.happens(0.2)) return plan;
+  return calmPlan(plan, chance);
+}
+
+/** As `withCalmBatches`, for any plan. */
+export function calmPlan(plan: QueuePlan, chance: Chance): QueuePlan {
+  const suites = chance.pick<Suite[]>([
+    ['other'],
+    ['main', 'other'],
+    ['main', 'filtered'],
+    ['main', 'other', 'filtered'],
+  ]);
+  const [lossShare, waiver] = [chance.pick([0, 0.2]), chance.pick([{}, { waiver: 'may-lose' }] as const)];
+  const tasks = Array.from({ length: chance.integer(4, 16) }, (_, at): PlannedTask => {
+    const loses = { alters: { test: `old-t${at}`, how: chance.pick(['delete', 'skip'] as const) }, ...waiver };
+    const change = chance.happens(lossShare) ? loses : { adds: chance.integer(1, 3), suite: chance.pick(suites) };
+    return { ...PLAIN, id: `t${at}`, effect: { ...change, ...(!('waiver' in change) && { earlierTests: 'pass' }) } };
+  });
+  const calm = { isCalm: true, failing: [], flakiness: 0, faultRate: 0, hasRandomName: false } as const;
+  return {
+    ...plan,
+    ...calm,
+    ...(chance.happens(0.8) && { hasNoNames: true }),
+    capacities: [8],
+    hasRepairTurns: true,
+    tasks,
+  };
 }
 
 const PLAIN = { verify: MAIN_VERIFY, dependsOn: [], effect: {}, isStubborn: false, isLate: false } as const;

@@ -9,6 +9,8 @@ export interface Change extends Effect {
   readonly taskId?: string;
   /** The command whose tests it affects. */
   readonly verify?: string | undefined;
+  /** The suite whose files it removes, in a commit that is only verified. */
+  readonly removes?: string;
   /** Its agent has not finished it. */
   readonly isPartial?: true;
 }

@@ -8,8 +8,8 @@ import { Outages } from '../outages.ts';
 import type { SimulationReport } from '../simulation.ts';
 import { EventHash, Trace } from '../trace.ts';
 import { Violation } from '../violation.ts';
-import { checkOutcome } from './outcome.ts';
-import { planOf, type QueuePlan, withDecisions, withOutages } from './plan.ts';
+import { checkOutcome, checkRuns } from './outcome.ts';
+import { planOf, type QueuePlan, withCalmBatches, withDecisions, withOutages } from './plan.ts';
 import { Repository } from './repository.ts';
 import { MAX_FAULT_MS, QueueSwarm } from './swarm.ts';
 import type { World } from './world.ts';
@@ -56,7 +56,8 @@ class QueueRun {
   constructor({ hasOutages, plan: replaced, print, seed }: QueueSimulationOptions) {
     const chance = new Chance(seed);
     const drawn = withDecisions(planOf(chance.stream('plan')), chance.stream('decisions'));
-    const plan = { ...(hasOutages ? withOutages(drawn, chance.stream('outages')) : drawn), ...replaced };
+    const own = replaced === undefined ? withCalmBatches(drawn, chance.stream('calm')) : drawn;
+    const plan = { ...(hasOutages ? withOutages(drawn, chance.stream('outages')) : own), ...replaced };
     const time = new VirtualTime();
     this.#seed = seed;
     this.#trace = print && new Trace(print);
@@ -109,6 +110,7 @@ class QueueRun {
     this.#runFor(IDLE_MS);
     if (log.entries.length > length) throw new Violation('No busy loop', 'the log grows although no task is open');
     checkOutcome(this.#world, this.#swarm);
+    checkRuns(plan, this.#counts);
   }
 
   #runFor(ms: Millis): void {

@@ -26,12 +26,18 @@ export class ModelTests implements TestHistory {
       'smoke',
       ...old.filter((name) => !failures.includes(name) && !altered.some(({ test }) => test === name)),
       ...having('rename').map((test) => `renamed-${test}`),
-      ...changes.flatMap(({ adds = 0, name }) => Array.from({ length: adds }, (_, at) => `new-${name}-${at}`)),
+      ...changes
+        .filter(({ suite = 'main' }) => suite === 'main')
+        .flatMap(({ adds = 0, name }) => Array.from({ length: adds }, (_, at) => `new-${name}-${at}`)),
       ...(plan.hasRandomName ? [`user-${chance.integer(0, 2 ** 30).toString(36)}`] : []),
     ];
     const failed = failures.map((test) => (inherited.includes(test) ? test : `${test}.js`));
     const skipped = having('skip');
     const counts = { passed: passed.length, failed: failed.length, skipped: skipped.length };
+    // Of the suites that tasks add to, only `other` has no test that runs.
+    const lacksTests = all.some(({ removes }) => removes !== undefined && removes !== 'other');
+    if (plan.hasNoNames)
+      return { counts: { ...counts, ...(lacksTests && { passed: 1 }) }, runners: ['model'], isNamed: false };
     return { counts, runners: ['model'], names: { passed, failed, skipped }, isNamed: true };
   }
 

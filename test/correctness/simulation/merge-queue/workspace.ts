@@ -2,15 +2,17 @@
 
 import { isTransient, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
+import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import { type Batch, hasAddedTests, UNCHECKED } from '#consensus/tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from '#work/merge-queue/port.ts';
+import type { DeclaredTests } from '#work/merge-queue/test-suites.ts';
 import type { Waiter } from '../outages.ts';
 import type { Applied } from './repository.ts';
 import { ModelTests } from './tests.ts';
 import type { Host, World } from './world.ts';
 
-type Options<Name extends 'pin' | 'follow'> = Parameters<MergeWorkspace[Name]>[1];
+type Options<Name extends 'commitWithoutSuite' | 'pin' | 'follow'> = Parameters<MergeWorkspace[Name]>[1];
 
 /** The only worker with the variables that `envFrom` names. */
 const PRIVILEGED_WORKER = 'w1';
@@ -87,6 +89,7 @@ export class ModelWorkspace implements MergeWorkspace {
     const outcome = await this.#verify(commit, task, options);
     const changes = requests.filter(hasAddedTests).map(({ work }) => this.#world.repository.changeOf(work.commit));
     if (changes.length === 0) return outcome;
+    this.#world.note(this.#host.id, 'earlier tests');
     const fails = changes.some(
       ({ adds = 0, earlierTests }) => earlierTests === 'fail' || (outcome.kind === 'failed' && adds === 0),
     );
@@ -132,6 +135,16 @@ export class ModelWorkspace implements MergeWorkspace {
       failure: { code: 'VERIFY_FAILED', reason: `"${verify}" failed: exit code 1`, output },
       ...tests,
     };
+  }
+
+  async declaredTests({ commit }: RequestedWork): Promise<DeclaredTests> {
+    const { adds = 0, suite = 'main' } = this.#world.repository.changeOf(commit);
+    return new Map([[suite, adds]]);
+  }
+
+  async commitWithoutSuite(commit: string, { suite }: Options<'commitWithoutSuite'>): Promise<string> {
+    this.#world.note(this.#host.id, 'suite tried', () => suite);
+    return this.#world.repository.commit(commit, { name: `without ${suite}`, removes: suite });
   }
 
   async treeOf(commit: string): Promise<string> {

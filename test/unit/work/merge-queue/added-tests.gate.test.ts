@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { SPLIT_NOTICE_LEVEL } from '#consensus/tasks/queue/queue-record.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../attempt/worktree-swarm.ts';
 
@@ -48,10 +49,12 @@ async function inOneBatch(
   const swarm = swarmOf({ ...plan, agents, verify });
   const { folder } = swarm.repository;
   const returned: string[] = [];
+  const splits: string[] = [];
   let queued = 0;
   swarm.beforeCommand = (command) => {
     if (command.kind === 'enqueue' && ++queued === agents) write(folder, { go: '' });
     if (command.kind === 'reject-merge') returned.push(command.taskId);
+    if (command.kind === 'report-queue') splits.push(...[command.splitReason ?? [], command.advice ?? []].flat());
   };
   const afterStart =
     (script: Script): Script =>
@@ -64,7 +67,7 @@ async function inOneBatch(
     Object.fromEntries(Object.entries(scripts).map(([id, script]) => [id, afterStart(script)])),
     waived === undefined ? {} : { [waived]: { worktree } },
   );
-  return { tasks, returned, runs: runsOf(swarm), calls: swarm.calls.length };
+  return { splits, tasks, returned, runs: runsOf(swarm), calls: swarm.calls.length };
 }
 
 test('a batch runs its earlier tests once, and keeps the tests that another task may change', async () => {
@@ -187,6 +190,29 @@ test.each([
   const a = writes({ 'a.test.js': `${NODE_TEST}test('new', () => {});\n` });
   const b = writes({ 'b.test.js': `${NODE_TEST}${line}\n` });
   expect(await inOneBatch({ a, b }, { files, verify })).toMatchObject(expected);
+});
+
+test('without test names, a batch says why it is split, and the task that hides its loss is tried alone', async () => {
+  const it = (name: string) => `it('${name}', () => check('${name}'));\n`;
+  const files = { 'test/unit/a.test.js': it('a'), 'test/e2e/b.test.js': it('b'), 'test/unit/c.test.js': it('c') };
+  const verify = `printf x >>~/runs; echo "$(cat $(grep -L exit test/unit/*) /dev/null | grep -c '^it') passed in 0.01s"`;
+  const scripts = {
+    a: writes({ 'test/unit/a.test.js': it('a') + it('new') }),
+    b: writes({ 'test/e2e/b.test.js': it('b') + it('new') }),
+    c: writes({ 'test/unit/c.test.js': `${it('c')}${it('new')}process.exit(0);\n` }),
+  };
+  const { splits, tasks } = await inOneBatch(scripts, { files, level: SPLIT_NOTICE_LEVEL, verify });
+  expect(tasks).toMatchObject({
+    a: PASSED,
+    b: PASSED,
+    c: { merged: false, evidence: { holds: [{ kind: 'test-loss' }] } },
+  });
+  expect(splits).toEqual(
+    expect.arrayContaining([
+      expect.stringMatching(/^verify prints no names of tests, .* run pytest with -v$/),
+      expect.stringMatching(/^splitting the batch of ., ., .: one task may have lost tests: 2 passed /),
+    ]),
+  );
 });
 
 test('a run of the earlier tests that finds none is no pass', async () => {

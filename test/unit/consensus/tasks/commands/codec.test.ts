@@ -154,6 +154,7 @@ const COMMANDS = [
   { kind: 'take-queue', queue: 'r', holder: 'w', isLastResort: true },
   { kind: 'report-queue', ...held, base: { commit: to, taskId: 'a' } },
   { kind: 'report-queue', ...held },
+  { kind: 'report-queue', ...held, splitReason: 'it failed', advice: 'name the tests' },
   {
     kind: 'report-queue',
     ...held,

@@ -261,6 +261,22 @@ class Benchmark {
   }
 }
 
+test('the task that is known to lose tests is tried alone, where no other can hide its loss', () => {
+  const log = new MergeLog(...'abcd');
+  log.enqueue(...'abcd');
+  const policy = new MergePolicy(failsAlike);
+  const next = (): Batch => (policy.next(log.view, [], 0) as { batch: Batch }).batch;
+  const batch = next();
+  policy.onBase(batch, undefined);
+  policy.onFailed(
+    batch,
+    batch.requests,
+    { code: 'TESTS_LOST', reason: '', output: '' },
+    { culprit: batch.requests[1] },
+  );
+  expect(namesOf(next())).toEqual(['b']);
+});
+
 describe('24 tasks on 8 agents, with 10 s of work and 5 s of tests', () => {
   const SEEDS = [1, 2, 3, 4, 5];
 

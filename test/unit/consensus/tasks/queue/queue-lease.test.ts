@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { validNotices } from '#consensus/tasks/queue/queue-record.ts';
+import { SPLIT_NOTICE_LEVEL, validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import { bytesOf, iterated, Log, restored } from '../../../../support/tasks/log.ts';
 import { BASE, commitId, MergeLog } from '../../../../support/tasks/merge-log.ts';
@@ -130,4 +130,14 @@ test('a snapshot keeps a queue, its requests and the load of the workers', () =>
     log.machine.stateHash,
     bytesOf(log.machine),
   ]);
+});
+
+test('watchers hear each reason for a split and the advice once, and only the advice is kept', () => {
+  const log = new MergeLog();
+  const report = { kind: 'report-queue', ...log.holder, splitReason: 'why', advice: 'how' } as const;
+  const heard = () => log.apply(report).events.flatMap((event) => (event.type === 'queue' && event.notice) || []);
+  log.ok({ kind: 'raise-level', level: SPLIT_NOTICE_LEVEL - 1 });
+  expect(heard()).toEqual([]);
+  log.ok({ kind: 'raise-level', level: SPLIT_NOTICE_LEVEL });
+  expect([heard(), heard(), log.view.notices]).toEqual([['why', 'how'], ['why'], ['how']]);
 });

@@ -1,0 +1,151 @@
+/**
+ * Decides whether a batch that passes `verify` loses tests, if its results alone do not show that: a waiver holds only for its
+ * own task, and without names one task's new tests can hide what another loses.
+ *
+ * The search verifies the first tasks of the batch, halving only the parts that stay in doubt. So a single task is judged as a
+ * serial queue would judge it, with at most one run for each task, and a batch without a loss is merged whole.
+ */
+
+import { hasAddedTests } from '#consensus/tasks/queue/merge-policy.ts';
+import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import type { TestResults } from '../checks/test-results/results.ts';
+import { namingAdvice, partsText, type SplitNotice, withoutSuiteText } from './split-text.ts';
+import { type Baseline, findHiddenLoss, type Loss } from './test-loss.ts';
+import {
+  type Judgement,
+  judge,
+  type Reference,
+  type ReferenceOptions,
+  type TestReferences,
+} from './test-references.ts';
+import { type DeclaredTests, expectedGain, inherit, type KnownSuites, NO_SUITES, suiteToTry } from './test-suites.ts';
+
+export interface SearchOptions extends ReferenceOptions {
+  /** Tells the user why the batch needs further runs. */
+  onSplit?(notice: SplitNotice): Promise<void>;
+}
+
+/** A batch that passes, on a parent that passes. */
+interface Compared extends Judgement {
+  readonly commit: string;
+  readonly tests: TestResults;
+  readonly references: readonly Reference[];
+  readonly baseline: Baseline;
+}
+
+/** The requests of the batch from `from` on and before `to`, with the references before them and the results after them. */
+interface Part {
+  readonly from: number;
+  readonly to: number;
+  readonly before: readonly Reference[];
+  readonly tests: TestResults | undefined;
+}
+
+/** Why a batch must not be merged. `culprit`: the request that loses tests on top of those before it, if one was found. */
+export interface Found {
+  readonly loss: Loss | undefined;
+  readonly culprit?: RequestView | undefined;
+}
+
+/** The outcome for a part with a loss, or with a half that fails `verify`. */
+type Stop = Pick<Found, 'culprit'>;
+
+/** The search in one batch. It throws the errors of the workspace. */
+export class LossSearch {
+  readonly #options: SearchOptions;
+  readonly #references: TestReferences;
+  /** One entry for each request. Empty if the runner names its tests. */
+  #declared: readonly DeclaredTests[] = [];
+  #suites = NO_SUITES;
+
+  constructor(options: SearchOptions, references: TestReferences) {
+    this.#options = options;
+    this.#references = references;
+  }
+
+  /** Returns the loss that keeps the batch from being merged, and what is known about the suites of the candidate. */
+  async run(compared: Compared): Promise<Found & { readonly suites: KnownSuites }> {
+    const { batch, workspace } = this.#options;
+    const { baseline, references, tests } = compared;
+    if (!tests.isNamed) {
+      const known = references[0]?.runs.findLast(({ suites }) => suites !== undefined)?.suites ?? NO_SUITES;
+      this.#declared = await Promise.all(batch.requests.map(({ work }) => workspace.declaredTests(work)));
+      this.#suites = inherit(known, this.#declared, tests.counts.passed - baseline.required);
+    }
+    const found = await this.#findLoss(compared);
+    return { ...found, suites: this.#suites };
+  }
+
+  async #findLoss(compared: Compared): Promise<Found> {
+    const { batch, onSplit } = this.#options;
+    const { requests } = batch;
+    const { baseline, loss, references, tests } = compared;
+    if (requests.length === 1 || !mayPassInParts(loss, requests)) return { loss };
+    const whole = { from: 0, to: requests.length, before: references, tests };
+    const doubtOf = () => loss ?? (requests.some(hasAddedTests) ? this.#hiddenLoss(whole, baseline) : undefined);
+    if (doubtOf() !== undefined) await this.#trySuites(compared);
+    const doubt = doubtOf();
+    if (doubt === undefined) return { loss: undefined };
+    const counts = { parent: baseline.counts, candidate: tests.counts };
+    const declared = loss === undefined ? expectedGain(this.#declared, this.#suites) : undefined;
+    await onSplit?.({ reason: partsText(requests, doubt, { ...counts, declared }), advice: namingAdvice(tests) });
+    const stop = await this.#searchHalves(whole);
+    return stop === undefined ? { loss: undefined } : { ...stop, loss: doubt };
+  }
+
+  /** Verifies the candidate without one suite at a time, until those that `verify` does not count explain the gain. */
+  async #trySuites({ baseline, commit, tests }: Compared): Promise<void> {
+    const { batch, onSplit, signal, workspace } = this.#options;
+    const gain = tests.counts.passed - baseline.required;
+    // A serial queue would run the earlier tests for each of these tasks. The batch spends the runs that it has saved, and
+    // may risk one, because later batches inherit the answer.
+    const spareRuns = Math.max(1, batch.requests.filter(hasAddedTests).length - 1);
+    for (let runs = 0; runs < spareRuns; runs += 1) {
+      const suite = suiteToTry(this.#suites, this.#declared, gain);
+      if (suite === undefined) return;
+      await onSplit?.({ reason: withoutSuiteText(batch.requests, suite), advice: namingAdvice(tests) });
+      const reduced = await workspace.commitWithoutSuite(commit, { suite, signal });
+      const { passed, skipped } = latestPass(await this.#references.verified([reduced]))?.tests?.counts ?? {};
+      const kind = passed === tests.counts.passed && skipped === tests.counts.skipped ? 'uncounted' : 'counted';
+      this.#suites = { ...this.#suites, [kind]: [...this.#suites[kind], suite] };
+    }
+  }
+
+  /** Undefined if neither half loses tests. They cannot be compared if the first fails `verify` without the second. */
+  async #searchHalves({ before, from, tests, to }: Part): Promise<Stop | undefined> {
+    const middle = Math.floor((from + to) / 2);
+    const between = await this.#references.with(this.#options.batch.requests.slice(0, middle));
+    const run = latestPass(between);
+    if (run === undefined) return {};
+    const first = await this.#search({ from, to: middle, before, tests: run.tests });
+    return first ?? this.#search({ from: middle, to, before: between, tests });
+  }
+
+  async #search(part: Part): Promise<Stop | undefined> {
+    const { before, from, tests, to } = part;
+    const requests = this.#options.batch.requests.slice(from, to);
+    if (requests.length === 1) {
+      const { loss } = await this.#references.confirm(before, tests, requests);
+      return loss && { culprit: requests[0] };
+    }
+    const { baseline, loss } = judge(before, tests, requests);
+    return (loss ?? this.#hiddenLoss(part, baseline)) && this.#searchHalves(part);
+  }
+
+  #hiddenLoss({ from, tests, to }: Part, baseline: Baseline | undefined): Loss | undefined {
+    const waivers = this.#options.batch.requests.slice(from, to).map(({ work }) => work.tests);
+    const gain = expectedGain(this.#declared.slice(from, to), this.#suites);
+    return findHiddenLoss(baseline, tests, { gain, waivers });
+  }
+}
+
+/** False for an evident loss that no task of the batch may cause. The policy then looks for that task. */
+function mayPassInParts(loss: Loss | undefined, requests: readonly RequestView[]): boolean {
+  if (loss === undefined || loss.kind === 'unclear') return true;
+  return loss.kind === 'fewer' && requests.some(({ work }) => work.tests !== undefined);
+}
+
+/** Undefined also for two references, which stand for work that could not be stacked. */
+function latestPass([reference, other]: readonly Reference[]) {
+  return other === undefined ? reference?.runs.findLast(({ hasPassed }) => hasPassed) : undefined;
+}
