@@ -70,7 +70,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '6ae48f93855a72ea24bcfe5cce1e22e2d7622b1561218b6f4956d6cab6252a5b',
     'd1c4418fcbff192eff683abc668e96e288527ce84a56b10a298a4b6295f18014',
     '8af6e87d89a59af75de9f3613f085799778b8981c8eac7b50e8a2cbeb1d88837',
-    'ce0f07eba593135c049effe84fccbf3e0b6e5813d82f2cc58823be8f61c5240e',
+    'b742cec5bc9f3d2a2285a09d5309437acc922d50cbc800e8ec8866866a51963a',
   ],
   'crdt-synchronizer.md': [
     '28a594b7077f969997fab34fefe5cd821de10d51a5ee4f814c7da2097adb9a0c',

@@ -44,7 +44,7 @@ const RULES = [
 
 const FIELDS = `Your answer has two fields:
 - "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (any part of it fails) or "blocked" (you could not find out). The evidence is what you ran and saw: at most 20 words if it is met, otherwise enough to reproduce it, and what you expected.
-- "findings": every other problem that you have tried, once each; often none. Each has a one-line "summary", as "evidence" the commands and what you saw and expected, as "concerns" the ids of any listed concerns that describe it (use ids in no text), and a "status":
+- "findings": every other problem that you have tried, once each; often none. Each has a one-line "summary", as "evidence" the commands and what you saw and expected, as "concerns" the ids of any listed concerns that describe it (the user does not know these ids, so keep them out of texts), and a "status":
   - "defect": the result is wrong for a use that the goal names, or this work has needlessly broken what worked before. It is sent for repair, also if an author knew of it or the base has it too. A wish of your own is no defect.
   - "outside-goal": any other real problem. It is only shown to the user.
   - "resolved": a listed concern that does not occur.`;
