@@ -127,7 +127,9 @@ test('a model reads code as lines, and a program always gets its lines of JSON',
   expect(promptOf(execution, { kind: 'new' })).toContain(asBlock('goal', goal));
   expect(promptOf(execution, { kind: 'new' })).toContain(asBlock('task', CONTINUED.prompt));
   const prompt = promptOf(execution, { kind: 'resumed' }, { reservations: 'cli', isProgram: true });
-  const values = [...prompt.matchAll(/^(?:goal|task|notes|follow-up): (.*)$/gm)].map(([, json = '']) => JSON.parse(json));
+  const values = [...prompt.matchAll(/^(?:goal|task|notes|follow-up): (.*)$/gm)].map(([, json = '']) =>
+    JSON.parse(json),
+  );
   expect(values).toMatchObject([goal, { prompt: CONTINUED.prompt }, [{}, {}], { text: 'one\ntwo' }]);
 });
 
