@@ -107,6 +107,16 @@ describe('Claude Code', () => {
 
   const leaving = (command: string): Call => ['Bash', { command, dangerouslyDisableSandbox: true }];
 
+  test("gives commands the attempt's temporary directory, which no other task has", async () => {
+    const { task, top } = await setUp();
+    const temporary = join(top, "attempt's own");
+    mkdirSync(temporary);
+    const { sandbox } = task({});
+    const execution = task({ sandbox: { ...sandbox, temporary, writable: [...sandbox.writable, temporary] } });
+    await run(execution, ['echo a >"$TMPDIR/edit.py"', 'cp "$TMPDIR/edit.py" "$TMPDIR/kept"']);
+    expect(readdirSync(temporary)).toEqual(expect.arrayContaining(['edit.py', 'kept']));
+  });
+
   test('runs any command inside, and only what is allowed outside, whatever the project adds', async () => {
     const { paths, port } = await startServer();
     const world = await setUp((top) => ({

@@ -1,5 +1,7 @@
 /** Expresses a sandbox policy in the settings of Claude Code. Source: https://code.claude.com/docs/en/sandboxing */
+import { shellWord } from '#base/shell/processes.ts';
 import { hiddenPaths, type SandboxPolicy } from '../../../sandbox/policy.ts';
+import { temporaryVariables } from '../../../sandbox/variables.ts';
 import { grantedCommands } from '../../denials.ts';
 import type { Execution } from '../../port.ts';
 import { editsOf, toolOf } from '../../restrictions.ts';
@@ -102,11 +104,23 @@ export function readRules(policy: SandboxPolicy): Settings {
 /** In the sandbox these bypass the proxy, so they lead to the sandbox's own network. */
 const UNPROXIED = [...LOOPBACK, '169.254.0.0/16', ...PRIVATE_NETWORKS];
 
-/** A script for `CLAUDE_ENV_FILE` that sends the local ones of `hosts` through the proxy; undefined if there are none. */
-export function proxyScript(hosts: readonly string[]): string | undefined {
+/**
+ * A script for `CLAUDE_ENV_FILE` that sets the variables of sandboxed commands; undefined if there are none. The client's own
+ * `TMPDIR` is the same for all sessions, so one task could overwrite the script of another, which would then run it.
+ */
+export function commandScript({ hosts, temporary }: Pick<SandboxPolicy, 'hosts' | 'temporary'>): string | undefined {
+  const variables = { ...proxyVariables(hosts), ...(temporary !== undefined && temporaryVariables(temporary)) };
+  const exported = Object.entries(variables).map(([name, value]) => `${name}=${shellWord(value)}`);
+  return exported.length === 0
+    ? undefined
+    : `if [ -n "\${SANDBOX_RUNTIME-}" ]; then export ${exported.join(' ')}; fi\n`;
+}
+
+/** The variables that send the local ones of `hosts` through the proxy. Empty if there are none. */
+function proxyVariables(hosts: readonly string[]): Readonly<Record<string, string>> {
   const kept = UNPROXIED.filter((entry) => !hosts.some((host) => isUnproxied(host, [entry])));
-  if (kept.length === UNPROXIED.length) return undefined;
+  if (kept.length === UNPROXIED.length) return {};
   // An empty list would make some tools fall back to their default.
   const list = kept.join(',') || 'none.invalid';
-  return `if [ -n "\${SANDBOX_RUNTIME-}" ]; then export NO_PROXY=${list} no_proxy=${list}; fi\n`;
+  return { NO_PROXY: list, no_proxy: list };
 }

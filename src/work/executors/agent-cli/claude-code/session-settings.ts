@@ -11,7 +11,7 @@ import { checkoutSettings } from './checkout-settings.ts';
 import { grantHook } from './grant-hook.ts';
 import { merged, type Settings, withParentSettings } from './parent-settings.ts';
 import { missingPaths, PLACEHOLDERS } from './placeholders.ts';
-import { exactCommands, proxyScript, readRules, sandboxOf } from './sandbox.ts';
+import { commandScript, exactCommands, readRules, sandboxOf } from './sandbox.ts';
 import { readSandboxSettings, type SandboxSettings } from './sandbox-settings.ts';
 import { isRestrictive } from './settings.ts';
 
@@ -67,7 +67,7 @@ async function additionsOf(call: Call, mode: string | undefined): Promise<Additi
   if (obstacle !== undefined) return { settings: withoutSandbox, notices: [`not using the sandbox: ${obstacle}`] };
   // Worktrees are cleaned when an attempt opens them.
   if (execution.worktree === undefined) removeStalePlaceholders(realPathOf(cwd), PLACEHOLDERS);
-  const script = own.enabledBy === 'user' ? undefined : proxyScript(policy.hosts);
+  const script = own.enabledBy === 'user' ? undefined : commandScript(policy);
   return {
     settings: { ...readRules(policy), ...sandboxOf(policy, execution, own) },
     notices: noticesOf(own),

@@ -5,7 +5,7 @@ import { parse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
-import { proxyScript, sandboxOf } from '#work/executors/agent-cli/claude-code/sandbox.ts';
+import { commandScript, sandboxOf } from '#work/executors/agent-cli/claude-code/sandbox.ts';
 import { readSandboxSettings } from '#work/executors/agent-cli/claude-code/sandbox-settings.ts';
 import type { AgentClient } from '#work/executors/agent-cli/client.ts';
 import { codex } from '#work/executors/agent-cli/codex/client.ts';
@@ -234,9 +234,9 @@ describe('Claude Code', () => {
     { host: '[::1]:4873', proxied: '::1' },
     { host: '10.1.2.3', proxied: '10.0.0.0/8' },
   ])('sends the local registry $host through the proxy', ({ host, proxied }) => {
-    expect(proxyScript([host])).toMatch(/NO_PROXY=localhost,/);
-    expect(proxyScript([host])).not.toContain(proxied);
-    expect(proxyScript(['registry.example'])).toBeUndefined();
+    expect(commandScript({ hosts: [host] })).toMatch(/NO_PROXY='?localhost,/);
+    expect(commandScript({ hosts: [host] })).not.toContain(proxied);
+    expect(commandScript({ hosts: ['registry.example'] })).toBeUndefined();
   });
 });
 
