@@ -87,7 +87,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
   'planner.md': [
     '84bc91e5b696bf9109f9ad212e7a212bdeb192258b32c76c43eaf86fd809a68e',
     '41bd4a32ff70b4aa3038c08f6c516e54a50b7eee0c47a129b908a12eb7e031ee',
-    'd12ba19e6db6e28024ac20ec5bf1780e716366bf0dfd3b8c4f524a779ed0edec',
+    '93a26ec21c1a4138eda2c31e930d4d790d4b0a62f9b0fa461dd83eb92307e59e',
   ],
   'quorum-manager.md': [
     '2c69018172bf8baf8bc27268f3a6b1a6089da37294e83062654a31e0999f747e',

@@ -107,9 +107,14 @@ export function planningMessage(brief: PlanningBrief): string {
 /** The facts from which the planner can tell whether a split saves time. */
 function costOfSplitting({ agentCount, verify, verifyMs }: PlanningBrief): string {
   const seconds = verifyMs && Math.ceil(verifyMs / 1_000) * 1_000;
-  const duration = seconds === undefined ? '' : `, which has taken ${durationText(seconds)} here`;
-  const steps = verify === undefined ? 'is reviewed and merged' : `is reviewed and has passed that command${duration}`;
-  return `${agentCount === 1 ? 'One agent works' : `Up to ${agentCount} agents work`} at a time. Every task starts cold, and reads the code again. A task that depends on another starts only after that one ${steps}.`;
+  return [
+    `${agentCount === 1 ? 'One agent works' : `Up to ${agentCount} agents work`} at a time. Every task starts cold, and reads the code again.`,
+    verify && 'It usually adds two runs of that command, and these runs take turns.',
+    seconds && `One has taken ${durationText(seconds)} here.`,
+    'A task that depends on another starts only after that one is reviewed and merged.',
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 function revisionLines({ summary, tasks, text }: NonNullable<PlanningBrief['revision']>): readonly string[] {

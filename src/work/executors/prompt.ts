@@ -103,7 +103,7 @@ function verifyRule(verify: string, verifyMs: Millis | undefined): string {
   if (verifyMs !== undefined && verifyMs < SLOW_VERIFY_MS)
     return `${opening} Run it yourself first if you are permitted to: ${asData(verify)}`;
   const when = verifyMs === undefined ? 'Unless the project is small, do not' : 'It is slow, so do not';
-  return `${opening} You are told if it fails. ${when} run all of it yourself: run only the tests that concern your change, if you are permitted to. The command: ${asData(verify)}`;
+  return `${opening} You are told if it fails. ${when} run all of it yourself: run only the tests that concern your change, if you are permitted to. Other agents need the same cores, so do not run several suites at once. The command: ${asData(verify)}`;
 }
 
 /** The branch that is checked out in the worktree `root`, read from its `HEAD` file. */

@@ -59,7 +59,7 @@ test('the planner is told how many agents will run, and how long verify has take
   const bench = new PlanningBench(FILES);
   const request = { ...bench.request([PLAN]), verify: 'make test' };
   await draftPlan(request, bench.context());
-  expect(bench.read('prompt-1')).toMatch(/Up to 3 agents work at a time.* has passed that command\./);
+  expect(bench.read('prompt-1')).toMatch(/Up to 3 agents work at a time.* take turns\. A task/);
   await recordVerifyTime(bench.repository.place, request, 44_200);
   await draftPlan({ ...request, runOptions: { agents: 7 } }, bench.context());
   expect(bench.read('prompt-1')).toMatch(/Up to 7 agents work at a time.* has taken 45 s here\./);
