@@ -67,10 +67,10 @@ describe('one line of JSON', () => {
 });
 
 const notes = [{ at: 0, index: 1, agent: 'a-2', text: NOTE }];
-const hostile = executionOf({ title: LINE, prompt: LONG, notes });
+const hostile = executionOf({ title: LINE, prompt: LONG, notes, goal: LONG, otherTasks: [LINE] });
 
 test.each([
-  { place: 'the prompt of the executor claude', text: () => taskPrompt(hostile) },
+  { place: 'the prompt of the executor claude', text: () => taskPrompt(hostile, { reservations: 'tools' }) },
   { place: 'its prompt for the next attempt', text: () => resumePrompt(hostile, { reservations: 'tools' }) },
   { place: 'the prompt of other clients', text: () => promptOf(hostile, { kind: 'new' }) },
   { place: 'their prompt for the next attempt', text: () => promptOf(hostile, { kind: 'resumed' }) },

@@ -22,7 +22,7 @@ describe.each([CODEX, GEMINI, OPENCODE])('the executor "$client.name"', (recorde
     });
     expect(setup.progress().trim()).toBe(progress.trim());
     const [call] = setup.calls();
-    expect(call?.stdin).toMatch(/gardener-1.*You look after roses\..*^task: {"prompt":"prune the/ms);
+    expect(call?.stdin).toMatch(/You look after roses\..*gardener-1.*^task: {"prompt":"prune the/ms);
   });
 
   test('continues the session of an interrupted attempt', async () => {

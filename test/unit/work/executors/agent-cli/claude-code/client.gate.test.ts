@@ -32,7 +32,7 @@ describe('the executor "claude-code"', () => {
     expect(call?.args.slice(0, 3)).toEqual(['-p', '--output-format=stream-json', '--verbose']);
     expect(call?.args).toContain('--model=sonnet');
     const prompt = call?.args.find((arg) => arg.startsWith('--append-system-prompt='));
-    expect(prompt).toMatch(/gardener-1.*task roses, attempt 1, fence 17/s);
+    expect(call?.stdin).toMatch(/gardener-1.*task roses, attempt 1, fence 17/s);
     expect(prompt).toMatch(/\n\nYou prune roses\.$/);
     expect(call?.stdin).toMatch(/^task: {"title":"Roses","prompt":"prune the roses"}$/m);
     expect(call?.stdin).toMatch(/^notes: \[{"by":"gardener-2","text":"the shears are in the shed"}\]$/m);
