@@ -1,11 +1,12 @@
 /** Declares the top-level keys that say when the goal of a run is reached, and who checks that. */
 
+import { MAX_TASK_FILE_PROBLEMS } from '#base/limits/task-files.ts';
 import { MAX_CRITERIA, MAX_DEPENDENCIES, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import type { AgentChoice, PlannedCriterion, TaskRole } from '#consensus/tasks/goal/goal.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import type { Keys } from './key.ts';
 import { REVIEWER } from './keys.ts';
-import { type Problem, quoted, whileFew } from './problems.ts';
+import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 import * as types from './value-types.ts';
 import { checkText, entriesOf, kindName, limitedList, type Placed, readNames, reject } from './values.ts';
 
@@ -44,9 +45,10 @@ export function unknownCoverage(criteria: YamlEntry | undefined, taskIds: readon
   const names = limitedList(criteria, MAX_CRITERIA, []).flatMap((item) => readCoverage(item, []));
   return names
     .filter(({ text }) => !known.has(text))
+    .slice(0, MAX_TASK_FILE_PROBLEMS)
     .map(({ at, text }) => ({
       at,
-      message: `\`coveredBy\` names ${quoted(text)}, which is not a task; correct or remove it`,
+      message: `ignoring ${quoted(text)} in \`coveredBy\`, because it is not a task; ${suggestion(text, taskIds)}`,
     }));
 }
 

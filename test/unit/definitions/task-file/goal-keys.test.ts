@@ -22,7 +22,9 @@ test('a criterion keeps its tasks, and one that does not exist gets a warning', 
     { id: 'c1', text: 'A', coveredBy: ['a', 'b'] },
     { id: 'c2', text: 'B' },
   ]);
-  expect(warnings).toEqual([expect.stringContaining(':2:37: `coveredBy` names `b`, which is not a task')]);
+  expect(warnings).toEqual([
+    expect.stringContaining(':2:37: ignoring `b` in `coveredBy`, because it is not a task; did you mean `a`?'),
+  ]);
 });
 
 test('without criteria there is no tester or planner', () => {
