@@ -94,10 +94,13 @@ function worktreeRules({ agent, worktree }: Execution): readonly string[] {
   ];
 }
 
-/** From this duration on, a second run of `verify` by every coder costs more than the rare round that it would save. */
+/**
+ * The shortest duration of `verify` that counts as slow. A coder leaves a slow one to the merge queue, because a second run by
+ * every coder costs more than the rare round that it would save.
+ */
 const SLOW_VERIFY_MS: Millis = 15_000;
 
-/** The rule has no figure, which would change between tasks and defeat the prompt cache. */
+/** Tells a coder whether to run `verify`. It gives no duration, which would change between tasks and defeat the prompt cache. */
 function verifyRule(verify: string, verifyMs: Millis | undefined): string {
   const opening = 'After your final message, this command must pass for the task to complete.';
   if (verifyMs !== undefined && verifyMs < SLOW_VERIFY_MS)

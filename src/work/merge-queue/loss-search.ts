@@ -54,7 +54,7 @@ type Stop = Pick<Found, 'culprit'>;
 export class LossSearch {
   readonly #options: SearchOptions;
   readonly #references: TestReferences;
-  /** One entry for each request. Empty if the runner names its tests. */
+  /** The tests that each request declares. Empty if the runner names its tests. */
   #declared: readonly DeclaredTests[] = [];
   #suites = NO_SUITES;
 
@@ -111,7 +111,10 @@ export class LossSearch {
     }
   }
 
-  /** Undefined if neither half loses tests. They cannot be compared if the first fails `verify` without the second. */
+  /**
+   * Searches both halves of a part for a loss; undefined if neither has one. They cannot be compared if the first fails
+   * `verify` without the second.
+   */
   async #searchHalves({ before, from, tests, to }: Part): Promise<Stop | undefined> {
     const middle = Math.floor((from + to) / 2);
     const between = await this.#references.with(this.#options.batch.requests.slice(0, middle));
@@ -139,13 +142,13 @@ export class LossSearch {
   }
 }
 
-/** False for an evident loss that no task of the batch may cause. The policy then looks for that task. */
+/** Whether a search could clear the batch. It cannot for an evident loss without a waiver, whose task the policy finds. */
 function mayPassInParts(loss: Loss | undefined, requests: readonly RequestView[]): boolean {
   if (loss === undefined || loss.kind === 'unclear') return true;
   return loss.kind === 'fewer' && requests.some(({ work }) => work.tests !== undefined);
 }
 
-/** Undefined also for two references, which stand for work that could not be stacked. */
+/** The latest passing run of a reference. Undefined without one, and for two references, which mean that stacking failed. */
 function latestPass([reference, other]: readonly Reference[]) {
   return other === undefined ? reference?.runs.findLast(({ hasPassed }) => hasPassed) : undefined;
 }

@@ -8,7 +8,7 @@
 import { posix } from 'node:path';
 import { isTestDirectory } from '../checks/earlier-tests/test-files.ts';
 
-/** By how many declarations the tests of one task grow in each suite. Negative if it removes some. */
+/** The number of test declarations that one task adds, for each suite. It is negative if the task removes more than it adds. */
 export type DeclaredTests = ReadonlyMap<string, number>;
 
 /** What is known about the suites of a commit. */

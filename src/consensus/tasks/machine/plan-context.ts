@@ -12,8 +12,9 @@ import type { TaskMachine } from './machine.ts';
 /** The most dependencies, and the most other tasks, that an agent is told about. */
 const MAX_LISTED_TASKS = 50;
 
-/** In UTF-16 code units: of one summary, and of all together. The same again for concerns, criteria, assumptions and titles. */
+/** The longest summary of one dependency, in UTF-16 code units. Its concerns together get as much again. */
 const MAX_SUMMARY_CHARS = 4_000;
+/** The most text of one kind, in UTF-16 code units: summaries, concerns, criteria, assumptions or titles. */
 const MAX_TOTAL_CHARS = 24_000;
 /** Less of a text would say nothing. */
 const MIN_SHARE_CHARS = 200;
@@ -48,7 +49,7 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
   });
 }
 
-/** A task that checks, repairs or lands the result as a whole needs every criterion. */
+/** Whether a task receives the criterion. One that checks, repairs or lands the result as a whole receives all. */
 function concernsTask({ coveredBy = [] }: PlannedCriterion, task: TaskRecord, { tasks }: TaskMachine): boolean {
   const { id, replannedFor, runId = '', spec } = task;
   if ((replannedFor ?? spec.role) !== undefined || spec.source === LANDING_SOURCE) return true;

@@ -9,7 +9,7 @@ import { recentSubjects } from '../../worktree/commit/commit.ts';
 
 export type CoderHints = Pick<NonNullable<Execution['worktree']>, 'recentSubjects' | 'verifyMs'>;
 
-/** Empty for a shell command, which reads no prompt. */
+/** Reads the hints for a task. They are empty for a shell command, which reads no prompt. */
 export async function coderHints(worktree: Worktree, spec: TaskSpec): Promise<CoderHints> {
   if (spec.prompt === undefined) return {};
   const [subjects, verifyMs] = await Promise.all([
