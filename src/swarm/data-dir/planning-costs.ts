@@ -2,9 +2,10 @@
  * The cost files of planning, one for each conversation with a planner outside a run. The name of a file ends with a hash
  * of its goal until a run with that goal has claimed it, so a plan may be edited, moved or made again before it runs.
  */
-import { createHash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { ifMissing, orElse } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import { renameSync } from '#base/shell/files.ts';
 import type { ProjectPlace } from '#base/state/state-layout.ts';
 import type { Spending } from '#consensus/tasks/run/spending.ts';
@@ -17,7 +18,7 @@ type Project = Pick<ProjectPlace, 'planningCosts'>;
 const GOAL_SUFFIX = /\.goal-\w+\.json$/;
 
 function suffixOf(goal: string): string {
-  return `.goal-${createHash('sha256').update(goal.trim()).digest('hex').slice(0, 16)}.json`;
+  return `.goal-${sha256Of(goal.trim()).slice(0, 16)}.json`;
 }
 
 /** Stores what a planner has used. Without a goal, no run can claim it. @throws as `prepareStateFolder` */
