@@ -81,6 +81,7 @@ export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<Ex
     const message = reviewMessage({
       ...call,
       diff,
+      isProgram: agent.executor.name.startsWith('exec:'),
       restored,
       revision,
       spec,

@@ -28,6 +28,8 @@ const OTHER_TASKS_NOTICE =
 
 export interface ReviewBrief {
   readonly spec: Pick<WorktreeSpec, 'checkChanges' | 'directory' | 'testChanges' | 'verify'>;
+  /** Whether the reviewer is an `exec:` program, which may parse the line with the goal. */
+  readonly isProgram?: boolean;
   readonly order: ReviewOrder;
   readonly task: Pick<
     TaskDetail,
@@ -60,7 +62,7 @@ export function reviewMessage(brief: ReviewBrief): string {
   const omittedNote = `The diffs of ${diff.omittedCount} of the changed files are too long for this message. Before you decide, read them in ${asPath(paths.diff)}, which is not part of the change. They start with: ${asData(diff.omitted)}`;
   return [
     // These are the same for all reviews of a run, so they come first, for the prompt cache.
-    ...(task.goal === undefined ? [] : [goalText('goal-of-all-tasks', task.goal)]),
+    ...(task.goal === undefined ? [] : [goalText('goal-of-all-tasks', task.goal, brief)]),
     ...(task.assumptions === undefined ? [] : [`${ASSUMPTIONS_NOTICE}\nassumptions: ${asData(task.assumptions)}`]),
     `Review the following change before it is merged. ${asPath(paths.checkout)} is a checkout with the change applied.`,
     ...(task.otherTasks === undefined ? [] : [OTHER_TASKS_NOTICE]),

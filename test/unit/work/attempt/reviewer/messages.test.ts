@@ -28,6 +28,19 @@ test('starts with the goal, and says that the work of the other tasks may be mis
   );
 });
 
+test('a program gets a goal of several lines as one line of JSON', () => {
+  const message = reviewMessage({
+    isProgram: true,
+    order: { start: 'a', commit: 'b', holds: [], output: '' },
+    spec: {},
+    task: { title: 'Parse', prompt: 'Parse dates.', run: null, notes: [], goal: 'one\ntwo' },
+    diff: { files: [], omitted: [], omittedCount: 0 },
+    paths: { checkout: '/review', diff: '/review/diff.txt' },
+    restored: [],
+  });
+  expect(message.split('\n')[0]).toBe('goal-of-all-tasks: "one\\ntwo"');
+});
+
 test('names only the checks that ran or will run', () => {
   expect(messageOf({})).toContain('Automatic checks:\n- The task has no verify command');
   const message = messageOf({ checked: { earlierTests: 'deferred' } }, { verify: 'make', checkChanges: 'allow' });
