@@ -2,6 +2,7 @@
 
 import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 import { isAccountPause } from '#consensus/tasks/machine/hold-code.ts';
+import { shortName } from '#consensus/tasks/machine/sites.ts';
 
 /** `claude-code@laptop is paused until 14:00: reason`. `timeText` formats a wall clock time in ms. The caller makes it safe to show. */
 export function holdText(
@@ -9,5 +10,6 @@ export function holdText(
   timeText: (at: number) => string,
 ): string {
   const state = isAccountPause(code) ? 'is paused' : 'stands aside';
-  return `${account} ${state} until ${code === 'UNFIT' ? 'it is restarted' : timeText(until)}: ${reason}`;
+  // Below log level 9, the account of a reviewer or a role may be a command line.
+  return `${shortName(account)} ${state} until ${code === 'UNFIT' ? 'it is restarted' : timeText(until)}: ${reason}`;
 }

@@ -1,7 +1,7 @@
-import { sha256Of } from '#base/shell/digest.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { stateAround } from '#base/state/user-folder.ts';
+import { shortName } from '#consensus/tasks/machine/sites.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { AttemptOptions } from '#work/attempt/worker/attempt-options.ts';
@@ -48,18 +48,13 @@ export function workerSettings(
     agent: name,
     capabilities: [...capabilities, ...(acceptsPrompts ? [PROMPT_WORK] : []), WORKTREE_WORK],
     // Each machine has a login of its own.
-    account: executor.account === undefined ? undefined : `${executor.account}@${machine}`,
+    account: executor.account === undefined ? undefined : `${shortName(executor.account)}@${machine}`,
     steering: executor.steering,
     machineName: machine,
-    executorName: shortName(executor),
+    executorName: shortName(executor.name),
     clone: isJoined(roster) ? roster.workspace.slice(-MAX_CLONE_CHARS) : undefined,
     isJoined: isJoined(roster) ? (true as const) : undefined,
   };
-}
-
-/** The command line of an `exec:` agent may contain a key, and this name appears in notifications. */
-function shortName({ name }: Executor): string {
-  return name.startsWith('exec:') ? `exec-${sha256Of(name).slice(0, 6)}` : name;
 }
 
 /** Settings that all attempts of the swarm share. */

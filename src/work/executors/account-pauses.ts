@@ -22,15 +22,15 @@ const PAUSES: ReadonlyMap<string | undefined, Pause> = new Map([
 const MAX_PAUSE_MS: Millis = 2 * 60 * MINUTE;
 
 interface AccountOptions {
-  /** Login instructions for the user. */
-  readonly login: string;
+  /** Login instructions for the user. Without them, a rejected login remains a failure of the task. */
+  readonly login: string | undefined;
   /** Returns the current Unix time in ms. */
   readonly now?: () => number;
 }
 
 /** Pauses an account after account-level failures, with exponential backoff if the service reports no reset time. */
 export class AccountPauses {
-  readonly #login: string;
+  readonly #login: string | undefined;
   readonly #now: () => number;
   #pauses = 0;
 
@@ -46,7 +46,7 @@ export class AccountPauses {
   apply(result: ExecutionResult, resetsAt?: number): ExecutionResult {
     if (result.outcome === 'completed') this.#pauses = 0;
     const pause = result.outcome === 'failed' ? PAUSES.get(result.code) : undefined;
-    if (pause === undefined) return result;
+    if (pause === undefined || (pause.code === 'LOGIN' && this.#login === undefined)) return result;
     const now = this.#now();
     const backoffMs = Math.min(MAX_PAUSE_MS, pause.firstMs * 2 ** this.#pauses);
     const isKnown = resetsAt !== undefined && resetsAt > now;

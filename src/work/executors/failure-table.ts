@@ -170,6 +170,25 @@ export function quotedIn(text: string): { readonly status: number | undefined; r
   };
 }
 
+/** Matches the label that starts an error message, such as `API Error: `, `[error] ` or `sdk.RateLimitError: `. */
+const ERROR_LABEL = /^\W*(?:API |(?!assert)[\w.]*)error(?: code)?[\]:]+ +/i;
+
+/** Matches the start of a message by which a service reports a limit, as opposed to a sentence about limits. */
+const LIMIT_STATEMENT =
+  /^(?:429 |you(?:['’]ve| have) (?:hit|reached|exhausted) your |(?:the |your |claude ai )?usage limit (?:has been )?(?:reached|exceeded))/i;
+
+/**
+ * Classifies a line that may be a program's error message, its own words or the output of tests. The line must quote an
+ * API status. A limit pauses every task of the account, so it must be stated as an error, but needs no status.
+ */
+export function classifyLine(line: string): Failure | undefined {
+  const failure = classify({ text: line });
+  const hasStatus = quotedIn(line).status !== undefined;
+  if (failure !== FAILED.USAGE_LIMIT && failure !== FAILED.RATE_LIMITED) return hasStatus ? failure : undefined;
+  const isStated = (hasStatus && ERROR_LABEL.test(line)) || LIMIT_STATEMENT.test(line.replace(ERROR_LABEL, ''));
+  return isStated ? failure : undefined;
+}
+
 const STOP_REASONS: ReadonlyMap<Failure | undefined, string> = new Map<Failure, string>([
   [FAILED.MAX_TOKENS, 'the response was cut off at the output token limit'],
   [FAILED.CONTEXT_FULL, 'the conversation exceeds the context window of the model'],

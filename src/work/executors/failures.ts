@@ -36,7 +36,7 @@ type Remedy = 'new-conversation' | 'another-client';
  */
 const REMEDIES: ReadonlyMap<string | undefined, readonly Remedy[]> = new Map<string, readonly Remedy[]>([
   [FAILED.BILLING.code, ['another-client']],
-  // Only an executor without an account reports a rejected key as a failure. The others pause their account.
+  // Only an executor without login instructions reports a rejected key as a failure. The others pause their account.
   [FAILED.API_KEY.code, ['another-client']],
   [FAILED.UNKNOWN_MODEL.code, ['another-client']],
   [FAILED.BROKEN_ANSWER.code, ['another-client']],

@@ -1,10 +1,25 @@
 /** The accounts and sites of workers, and the holds on them. */
 import { type TaskRecord, usesWorkerModel } from '../task/task.ts';
+import { RunningHash } from './hash.ts';
 import { isAccountPause } from './hold-code.ts';
 import type { Instance, MachineState } from './state.ts';
 
 /** First level at which a task leaves a worker that is on hold or has failed it. */
 export const HANDOVER_LEVEL = 8;
+/** First level at which the account of a reviewer or a role has the `shortName` of its executor. */
+const SHORT_NAME_LEVEL = 9;
+
+/**
+ * The name of an executor in accounts and sites. A command line becomes its prefix and a hash, as in `exec-3fa2c1`,
+ * because it may contain a key, and these names appear in notifications.
+ */
+export function shortName(executor: string): string {
+  const prefix = /^(exec|acp):/.exec(executor)?.[1];
+  if (prefix === undefined) return executor;
+  const hash = new RunningHash();
+  hash.value(executor);
+  return `${prefix}-${hash.hex.slice(0, 6)}`;
+}
 
 /**
  * Names the workers that are expected to fail `record` alike: those with the same executor in the same clone. The
@@ -30,7 +45,8 @@ export function cloneName({ clone, machine = 'unnamed' }: Instance): string {
 
 /** The account of the executor that a reviewer or a role names. Each machine has its own login. */
 export function namedAccount({ level }: MachineState, executor: string, machine: string | undefined): string {
-  return level < HANDOVER_LEVEL || machine === undefined ? executor : `${executor}@${machine}`;
+  const name = level < SHORT_NAME_LEVEL ? executor : shortName(executor);
+  return level < HANDOVER_LEVEL || machine === undefined ? name : `${name}@${machine}`;
 }
 
 /** The code of a hold that keeps `instance` from the next attempt at `record`; undefined if there is none at `at`. */

@@ -23,7 +23,7 @@ export interface AgentClient {
   readonly variables: RegExp;
   /** Environment variable that sets the directory of its settings and sessions. */
   readonly configDirVariable?: string;
-  /** Login instructions for the user. Absent for clients without a known account. */
+  /** Login instructions for the user. Absent if they are unknown: a rejected login then pauses no account. */
   readonly login?: string;
   /** The kind of usage that the client reports, which determines the budgets that can be enforced. */
   readonly reports: 'cost' | 'tokens' | 'nothing';

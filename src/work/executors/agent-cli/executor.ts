@@ -34,12 +34,12 @@ const LINGER_MS = 10_000;
 /** Runs tasks with a coding agent's CLI: one invocation per attempt, in a separate process group. */
 export function createClientExecutor(client: AgentClient, options: ClientOptions): Executor {
   const { name, login, reports } = client;
-  const pauses = login === undefined ? undefined : new AccountPauses({ login });
+  const pauses = new AccountPauses({ login });
   return {
     name,
     reports,
     ...(!name.startsWith('exec:') && { streams: true }),
-    ...(pauses === undefined ? {} : { account: name }),
+    account: name,
     ...(client.isSteerable?.(options.environment) && { steering: true }),
     preflight: async (environment) =>
       findClient(client, environment) === undefined ? missingClientError(client, environment) : undefined,
@@ -53,7 +53,7 @@ export function createClientExecutor(client: AgentClient, options: ClientOptions
         { ...execution, maxTurns: maxTurnsOf(execution) },
         options,
       ).run();
-      return pauses?.apply(result, resetsAt) ?? result;
+      return pauses.apply(result, resetsAt);
     },
   };
 }

@@ -1,6 +1,7 @@
+import { stripVTControlCharacters } from 'node:util';
 import { failureOf, type ProgramResult } from '#base/shell/program.ts';
 import { clip, oneLine } from '#base/values/text.ts';
-import { classify, type FailureReport, quotedIn } from '../failure-table.ts';
+import { classify, classifyLine, type FailureReport } from '../failure-table.ts';
 import { FAILED, MAX_REASON_CHARS } from '../failures.ts';
 import type { ExecutionResult } from '../port.ts';
 import type { AgentClient, ClientEnd, ClientFailure, Transcript } from './client.ts';
@@ -59,8 +60,8 @@ export function verdictOf(
   const message = lastLine(run.stderr);
   const reason = `${client.program} exited without a result: ${failure.reason}${message === '' ? '' : `: ${message}`}`;
   // The standard error of a custom agent may have its own words or the output of tests.
-  const isOwnError = !client.name.startsWith('exec:') || quotedIn(message).status !== undefined;
-  return { ...failure, ...clientFailure(isOwnError ? { text: message } : {}), exitCode, reason };
+  const known = client.name.startsWith('exec:') ? classifyLine(message) : classify({ text: message });
+  return { ...failure, next: 'retry', ...known, exitCode, reason };
 }
 
 function verdictOfEnd(end: ClientEnd, { program }: Pick<AgentClient, 'program'>): Omit<Verdict, 'exitCode'> {
@@ -69,9 +70,9 @@ function verdictOfEnd(end: ClientEnd, { program }: Pick<AgentClient, 'program'>)
   return { outcome: 'failed', reason: `${program}: ${clip(reason.trim(), MAX_REASON_CHARS)}`, ...failure };
 }
 
-/** The last line that is not empty. */
+/** The last line that is not empty, without colours. */
 function lastLine(stderr: string): string {
-  return clip(stderr.trim().split('\n').at(-1)?.trim() ?? '', MAX_REASON_CHARS);
+  return clip(stripVTControlCharacters(stderr).trim().split('\n').at(-1)?.trim() ?? '', MAX_REASON_CHARS);
 }
 
 /** The failure for what a client has reported. Unrecognized errors are retried. */

@@ -71,6 +71,17 @@ test.each([
   { stderr: 'FAIL shows an error when the prompt is too long', code: undefined },
   { stderr: 'expected status 400', code: undefined },
   { stderr: "RateLimitError: Error code: 429 - {'message': 'Too many tokens'}", code: 'RATE_LIMITED' },
+  { stderr: 'API Error: 503 try later', code: 'OVERLOADED' },
+  { stderr: 'Error: 429 The usage limit has been reached', code: 'USAGE_LIMIT' },
+  { stderr: 'sdk.RateLimitError: 429 Too Many Requests', code: 'RATE_LIMITED' },
+  { stderr: 'ERROR: exceeded retry limit, last status: 429', code: 'RATE_LIMITED' },
+  { stderr: "\u001b[31mERROR:\u001b[0m You've hit your usage limit. Try again at 5 PM.", code: 'USAGE_LIMIT' },
+  { stderr: 'Usage limit reached', code: 'USAGE_LIMIT' },
+  { stderr: 'Error: 429 The usage limit has been reached\n2 tests failed', code: undefined },
+  { stderr: 'Error: could not implement the usage limit', code: undefined },
+  { stderr: 'FAIL the rate limit returns API Error: 429', code: undefined },
+  { stderr: "AssertionError: expected 'API Error: 429' to be 'ok'", code: undefined },
+  { stderr: '429 tests timed out', code: undefined },
 ])('a custom agent that ends with "$stderr" is retried with the code $code', ({ stderr, code }) => {
   const client = { name: 'exec: agent', program: 'agent' } as const;
   const context = { client, transcript: { end: undefined }, stop: undefined, exhausted: undefined, timeoutMs: 1 };

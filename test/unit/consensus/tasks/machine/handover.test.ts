@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { HANDOVER_LEVEL } from '#consensus/tasks/machine/sites.ts';
+import { HANDOVER_LEVEL, shortName } from '#consensus/tasks/machine/sites.ts';
 import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
 import { leaseOf, PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { holdText } from '#views/hold-text.ts';
 import { bytesOf, iterated, replay, restored } from '../../../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';
 
@@ -166,6 +167,26 @@ describe('after a hold, the task', () => {
     expect(log.takerOf('r/a')).toBeUndefined();
     log.employ('claude.beta', { runKey: 'key-r' });
     expect(log.takerOf('r/a')).toBe('claude.beta');
+  });
+
+  test.each([
+    { why: 'has a hash in the log', level: 9, account: 'exec-fee9a3@alpha' },
+    { why: 'keeps its name in the log at level 8', level: 8, account: 'exec: agent --key secret@alpha' },
+  ])('of a role with a command line $why, and is never shown with the command', ({ account, level }) => {
+    const log = new Swarm([], level);
+    log.start('r');
+    log.employ('claude.alpha', { runKey: 'key-r' });
+    log.add('r/a', { worktree: WORKTREE, role: { name: 'tester', executor: 'exec: agent --key secret' } });
+    log.holdOn('claude.alpha', 'r/a');
+    expect(log.machine.holds).toMatchObject([{ account }]);
+    expect(log.machine.holds.map((hold) => holdText(hold, String)).join()).toMatch(/^exec-\w{6}(@alpha)? is paused/);
+    expect(log.takerOf('r/a')).toBeUndefined();
+  });
+
+  test('of one command line is not that of another', () => {
+    const names = ['exec: agent 1', 'exec: agent 2', 'acp: agent 1', 'acp: agent 2'].map(shortName);
+    expect(new Set(names).size).toBe(names.length);
+    expect(names.join()).toMatch(/^(?:(?:exec|acp)-\w{6},?)+$/);
   });
 
   test('of a worker without an account waits, instead of returning at once', () => {

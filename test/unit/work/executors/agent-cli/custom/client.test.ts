@@ -113,3 +113,17 @@ describe('any other agent', () => {
     expect(await setup.execute()).toMatchObject({ next: 'park', reason: expect.stringContaining('--model') });
   });
 });
+
+test.each([
+  {
+    why: 'a usage limit pauses the account',
+    stderr: 'Error: 429 The usage limit has been reached',
+    hold: 'USAGE_LIMIT',
+  },
+  { why: 'a rejected key does not, because no way to log in is known', stderr: 'API Error: 401', hold: undefined },
+  { why: 'a test about limits does not', stderr: 'FAIL enforces the usage limit', hold: undefined },
+])('$why', async ({ stderr, hold }) => {
+  const lines = ['Error: 429 The usage limit has been reached'];
+  const result = await setUpClient(customClient(`exec: ${CLIENT}`), [{ lines, stderr, exit: 1 }]).execute({});
+  expect([result.outcome, result.hold?.code]).toEqual(['failed', hold]);
+});
