@@ -11,7 +11,7 @@ import { readSegments } from '#consensus/storage/wal-file.ts';
 import { readWatermark } from '#consensus/storage/wal-watermark.ts';
 import { TrustStore } from '#definitions/hooks/trust.ts';
 import { parseManifest } from '#integrations/init/manifest.ts';
-import { settingsOf } from '#runs/host/settings.ts';
+import { settingsOf } from '#runs/record/settings.ts';
 import { readHost, sessionFolder } from '#swarm/data-dir/claude-session.ts';
 import { findEndpoint, knownAddresses } from '#swarm/data-dir/endpoints.ts';
 import { quarantineOf, standingOf } from '#swarm/data-dir/identity.ts';

@@ -3,8 +3,8 @@ import type { NodeId, TaskId } from '#base/values/ids.ts';
 import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import type { FoundTask } from '#runs/project.ts';
-import type { Run } from '#runs/run.ts';
+import type { FoundTask } from '#runs/project/project.ts';
+import type { Run } from '#runs/project/run.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { taskBranch } from '#work/git/place.ts';
 

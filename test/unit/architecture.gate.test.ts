@@ -76,7 +76,7 @@ describe('one way to a run', () => {
   test.each([
     [operator, "withSwarm(options, (client) => client.query({ kind: 'log' }));"],
     ['src/surfaces/cli/a.ts', "run.execute({ kind: 'cancel', taskId });"],
-    ['src/runs/run.ts', 'startUnattended(planResume(run));'],
+    ['src/runs/project/run.ts', 'startUnattended(planResume(run));'],
   ])('allows in %s: %s', (path, text) => {
     expect(violations(alone(path, text))).toEqual([]);
   });

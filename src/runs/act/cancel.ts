@@ -5,13 +5,13 @@ import { SwarmError } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { hostOf, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
-import type { RunContext } from '../context.ts';
 import { archiveRun, releaseRun } from '../host/clean-up.ts';
-import { worktreesOf } from '../host/settings.ts';
+import { keepRunCosts } from '../inspect/costs.ts';
 import { Lander } from '../land/landing.ts';
-import { logStore, type RunStore } from '../land/run-store.ts';
-import { keepRunCosts } from '../read/costs.ts';
-import type { NamedRun } from '../run.ts';
+import type { NamedRun } from '../project/run.ts';
+import { logStore, type RunStore } from '../read/run-store.ts';
+import type { RunContext } from '../record/context.ts';
+import { worktreesOf } from '../record/settings.ts';
 
 /** Time for the host of a cancelled run to stop its workers. */
 const HOST_EXIT_MS: Millis = 30_000;

@@ -6,9 +6,9 @@ import { hasEnded } from '#consensus/tasks/run/run.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { execute, recordOf } from '#swarm/client/task-requests.ts';
-import type { FoundTask } from '../project.ts';
-import type { Applied } from '../run.ts';
-import { checkApproval } from './own-work.ts';
+import type { FoundTask } from '../project/project.ts';
+import type { Applied } from '../project/run.ts';
+import { checkApproval } from '../record/own-work.ts';
 
 /**
  * Executes `command` on a task, as `applyToTask` applies a change. `onApplied` is called before the run is resumed,

@@ -25,7 +25,7 @@ import { confinementOf } from '#work/executors/trust/task-confinement.ts';
 import { remoteQueueLog } from '#work/merge-queue/queue-log.ts';
 import { findRepository } from '#work/worktree/open/check.ts';
 import { requireConfinement } from '#work/worktree/steps/confinement.ts';
-import { settingsOf } from '../host/settings.ts';
+import { settingsOf } from '../record/settings.ts';
 
 export type ClaimSwarm = Pick<Swarm, 'execute' | 'query'>;
 

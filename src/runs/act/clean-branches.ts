@@ -10,10 +10,10 @@ import { type RunArchives, removeArchives, runsWithArchives, totalArchives } fro
 import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } from '#work/worktree/cleanup/clean-up.ts';
 import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
 import { hasLanded, USER_BRANCHES } from '#work/worktree/result/landed.ts';
-import type { ReadContext } from '../context.ts';
-import { settingsOf } from '../host/settings.ts';
 import { Catalog } from '../read/catalog.ts';
-import { type KeptArchives, keptArchives } from './remains.ts';
+import type { ReadContext } from '../record/context.ts';
+import { settingsOf } from '../record/settings.ts';
+import { type KeptArchives, keptArchives } from '../result/remains.ts';
 
 const MAX_LISTED = 10;
 

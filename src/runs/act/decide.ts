@@ -10,10 +10,10 @@ import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { Review } from '../host/start.ts';
 import { sendDecisions } from '../host/start.ts';
-import type { FoundTask } from '../project.ts';
-import type { Run } from '../run.ts';
+import type { FoundTask } from '../project/project.ts';
+import type { Run } from '../project/run.ts';
+import { checkAnswer, checkApproval, checkOutsideTask } from '../record/own-work.ts';
 import { changeTask } from './change-task.ts';
-import { checkAnswer, checkApproval, checkOutsideTask } from './own-work.ts';
 
 export interface Decided {
   /** The task after the decision, with its full id. */

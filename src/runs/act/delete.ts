@@ -7,9 +7,9 @@ import { TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
 import { removeArchives } from '#work/worktree/cleanup/archive.ts';
 import { removePrivateLog } from '../host/clean-up.ts';
 import { takeRunLock } from '../host/lock.ts';
-import { worktreesOf } from '../host/settings.ts';
-import { keepRunCosts } from '../read/costs.ts';
-import type { NamedRun } from '../run.ts';
+import { keepRunCosts } from '../inspect/costs.ts';
+import type { NamedRun } from '../project/run.ts';
+import { worktreesOf } from '../record/settings.ts';
 
 /**
  * Removes a run, its tasks, their transcripts and archives from the history. Branches, worktrees and its cost file stay.

@@ -12,15 +12,15 @@ import { secretWarning } from '#views/secrets.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';
 import { findRepository } from '#work/worktree/open/check.ts';
 import { fetchResult } from '#work/worktree/result/result-branch.ts';
-import type { RunContext } from '../context.ts';
-import { isSharedResult } from '../host/worktree-plan.ts';
-import type { FoundTask, Project } from '../project.ts';
-import { historyNameOf } from '../read/transcript.ts';
+import { historyNameOf } from '../inspect/transcript.ts';
+import { keepsTarget, planContinuation, withheldTarget } from '../prepare/continuation.ts';
+import { type Destination, destinationIn } from '../prepare/destination.ts';
+import type { FoundTask, Project } from '../project/project.ts';
+import type { RunContext } from '../record/context.ts';
 import type { AddRequest } from '../submit/add.ts';
-import { keepsTarget, planContinuation, withheldTarget } from '../submit/continuation.ts';
-import { type Destination, destinationIn } from '../submit/destination.ts';
-import { receivingRun } from '../submit/submit.ts';
+import { isSharedResult } from '../submit/worktree-plan.ts';
 import { followUpId, followUpSpec } from './follow-up-task.ts';
+import { receivingRun } from './submit.ts';
 
 export interface FollowUpRequest {
   /** The finished task: `RUN/TASK` or an unambiguous bare id. */

@@ -5,10 +5,10 @@ import { choicesOf, HELD_BACK, waitsForPerson } from '#consensus/tasks/task/deci
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { execute } from '#swarm/client/task-requests.ts';
 import { type LineComment, lineCommentText } from '#views/line-comments.ts';
-import type { Project } from '../project.ts';
+import type { Project } from '../project/project.ts';
+import { checkSender } from '../record/own-work.ts';
 import { applyToTask } from './change-task.ts';
 import { decideOrChangeTask } from './decide.ts';
-import { checkSender } from './own-work.ts';
 import { type TellRequest, tellTask } from './tell.ts';
 
 export interface ChangeRequest extends Pick<TellRequest, 'by' | 'interrupt'> {

@@ -11,16 +11,16 @@ import { executorOf } from '#swarm/data-dir/roster.ts';
 import { commitOf } from '#work/git/place.ts';
 import { checkRepository } from '#work/worktree/open/check.ts';
 import { findTaskCommit } from '#work/worktree/result/revert.ts';
-import type { RunContext } from '../context.ts';
-import type { PlannedRun } from '../host/plan.ts';
-import { planResume } from '../host/resume.ts';
-import { settingsOf } from '../host/settings.ts';
-import { fetchRunResult } from '../land/shared-result.ts';
-import type { Project } from '../project.ts';
-import type { Run } from '../run.ts';
-import { planContinuation } from '../submit/continuation.ts';
-import { type Destination, destinationAfter, destinationIn } from '../submit/destination.ts';
-import { checkOutsideRun } from './own-work.ts';
+import { planContinuation } from '../prepare/continuation.ts';
+import { type Destination, destinationAfter, destinationIn } from '../prepare/destination.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
+import { planResume } from '../prepare/resume.ts';
+import type { Project } from '../project/project.ts';
+import type { Run } from '../project/run.ts';
+import type { RunContext } from '../record/context.ts';
+import { checkOutsideRun } from '../record/own-work.ts';
+import { settingsOf } from '../record/settings.ts';
+import { fetchRunResult } from '../result/shared-result.ts';
 import { checkRevertible, dependentsOf, revertSpec } from './revert-task.ts';
 
 export interface PlannedRevert {

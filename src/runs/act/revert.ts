@@ -5,13 +5,13 @@ import { isSettled, type TaskDetail, type TaskJson } from '#consensus/tasks/task
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
-import type { FoundTask, Project } from '../project.ts';
-import { taskAfter } from '../read/progress.ts';
-import type { Applied } from '../run.ts';
+import { taskAfter } from '../inspect/progress.ts';
+import type { FoundTask, Project } from '../project/project.ts';
+import type { Applied } from '../project/run.ts';
 import type { Submission } from '../submit/add.ts';
-import { receivingRun } from '../submit/submit.ts';
 import { warningsAfterResume } from '../submit/submit-warnings.ts';
 import type { PlannedRevert } from './revert-plan.ts';
+import { receivingRun } from './submit.ts';
 
 /** A revert as `--json` prints it. Task ids are full ids. */
 export interface Revert extends Pick<PlannedRevert, 'dependents' | 'reverts'> {

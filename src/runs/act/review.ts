@@ -8,10 +8,10 @@ import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import { ifUnanswered } from '#swarm/client/lost-quorum.ts';
 import { isUp } from '#swarm/data-dir/discovery.ts';
 import { findWork, type ShownWork } from '#work/worktree/diff/task-work.ts';
-import type { Project } from '../project.ts';
+import { repositoryOf } from '../inspect/task-patch.ts';
+import type { Project } from '../project/project.ts';
+import type { Run } from '../project/run.ts';
 import { ambiguousTaskAmong, bestMatches } from '../read/names.ts';
-import { repositoryOf } from '../read/task-patch.ts';
-import type { Run } from '../run.ts';
 import { checkChoice, checkDecision, checkMayDecide, decideTask } from './decide.ts';
 
 /** A task that needs review. */

@@ -4,9 +4,9 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { runFolders, standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { hostOf, keyOfRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { stopBackgroundSwarm } from '#swarm/hosting/background-swarm.ts';
-import { stopHost } from '../host/stop-request.ts';
-import type { Project } from '../project.ts';
-import type { NamedRun } from '../run.ts';
+import type { Project } from '../project/project.ts';
+import type { NamedRun } from '../project/run.ts';
+import { stopHost } from '../record/stop-request.ts';
 
 export interface Stopped {
   /** The stopped runs, in their new state. A run may finish during the grace period of its tasks. */

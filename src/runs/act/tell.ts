@@ -9,10 +9,10 @@ import { isFinished, isSettled, type TaskDetail } from '#consensus/tasks/task/ta
 import { renameTask } from '#consensus/tasks/task/task-id.ts';
 import { idSeenFrom } from '#swarm/client/run-view.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
-import type { Project, TaskLookup } from '../project.ts';
+import type { Project, TaskLookup } from '../project/project.ts';
 import { fullIdInRun } from '../read/names.ts';
+import { checkSender } from '../record/own-work.ts';
 import { applyToTask } from './change-task.ts';
-import { checkSender } from './own-work.ts';
 
 export interface TellRequest extends Pick<TaskLookup, 'run'> {
   /** The message: 1 to 4,096 characters, not counting surrounding whitespace. */

@@ -8,10 +8,10 @@ import { KEYS, writeKeys } from '#definitions/task-file/fields.ts';
 import { PROJECT_KEYS, type ProjectKey, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { openTasks } from '#definitions/task-file/source.ts';
 import { withoutSecret } from '#views/secrets.ts';
-import type { RunContext } from '../context.ts';
-import { detectClient } from '../planning/detect/client.ts';
-import { detectCommands } from '../planning/detect/commands.ts';
-import { detectsClient } from '../planning/executor-choice.ts';
+import type { RunContext } from '../record/context.ts';
+import { detectClient } from './detect/client.ts';
+import { detectCommands } from './detect/commands.ts';
+import { detectsClient } from './executor-choice.ts';
 import { findProjectFile, type ProjectFile, whyNotAllowed } from './project-file.ts';
 
 export interface Setting {

@@ -12,7 +12,7 @@ import type { HookSource, TrustVerdict } from '#definitions/hooks/trust.ts';
 import { EXECUTION_KEYS, pickFields } from '#definitions/task-file/fields.ts';
 import type { ProjectContent } from '#definitions/task-file/project-file.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
-import { isInsideTask } from '../act/own-work.ts';
+import { isInsideTask } from '../record/own-work.ts';
 
 export interface ProjectFile extends ProjectContent, HookSource {
   /** The user's decision about this content. Its keys may apply only if that is `allowed`. */

@@ -16,12 +16,12 @@ import { whyNotIsolated } from '#work/worktree/isolation/commands.ts';
 import { checkoutsOf } from '#work/worktree/isolation/other-checkouts.ts';
 import { checkWorktrees } from '#work/worktree/open/check.ts';
 import { requireConfinement } from '#work/worktree/steps/confinement.ts';
-import type { RunContext } from '../context.ts';
-import type { Choice } from '../planning/detect/choice.ts';
-import { detectClient } from '../planning/detect/client.ts';
-import { detectCommands } from '../planning/detect/commands.ts';
-import { executorOf } from '../planning/executor-choice.ts';
+import type { RunContext } from '../record/context.ts';
 import { defaultAgentFiles } from './agent-files.ts';
+import type { Choice } from './detect/choice.ts';
+import { detectClient } from './detect/client.ts';
+import { detectCommands } from './detect/commands.ts';
+import { executorOf } from './executor-choice.ts';
 import { missingPrograms } from './missing-programs.ts';
 import { findProjectFile, whyNotAllowed } from './project-file.ts';
 

@@ -15,7 +15,7 @@ import {
   type ProjectKeys,
 } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent, lostCriteria } from '#definitions/task-file/run-goal.ts';
-import type { RunSettings } from '../host/settings.ts';
+import type { RunSettings } from '../record/settings.ts';
 
 type Rules = { readonly [Key in ProjectKey]?: boolean };
 

@@ -10,13 +10,13 @@ import { loadAgentFile } from '#definitions/agents/load.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { takeOverProject } from '#swarm/hosting/take-over.ts';
 import { openTrustStore } from '#work/executors/trust/hook-policy.ts';
-import type { RunContext } from '../context.ts';
 import { UNATTENDED } from '../host/detach.ts';
-import type { RunEvent } from '../host/events.ts';
 import { executeRun } from '../host/lifecycle.ts';
-import type { PlannedRun } from '../host/plan.ts';
-import { planRun } from '../host/plan.ts';
 import { hasSucceeded, type RunReport } from '../host/report.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
+import { planRun } from '../prepare/plan.ts';
+import type { RunContext } from '../record/context.ts';
+import type { RunEvent } from '../record/events.ts';
 import { Director } from './director.ts';
 import { initRepository, type Sample } from './sample.ts';
 

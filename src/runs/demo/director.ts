@@ -2,8 +2,8 @@
 
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';
-import type { RunEvent } from '../host/events.ts';
 import { NO_LEADERSHIP, observeLeader } from '../read/leadership.ts';
+import type { RunEvent } from '../record/events.ts';
 
 export interface DirectorEffects {
   /** Sends a signal to an instance that the run has started. */

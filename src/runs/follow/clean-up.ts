@@ -6,9 +6,9 @@ import type { PullRequestState } from '#integrations/forge.ts';
 import { commitOf, isAncestor, type RunPlace } from '#work/git/place.ts';
 import { fetchObjects, hasObjects, pushRefs } from '#work/git/remote-refs.ts';
 import { cleanRuns } from '../act/clean-branches.ts';
-import { remainsLines } from '../act/remains.ts';
-import { fetchPullBase, fetchPullBranch, firstWithWork } from '../land/pull-branch.ts';
-import type { NamedRun } from '../run.ts';
+import type { NamedRun } from '../project/run.ts';
+import { fetchPullBase, fetchPullBranch, firstWithWork } from '../result/pull-branch.ts';
+import { remainsLines } from '../result/remains.ts';
 
 interface Ended {
   readonly place: RunPlace;

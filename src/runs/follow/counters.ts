@@ -1,6 +1,6 @@
 /** Which rounds count against an item of a pull request, and how many it gets. Pure. */
 import type { Comment } from '#integrations/forge.ts';
-import type { Tries } from './journal.ts';
+import type { Tries } from '../record/follow-journal.ts';
 
 const MAX_TRIES = 3;
 

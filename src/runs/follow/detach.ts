@@ -2,8 +2,8 @@
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { detach, reportFailure, reportStart } from '../host/detached-process.ts';
+import type { NamedRun } from '../project/run.ts';
 import { Catalog } from '../read/catalog.ts';
-import type { NamedRun } from '../run.ts';
 import type { FollowHost, FollowOptions } from './start.ts';
 
 export interface FollowJob {

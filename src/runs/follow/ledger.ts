@@ -4,9 +4,9 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import type { FollowRecord, FollowStatus } from '#consensus/tasks/run/follow.ts';
-import { withStore } from '../land/ended-store.ts';
-import type { NamedRun } from '../run.ts';
-import { encodeJournal, type Journal } from './journal.ts';
+import { withStore } from '../act/ended-store.ts';
+import type { NamedRun } from '../project/run.ts';
+import { encodeJournal, type Journal } from '../record/follow-journal.ts';
 
 interface Entry {
   readonly status: FollowStatus;

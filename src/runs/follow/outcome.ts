@@ -5,7 +5,7 @@ import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Reply } from '#integrations/forge.ts';
 import type { TranscriptEntry } from '#swarm/data-dir/transcript-file.ts';
 import { hasSecret } from '#views/secrets.ts';
-import type { RoundItem } from './journal.ts';
+import type { RoundItem } from '../record/follow-journal.ts';
 import { type AgentAnswer, answersIn } from './prompt.ts';
 
 /** The reply for one item. `isFinal` means that no decision of the user can change it. */

@@ -3,8 +3,8 @@
 import type { CheckState, CommentState } from '#consensus/tasks/run/follow.ts';
 import type { Author, Check, Comment, PullRequestState } from '#integrations/forge.ts';
 import { asksNothing, botName } from '#integrations/remarks.ts';
+import { CONFLICT_KEY, checkKey, type Journal } from '../record/follow-journal.ts';
 import { countersOf, isStuck } from './counters.ts';
-import { CONFLICT_KEY, checkKey, type Journal } from './journal.ts';
 
 export interface Facts {
   readonly pull: PullRequestState;

@@ -2,12 +2,12 @@
 
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { isPrompt } from '#consensus/tasks/task/task.ts';
-import { continuedRuns } from '../land/result-work.ts';
-import { mergedTasks } from '../land/run-store.ts';
-import { Project } from '../project.ts';
-import { historyNameOf } from '../read/transcript.ts';
-import type { NamedRun } from '../run.ts';
-import type { Journal } from './journal.ts';
+import { historyNameOf } from '../inspect/transcript.ts';
+import { Project } from '../project/project.ts';
+import type { NamedRun } from '../project/run.ts';
+import { mergedTasks } from '../read/run-store.ts';
+import type { Journal } from '../record/follow-journal.ts';
+import { continuedRuns } from '../result/result-work.ts';
 
 /** The run, those that it continues, its follow-ups and its repairs, as far as the history has them. Oldest first. */
 export async function runsOfPullRequest({ context, record }: NamedRun, journal: Journal): Promise<readonly NamedRun[]> {

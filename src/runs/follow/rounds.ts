@@ -8,16 +8,16 @@ import { exhaustion, limitsLeft, tokensOf, type UsageLimits } from '#consensus/t
 import type { Answer, Comment, Forge, PullRequestState, Reply } from '#integrations/forge.ts';
 import { isAncestor, type RunPlace } from '#work/git/place.ts';
 import { cancelRun } from '../act/cancel.ts';
+import { landEndedRun } from '../act/land-ended.ts';
 import { UNATTENDED } from '../host/detach.ts';
-import type { RunEvent } from '../host/events.ts';
 import { executeRun } from '../host/lifecycle.ts';
-import type { PlannedRun } from '../host/plan.ts';
-import { planResume } from '../host/resume.ts';
 import type { RunHost } from '../host/run-options.ts';
-import { landEndedRun } from '../land/land-ended.ts';
-import { Project } from '../project.ts';
-import { readTranscript } from '../read/transcript.ts';
-import type { NamedRun } from '../run.ts';
+import { readTranscript } from '../inspect/transcript.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
+import { planResume } from '../prepare/resume.ts';
+import { Project } from '../project/project.ts';
+import type { NamedRun } from '../project/run.ts';
+import type { RunEvent } from '../record/events.ts';
 import {
   CONFLICT_KEY,
   isCommentKey,
@@ -26,7 +26,7 @@ import {
   type RoundItem,
   type Tries,
   usageWith,
-} from './journal.ts';
+} from '../record/follow-journal.ts';
 import type { Ledger } from './ledger.ts';
 import { outcomeOf } from './outcome.ts';
 import { withRound } from './tries.ts';

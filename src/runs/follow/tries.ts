@@ -1,7 +1,7 @@
 /** Counts the rounds without progress, separately for each item of a pull request. Pure. */
 import { counted } from '#base/values/text.ts';
+import { CONFLICT_KEY, checkKey, type Tries } from '../record/follow-journal.ts';
 import { ALL_BOTS, countersOf, isStuck, ONE_BOT } from './counters.ts';
-import { CONFLICT_KEY, checkKey, type Tries } from './journal.ts';
 import type { Assessment, Facts, Work } from './policy.ts';
 
 export function countersOfRound({ checks, comments, hasConflict }: Work): readonly string[] {

@@ -4,8 +4,8 @@ import { sleep } from '#base/time/service-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import { hostOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
-import type { RunContext } from '../context.ts';
-import { Project } from '../project.ts';
+import { Project } from '../project/project.ts';
+import type { RunContext } from '../record/context.ts';
 
 const POLL_MS: Millis = 500;
 

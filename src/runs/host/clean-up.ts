@@ -20,8 +20,8 @@ import {
   removeRun,
   saveArchive,
 } from '#swarm/data-dir/run-folder.ts';
-import type { RunContext } from '../context.ts';
 import { liveLog, type RunLog } from '../read/run-log.ts';
+import type { RunContext } from '../record/context.ts';
 
 type ArchiveSource = Pick<RunLog, 'queue' | 'spec' | 'task' | 'tasks'>;
 

@@ -7,9 +7,9 @@ import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import type { Lander } from '../land/landing.ts';
 import type { Ending, Landing } from '../land/landing-outcome.ts';
-import { logStore } from '../land/run-store.ts';
+import { logStore } from '../read/run-store.ts';
+import { PATIENT } from '../record/host-wait.ts';
 import { type RunChanges, readPatches } from './report.ts';
-import { PATIENT } from './start.ts';
 
 type ClosedPhase = 'landing' | 'stopped';
 

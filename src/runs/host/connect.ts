@@ -7,10 +7,10 @@ import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { upgradeReleasedRun } from '#swarm/data-dir/run-folder.ts';
 import { openHost } from '#swarm/hosting/host.ts';
 import { withStartLock } from '#swarm/hosting/start-lock.ts';
-import type { RunContext } from '../context.ts';
 import type { RunEntry } from '../read/catalog.ts';
 import { adoptionOf } from '../read/released-run.ts';
-import { PATIENT } from './start.ts';
+import type { RunContext } from '../record/context.ts';
+import { PATIENT } from '../record/host-wait.ts';
 
 /**
  * Calls `use` with a client that is scoped to the run. A swarm that is down, or goes down, is started for the duration of

@@ -3,12 +3,12 @@
 import { present } from '#base/values/present.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';
-import type { RunContext } from '../context.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
 import { Catalog } from '../read/catalog.ts';
+import type { RunContext } from '../record/context.ts';
+import type { RunEvent } from '../record/events.ts';
 import { detach, reportFailure, reportStart, reportWarning } from './detached-process.ts';
-import type { RunEvent } from './events.ts';
 import { executeRun } from './lifecycle.ts';
-import type { PlannedRun } from './plan.ts';
 import type { RunReport } from './report.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
 

@@ -9,7 +9,7 @@ import { hostLogOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { describeExit, openLog } from '#swarm/hosting/child.ts';
 import { RAFT_MANAGER } from '#swarm/hosting/own-program.ts';
-import type { RunContext } from '../context.ts';
+import type { RunContext } from '../record/context.ts';
 
 /** What the caller sends to the detached process. `dir` is the state directory. */
 export type HostRequest<Job = object> = { readonly dir: string; readonly cwd: string } & Job;

@@ -23,31 +23,30 @@ import { supervisorOf } from '#swarm/hosting/launch.ts';
 import { withStartLock } from '#swarm/hosting/start-lock.ts';
 import { withoutRepeatedWarnings } from '#swarm/hosting/supervisor.ts';
 import { repairSharedState } from '#work/worktree/shared-state/guard.ts';
-import type { RunContext } from '../context.ts';
-import { renewCheck, startDueCheck } from '../goal/checker.ts';
 import type { Lander } from '../land/landing.ts';
-import { logStore } from '../land/run-store.ts';
-import { fetchRunResult } from '../land/shared-result.ts';
+import { runBudgetWarnings } from '../prepare/budget-warnings.ts';
+import { placeRun } from '../prepare/placement.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
+import { logStore } from '../read/run-store.ts';
 import { subscribe } from '../read/watch.ts';
-import { runBudgetWarnings } from '../submit/budget-warnings.ts';
+import type { RunContext } from '../record/context.ts';
+import type { RunListener } from '../record/events.ts';
+import { hostWaitOptions, PATIENT } from '../record/host-wait.ts';
+import { outageLimitOf, worktreesOf } from '../record/settings.ts';
+import { fetchRunResult } from '../result/shared-result.ts';
+import { chooseSharing, isShared, memberSwarmFor } from '../submit/sharing.ts';
 import { archiveRun } from './clean-up.ts';
 import { closeOrStop, endingOf, landAndEnd } from './conclusion.ts';
-import type { RunListener } from './events.ts';
-import { hostWaitOptions } from './host-wait.ts';
+import { renewCheck, startDueCheck } from './goal-checker.ts';
 import { RunMonitor } from './monitor.ts';
 import { nightWarning } from './night-check.ts';
 import { OutageWatch } from './outage-watch.ts';
-import { placeRun } from './placement.ts';
-import type { PlannedRun } from './plan.ts';
 import type { RunReport } from './report.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
-import { outageLimitOf, worktreesOf } from './settings.ts';
 import { fencedStore, forgetWorkers, isHaltedElsewhere, renewHostLease, replacedError } from './shared-host.ts';
-import { chooseSharing, isShared, memberSwarmFor } from './sharing.ts';
 import { standInRefusal } from './stand-in.ts';
 import {
   checkRunLevel,
-  PATIENT,
   queueTasks,
   recordStart,
   shareBases,

@@ -10,17 +10,17 @@ import { type Notifier, openNotifier } from '#integrations/notifications/notify.
 import { saveRunCosts } from '#swarm/data-dir/run-costs.ts';
 import { type RunOrder, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { refreshSchemaCopy } from '#swarm/data-dir/schema-comment.ts';
-import type { RunContext } from '../context.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
+import type { RunContext } from '../record/context.ts';
+import { watchStopRequest } from '../record/stop-request.ts';
 import { releaseRun } from './clean-up.ts';
 import { takeRunLock } from './lock.ts';
-import type { PlannedRun } from './plan.ts';
 import { endOf, type RunReport } from './report.ts';
 import { hostUntilReport } from './return.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
 import { withForgeLogin } from './stand-in.ts';
 import { checkRunBudget } from './start.ts';
 import { stayAwake } from './stay-awake.ts';
-import { watchStopRequest } from './stop-request.ts';
 
 /**
  * Hosts a run until no task can progress, or it is interrupted or cancelled. Failed tasks are in the report; they are not

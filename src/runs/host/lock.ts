@@ -4,10 +4,10 @@ import { isCode, SwarmError } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { lockRun, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
-import type { ReadContext } from '../context.ts';
+import { stillRunning } from '../prepare/resume.ts';
 import { Catalog } from '../read/catalog.ts';
-import { stillRunning } from './resume.ts';
-import { stopHost } from './stop-request.ts';
+import type { ReadContext } from '../record/context.ts';
+import { stopHost } from '../record/stop-request.ts';
 
 /** How long to wait for the lock. A host that has stopped its run may still be opening a pull request or stopping its workers. */
 const TIMEOUT_MS: Millis = 60_000;

@@ -8,8 +8,8 @@ import type { Notifier } from '#integrations/notifications/notify.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import type { Notice } from '#swarm/port.ts';
 import { type Leadership, NO_LEADERSHIP, observeLeader } from '../read/leadership.ts';
-import type { RunListener } from './events.ts';
-import { PATIENT } from './start.ts';
+import type { RunListener } from '../record/events.ts';
+import { PATIENT } from '../record/host-wait.ts';
 
 interface MonitorOptions {
   /** The client, which must be scoped to the run before `begin` is called. */

@@ -13,8 +13,8 @@ import { helps } from '#consensus/tasks/run/sharing.ts';
 import { READINESS_NAMESPACE, SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';
-import type { RunContext } from '../context.ts';
-import { type RunSettings, settingsOf } from './settings.ts';
+import type { RunContext } from '../record/context.ts';
+import { type RunSettings, settingsOf } from '../record/settings.ts';
 import { addsToPullRequest, noPullRequestText, whyOtherLogin } from './stand-in.ts';
 
 const readiness = z.object({

@@ -6,7 +6,7 @@ import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { isActive } from '#consensus/tasks/run/completion.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
-import type { RunEvent } from './events.ts';
+import type { RunEvent } from '../record/events.ts';
 
 interface OutageWatchOptions {
   readonly limitMs: Millis;

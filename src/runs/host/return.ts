@@ -11,15 +11,15 @@ import { SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { resultBranch } from '#work/git/place.ts';
 import type { Landing } from '../land/landing-outcome.ts';
-import { logStore, type RunStore } from '../land/run-store.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
 import { Catalog } from '../read/catalog.ts';
 import { thenFollow } from '../read/following.ts';
+import { logStore, type RunStore } from '../read/run-store.ts';
+import { hostWaitOptions } from '../record/host-wait.ts';
+import { outageLimitOf, worktreesOf } from '../record/settings.ts';
 import { withRunClient } from './connect.ts';
-import { hostWaitOptions } from './host-wait.ts';
 import { type Execution, HostedRun, type LostRun } from './hosted-run.ts';
-import type { PlannedRun } from './plan.ts';
 import { type RunReport, readPatches } from './report.ts';
-import { outageLimitOf, worktreesOf } from './settings.ts';
 import { replacedError } from './shared-host.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** What a caller passes to the host of a run. */
 
 import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
-import type { RunListener } from './events.ts';
+import type { RunListener } from '../record/events.ts';
 import type { Review } from './start.ts';
 
 export interface RunOptions {

@@ -10,7 +10,7 @@ import { hostLeaseMs } from '#consensus/tasks/run/sharing.ts';
 import { type ClientIdentity, withClient } from '#swarm/client/client.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { isSecured } from '#swarm/data-dir/security-folder.ts';
-import type { RunStore } from '../land/run-store.ts';
+import type { RunStore } from '../read/run-store.ts';
 import type { RunMonitor } from './monitor.ts';
 
 const RENEWALS_PER_LEASE = 3;

@@ -7,10 +7,10 @@ import { present } from '#base/values/present.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
 import type { Refusal } from '../land/landing-blocker.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
 import { thenFollow } from '../read/following.ts';
-import type { PlannedRun } from './plan.ts';
-import type { RunSettings } from './settings.ts';
-import { isShared } from './sharing.ts';
+import type { RunSettings } from '../record/settings.ts';
+import { isShared } from '../submit/sharing.ts';
 
 /** Adds the login that a stand-in needs for the pull request of a run that a user starts or resumes. Warns if it is unknown. */
 export async function withForgeLogin(run: PlannedRun, warn: (text: string) => void): Promise<PlannedRun> {

@@ -22,20 +22,18 @@ import { runsWithBranches } from '#work/git/branches.ts';
 import { pushBase } from '#work/worktree/result/later-base.ts';
 import { pushResult } from '#work/worktree/result/remote.ts';
 import { readResultTip } from '#work/worktree/result/result-branch.ts';
-import type { RunContext } from '../context.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
 import { Catalog } from '../read/catalog.ts';
-import { checkUnattendedKeys, requiredLevel, supportedGoal } from '../unattended-keys.ts';
-import type { PlannedRun } from './plan.ts';
-import { encodeSettings } from './settings.ts';
+import type { RunContext } from '../record/context.ts';
+import { PATIENT } from '../record/host-wait.ts';
+import { encodeSettings } from '../record/settings.ts';
+import { checkUnattendedKeys, requiredLevel, supportedGoal } from '../record/unattended-keys.ts';
 
 /** Review decisions by bare task id, and the name of the user who made them. */
 export interface Review {
   readonly by: string;
   readonly decisions: Decisions;
 }
-
-/** The long timeout for requests to a swarm that may just have started. The first election can be slow on a busy machine. */
-export const PATIENT = { timeoutMs: 60_000 } as const;
 
 function limitsAtStart({ hardBudget, resumedIn, settings }: PlannedRun, budget: UsageLimits): UsageLimits {
   return { ...(resumedIn === undefined && limitsOf(settings.roster)), ...present({ hardBudget }), ...limitsOf(budget) };

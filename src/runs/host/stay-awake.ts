@@ -1,7 +1,7 @@
 /** Applies `keepAwake` to the process that hosts a run or follows its pull request. */
 import { keepAwake } from '#base/shell/keep-awake.ts';
-import type { RunContext } from '../context.ts';
-import type { RunSettings } from './settings.ts';
+import type { RunContext } from '../record/context.ts';
+import type { RunSettings } from '../record/settings.ts';
 
 /**
  * Keeps the machine awake unless `keepAwake` is false, and returns the function that lets it sleep again. Servers and

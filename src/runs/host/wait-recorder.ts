@@ -4,7 +4,7 @@ import { type Activity, openTimeline } from '#base/state/timeline.ts';
 import type { AccountHold } from '#consensus/tasks/commands/command.ts';
 import { isAccountPause } from '#consensus/tasks/machine/hold-code.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
-import type { RunEvent, RunListener } from './events.ts';
+import type { RunEvent, RunListener } from '../record/events.ts';
 
 /**
  * Returns a listener that records the run's waits in the timeline at `path`. Call it once the log has the run's start.

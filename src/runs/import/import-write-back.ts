@@ -7,11 +7,11 @@ import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { type FollowResult, ItemMarking } from '#integrations/import/marking.ts';
 import type { ParsedSource } from '#integrations/import/source.ts';
 import type { Source } from '#integrations/import/sources.ts';
-import type { RunContext } from '../context.ts';
-import { worktreesOf } from '../host/settings.ts';
-import { Project } from '../project.ts';
+import { Project } from '../project/project.ts';
+import type { Run } from '../project/run.ts';
 import type { RunChange } from '../read/watch.ts';
-import type { Run } from '../run.ts';
+import type { RunContext } from '../record/context.ts';
+import { worktreesOf } from '../record/settings.ts';
 import type { SubmitContext } from '../submit/submit-target.ts';
 
 export interface WriteBackJob {

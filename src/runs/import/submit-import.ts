@@ -32,10 +32,9 @@ import type { Source } from '#integrations/import/sources.ts';
 import type { WorkspaceChoice } from '#integrations/import/task-file.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { resultBranch } from '#work/git/place.ts';
-import type { RunContext } from '../context.ts';
-import { checkNoWorktrees } from '../host/worktree-plan.ts';
-import { Project } from '../project.ts';
-import { receivingRun } from '../submit/submit.ts';
+import { receivingRun } from '../act/submit.ts';
+import { Project } from '../project/project.ts';
+import type { RunContext } from '../record/context.ts';
 import {
   checkLevelForChecks,
   checkNotLoosened,
@@ -47,6 +46,7 @@ import {
 import { type SubmitContext, type Target, targetOf } from '../submit/submit-target.ts';
 import { warningsAbout } from '../submit/submit-warnings.ts';
 import { checkPlacement, planBranches } from '../submit/submit-worktrees.ts';
+import { checkNoWorktrees } from '../submit/worktree-plan.ts';
 import { otherRunWarnings } from './import-history.ts';
 import { landsLocally, markAfterLanding, markWhenCompleted, type WriteBackJob } from './import-write-back.ts';
 

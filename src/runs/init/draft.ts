@@ -8,7 +8,8 @@ import { type Environment, lackingVariable } from '#definitions/hooks/environmen
 import { parseProjectFile } from '#definitions/task-file/project-file.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
 import { checkRepository, findRepository } from '#work/worktree/open/check.ts';
-import { isInsideTask } from '../act/own-work.ts';
+import type { Choice } from '../config/detect/choice.ts';
+import { detectCommands } from '../config/detect/commands.ts';
 import {
   findProjectFile,
   locateProjectFile,
@@ -16,11 +17,10 @@ import {
   projectFilePath,
   readProjectFile,
 } from '../config/project-file.ts';
-import type { RunContext } from '../context.ts';
-import type { Choice } from '../planning/detect/choice.ts';
-import { detectCommands } from '../planning/detect/commands.ts';
 import { withRequestedCommands } from '../planning/draft.ts';
 import type { GoalRequest } from '../planning/goal-plan.ts';
+import type { RunContext } from '../record/context.ts';
+import { isInsideTask } from '../record/own-work.ts';
 import { type ProjectSettings, projectFileText } from './file-text.ts';
 import { type PlannerOptions, type Proposal, proposeChecks } from './proposal.ts';
 

@@ -2,7 +2,7 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { writeKeys } from '#definitions/task-file/fields.ts';
 import { PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
-import type { Choice } from '../planning/detect/choice.ts';
+import type { Choice } from '../config/detect/choice.ts';
 import { editableYaml, textNode, yamlText } from '../planning/yaml-text.ts';
 
 export interface ProjectSettings {

@@ -10,15 +10,15 @@ import type { ExecutionResult } from '#work/executors/port.ts';
 import type { CheckedRepository } from '#work/worktree/open/check.ts';
 import { withPlanningCheckout } from '#work/worktree/open/planning-checkout.ts';
 import { STEP_TIMEOUT_MS } from '#work/worktree/steps/step.ts';
-import type { RunContext } from '../context.ts';
+import type { Choice } from '../config/detect/choice.ts';
 import { checkLocalSettings, removeClientFiles } from '../planning/client-files.ts';
-import type { Choice } from '../planning/detect/choice.ts';
 import { chooseClient, choosePlanner, PLANNER_TIMEOUT_MS } from '../planning/draft.ts';
 import type { GoalRequest } from '../planning/goal-plan.ts';
 import { TEXT_FORMAT } from '../planning/messages.ts';
 import { type Assignment, askPlanner, type CheckedAnswer } from '../planning/planner.ts';
 import { plannerConfinement } from '../planning/planner-sandbox.ts';
-import { recordPlanning } from '../planning/planning-cost.ts';
+import { recordPlanning } from '../prepare/planning-cost.ts';
+import type { RunContext } from '../record/context.ts';
 import { trialTaskFile } from './trial.ts';
 
 /** The longest string in a proposal. The user has to read all of it, and padding must not push a command off the screen. */

@@ -13,8 +13,8 @@ import type { CheckPhase } from '#work/merge-queue/port.ts';
 import { checkRepository } from '#work/worktree/open/check.ts';
 import { withDisposablePlace } from '#work/worktree/open/planning-checkout.ts';
 import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
-import type { RunContext } from '../context.ts';
-import { verifyOnce } from '../land/verify-commit.ts';
+import type { RunContext } from '../record/context.ts';
+import { verifyOnce } from '../result/verify-commit.ts';
 
 interface TrialFailure {
   readonly reason: string;

@@ -24,12 +24,12 @@ import {
   readResultTip,
 } from '#work/worktree/result/result-branch.ts';
 import { type BranchEdit, findBranchEdit } from '#work/worktree/result/result-edit.ts';
-import type { RunListener } from '../host/events.ts';
-import { hostWaitOptions } from '../host/host-wait.ts';
 import type { HeadChange, HeldQueue } from '../read/run-log.ts';
-import type { ResultWork } from './result-work.ts';
-import { lastMerged, type RunStore } from './run-store.ts';
-import { type Verdict, verifyCommit } from './verify-commit.ts';
+import { lastMerged, type RunStore } from '../read/run-store.ts';
+import type { RunListener } from '../record/events.ts';
+import { hostWaitOptions } from '../record/host-wait.ts';
+import type { ResultWork } from '../result/result-work.ts';
+import { type Verdict, verifyCommit } from '../result/verify-commit.ts';
 
 export interface ResultOptions {
   readonly place: RunPlace;

@@ -13,17 +13,17 @@ import { checkBranchName, currentBranch, hasCommits, tipOf } from '#work/git/bra
 import { commitOf, headRef, resultBranch } from '#work/git/place.ts';
 import { hasTaskCommits } from '#work/worktree/result/base-commits.ts';
 import { hasLandedIn } from '#work/worktree/result/later-base.ts';
-import type { RunContext } from '../context.ts';
-import type { RunListener } from '../host/events.ts';
-import { settingsOf, worktreesOf } from '../host/settings.ts';
-import { findPullRequestTarget } from '../host/worktree-plan.ts';
+import { lastMerged, type RunStore } from '../read/run-store.ts';
+import type { RunContext } from '../record/context.ts';
+import type { RunListener } from '../record/events.ts';
+import { settingsOf, worktreesOf } from '../record/settings.ts';
+import { checkTargetCurrent, fetchRunResult } from '../result/shared-result.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
+import { findPullRequestTarget } from '../submit/worktree-plan.ts';
 import { Lander } from './landing.ts';
 import type { Mismatch } from './landing-blocker.ts';
 import type { Landing } from './landing-outcome.ts';
 import type { LanderOptions } from './landing-steps.ts';
-import { lastMerged, type RunStore } from './run-store.ts';
-import { checkTargetCurrent, fetchRunResult } from './shared-result.ts';
 
 export interface TryOptions {
   /** The branch to land on. Default: the `into` of the run, else the branch that is checked out. */

@@ -8,12 +8,12 @@ import { listArchives } from '#work/worktree/cleanup/archive.ts';
 import { type Cleaned, cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
 import { reportSharedState } from '#work/worktree/shared-state/guard.ts';
-import { remainsLines } from '../act/remains.ts';
-import { settingsOf } from '../host/settings.ts';
+import type { RunStore } from '../read/run-store.ts';
+import { settingsOf } from '../record/settings.ts';
+import { remainsLines } from '../result/remains.ts';
 import type { Ending, Landing } from './landing-outcome.ts';
 import { withNotices } from './landing-outcome.ts';
 import type { LanderOptions } from './landing-steps.ts';
-import type { RunStore } from './run-store.ts';
 
 /**
  * Removes merged worktrees, and the branches unless they are still needed. Adds lines to `landing` that say what

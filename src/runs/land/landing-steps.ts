@@ -8,15 +8,15 @@ import { mergeCommand } from '#work/git/branches.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { divideResult } from '#work/worktree/result/base-commits.ts';
 import type { LogEntry } from '#work/worktree/task-start.ts';
-import type { RunContext } from '../context.ts';
-import type { RunListener } from '../host/events.ts';
-import { settingsOf } from '../host/settings.ts';
 import { thenFollow } from '../read/following.ts';
+import type { RunStore } from '../read/run-store.ts';
+import type { RunContext } from '../record/context.ts';
+import type { RunListener } from '../record/events.ts';
+import { settingsOf } from '../record/settings.ts';
+import { landCommand, type NamedCommit } from '../result/landing-base.ts';
+import { readResultWork } from '../result/result-work.ts';
 import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
-import { landCommand, type NamedCommit } from './landing-base.ts';
 import { type Blocker, isMismatch, mismatchText, type Refusal } from './landing-blocker.ts';
-import { readResultWork } from './result-work.ts';
-import type { RunStore } from './run-store.ts';
 
 export interface LanderOptions {
   readonly context: RunContext;

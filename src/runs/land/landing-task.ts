@@ -9,11 +9,12 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
 import { lockFilesLast } from '#work/worktree/conflicts/lock-tools.ts';
-import type { RunContext } from '../context.ts';
-import { settingsOf } from '../host/settings.ts';
+import { mergedSpecs, type RunStore } from '../read/run-store.ts';
+import type { RunContext } from '../record/context.ts';
+import { settingsOf } from '../record/settings.ts';
+import { isLandingTask } from '../result/result-work.ts';
 import type { Mismatch } from './landing-blocker.ts';
 import { reworkSettings, whyNoPrompts } from './rework.ts';
-import { mergedSpecs, type RunStore } from './run-store.ts';
 
 /** The most landing tasks that one run gets. */
 const MAX_TASKS = 3;
@@ -21,10 +22,6 @@ const MAX_OUTPUT_CHARS = 16 * 1024;
 const MAX_LIST_CHARS = 8 * 1024;
 const MAX_LISTED_FILES = 100;
 const MAX_LISTED_TASKS = 50;
-
-export function isLandingTask({ source }: Pick<TaskJson, 'source'>): boolean {
-  return source === LANDING_SOURCE;
-}
 
 interface Situation {
   readonly context: RunContext;

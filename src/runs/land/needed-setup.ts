@@ -4,7 +4,7 @@ import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { shellWord } from '#base/shell/processes.ts';
 import { gitAt } from '#work/git/place.ts';
 import { DEPENDENCY_PATHSPECS } from '#work/worktree/setup/manifests.ts';
-import type { RunStore } from './run-store.ts';
+import type { RunStore } from '../read/run-store.ts';
 
 interface LandedChange {
   readonly repository: string;

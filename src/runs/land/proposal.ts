@@ -8,13 +8,13 @@ import { type Tool, toolNamed } from '#integrations/import/tool.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
 import type { LogEntry } from '#work/worktree/task-start.ts';
-import { hostWaitOptions } from '../host/host-wait.ts';
 import { revertsInOf } from '../read/later-reverts.ts';
-import { fetchBase } from './landing-base.ts';
+import { hostWaitOptions } from '../record/host-wait.ts';
+import { fetchBase } from '../result/landing-base.ts';
+import { continuedRuns, describedWork } from '../result/result-work.ts';
 import type { Ending, Landing } from './landing-outcome.ts';
 import type { Failure, LandingSteps } from './landing-steps.ts';
 import { catchUpWithPullBranch, prepareProposal, withoutAgent } from './result-update.ts';
-import { continuedRuns, describedWork } from './result-work.ts';
 
 type Proposal = Omit<Landing, 'into' | 'result'>;
 

@@ -6,8 +6,8 @@ import { type Division, divideResult, hasTaskCommits, lackedText } from '#work/w
 import { type ResultUpdate, updateResult } from '#work/worktree/result/stack.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
 import { readLog } from '#work/worktree/task-start.ts';
+import { baseChoices, fateOfBase, landCommand, type NamedCommit } from '../result/landing-base.ts';
 import type { HeldResult } from './held-result.ts';
-import { baseChoices, fateOfBase, landCommand, type NamedCommit } from './landing-base.ts';
 import { filesText, type Refusal } from './landing-blocker.ts';
 
 /** Commits that the result builds on and the target lacks. `text` names them. */

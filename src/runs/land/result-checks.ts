@@ -6,8 +6,8 @@ import { commitOf, privatePrefix } from '#work/git/place.ts';
 import { updateRefs } from '#work/git/refs.ts';
 import { divideResult } from '#work/worktree/result/base-commits.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
+import type { ResultWork } from '../result/result-work.ts';
 import type { HeldResult } from './held-result.ts';
-import type { ResultWork } from './result-work.ts';
 
 /** A failed verification. `check` is the task whose commands failed. */
 export interface FailedCheck {

@@ -6,10 +6,10 @@ import { advanceBranch, currentBranch, mergeCommand, tipOf } from '#work/git/bra
 import { operationOn } from '#work/git/operation.ts';
 import { isAncestor, isMergedInto, resultBranch } from '#work/git/place.ts';
 import { divideResult, lackedText } from '#work/worktree/result/base-commits.ts';
+import { hasDiscarded, localBranch, type NamedCommit } from '../result/landing-base.ts';
+import { fetchPullBranch } from '../result/pull-branch.ts';
 import type { HeldResult } from './held-result.ts';
-import { hasDiscarded, localBranch, type NamedCommit } from './landing-base.ts';
 import { type Blocker, isMismatch, mismatchText, type Refusal } from './landing-blocker.ts';
-import { fetchPullBranch } from './pull-branch.ts';
 import { type Built, buildCandidate, type Candidate, refuseBase } from './result-candidate.ts';
 import { type FailedCheck, needsWork, pinUnreconciled, verifyAll } from './result-checks.ts';
 

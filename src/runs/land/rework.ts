@@ -12,9 +12,9 @@ import { withRunChecks } from '#definitions/task-file/checks.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { createWorkforce } from '#work/executors/registry.ts';
-import type { RunContext } from '../context.ts';
-import { settingsOf } from '../host/settings.ts';
-import { workersHere } from '../host/sharing.ts';
+import type { RunContext } from '../record/context.ts';
+import { settingsOf } from '../record/settings.ts';
+import { workersHere } from '../submit/sharing.ts';
 
 interface Rework {
   /** The task that wrote the code. It takes precedence, as far as it has a `verify` or a prompt. */

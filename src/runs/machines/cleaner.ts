@@ -13,7 +13,7 @@ import { resultPlaceOf } from '#work/attempt/worker/queue-workspace.ts';
 import { cleanWorktrees, runsWithLeftovers } from '#work/worktree/cleanup/clean-up.ts';
 import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
 import { adoptResult } from '#work/worktree/result/local-result.ts';
-import { journalOf } from '../follow/journal.ts';
+import { journalOf } from '../record/follow-journal.ts';
 import { runFolderIn, successionIn } from './successor.ts';
 
 const FIRST_PAUSE_MS: Millis = 500;

@@ -3,8 +3,8 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { present } from '#base/values/present.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
-import type { RunContext } from '../context.ts';
 import { tryCommands } from '../init/trial.ts';
+import type { RunContext } from '../record/context.ts';
 
 /**
  * Runs the `setup` and `verify` of `keys`, which the user must have allowed. A failing `verify` is only a warning,

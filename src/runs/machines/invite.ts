@@ -18,12 +18,12 @@ import { loadRoster, type Roster, updateRoster } from '#swarm/data-dir/roster.ts
 import { isSecured } from '#swarm/data-dir/security-folder.ts';
 import { isImplicit } from '#swarm/hosting/reshape.ts';
 import { withStartLock } from '#swarm/hosting/start-lock.ts';
-import type { RunContext } from '../context.ts';
+import type { RunContext } from '../record/context.ts';
+import { voteNotices } from '../submit/votes.ts';
 import { type AddressOptions, chooseAddress, withAddress } from './address.ts';
 import { describeRemote, type SharedRemote } from './repository.ts';
 import { startSwarm, stopIdleSwarm } from './start.ts';
 import { loadTrustedProject } from './trust.ts';
-import { voteNotices } from './votes.ts';
 import { checkClients, chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
 
 export interface InviteOptions extends AddressOptions, WorkerOptions {

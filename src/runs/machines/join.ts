@@ -25,7 +25,8 @@ import { withStartLock } from '#swarm/hosting/start-lock.ts';
 import { putAside } from '#swarm/hosting/take-over.ts';
 import { TRUST_NOTICE } from '#views/machines.ts';
 import { checkRepository } from '#work/worktree/open/check.ts';
-import type { RunContext } from '../context.ts';
+import type { RunContext } from '../record/context.ts';
+import { voteNotices } from '../submit/votes.ts';
 import { type AddressOptions, chooseAddress, withAddress } from './address.ts';
 import { checkCommands } from './commands.ts';
 import { instanceStem, nameInSwarm } from './name.ts';
@@ -33,7 +34,6 @@ import { checkSameRemote, hasFileAt } from './repository.ts';
 import { startSwarm, stopIdleSwarm } from './start.ts';
 import { loadTrustedProject } from './trust.ts';
 import { spreadVoters, type Tolerance } from './voters.ts';
-import { voteNotices } from './votes.ts';
 import { checkClients, chooseWorkers, type WorkerOptions, workerOptionsOf } from './workers.ts';
 
 /** The options of `join`. `url`, `token`, `remote`, `commit` and `engine` are those of the invitation. */

@@ -5,7 +5,7 @@ import { keepAwake } from '#base/shell/keep-awake.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
-import type { RunSettings } from '../host/settings.ts';
+import type { RunSettings } from '../record/settings.ts';
 
 /** Keeps the machine from idle sleep while a shared run is running or landing. */
 export function keepMemberAwake(

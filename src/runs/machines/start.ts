@@ -7,7 +7,7 @@ import { stopBackgroundSwarm, unmarkTemporary } from '#swarm/hosting/background-
 import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '#swarm/hosting/bootstrap.ts';
 import { detachKeeper } from '#swarm/hosting/detach.ts';
 import { prepareAndStart } from '#swarm/hosting/prepare-start.ts';
-import type { RunContext } from '../context.ts';
+import type { RunContext } from '../record/context.ts';
 import type { WorkerOptions } from './workers.ts';
 
 /**

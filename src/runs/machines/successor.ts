@@ -14,10 +14,10 @@ import { type Succession, successionOf } from '#consensus/tasks/run/succession.t
 import { hostOf, isUnfinished, readRunOrder, removeRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
-import { journalOf } from '../follow/journal.ts';
-import { hasDiedUnasked } from '../host/stop-request.ts';
-import type { TakeoverJob } from '../host/takeover.ts';
 import { isAskedToFollow } from '../read/following.ts';
+import { journalOf } from '../record/follow-journal.ts';
+import { hasDiedUnasked } from '../record/stop-request.ts';
+import type { TakeoverJob } from './takeover.ts';
 
 /**
  * The pause after the first try to take over a run. It doubles, so that a machine that cannot host a run leaves it to

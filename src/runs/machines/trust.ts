@@ -11,7 +11,7 @@ import { scanAgents } from '#definitions/agents/registry.ts';
 import type { HookSource } from '#definitions/hooks/trust.ts';
 import { openTrustStore } from '#work/executors/trust/hook-policy.ts';
 import { findProjectFile, loadProjectFile, type ProjectFile } from '../config/project-file.ts';
-import type { RunContext } from '../context.ts';
+import type { RunContext } from '../record/context.ts';
 
 type Caller = Pick<RunContext, 'cwd' | 'environment'>;
 

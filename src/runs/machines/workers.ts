@@ -6,9 +6,9 @@ import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, workerExecutors } from '#swarm/hosting/bootstrap.ts';
 import { loginAdvice } from '#work/executors/agent-cli/login-status.ts';
 import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
-import type { RunContext } from '../context.ts';
-import { detectClient } from '../planning/detect/client.ts';
-import { executorOf, noClient } from '../planning/executor-choice.ts';
+import { detectClient } from '../config/detect/client.ts';
+import { executorOf, noClient } from '../config/executor-choice.ts';
+import type { RunContext } from '../record/context.ts';
 
 /** Each option has the name of its command-line flag. */
 export type WorkerOptions = Pick<BootstrapOptions, 'agentFile' | 'agents' | 'executor' | 'maxTurns' | 'model'>;

@@ -9,7 +9,7 @@ import { confinesUnderAuto } from '#work/executors/port.ts';
 import { loadCoders } from '#work/executors/trust/role-trust.ts';
 import { decideUnasked, sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
 import { sandboxProblem } from '#work/sandbox/availability.ts';
-import type { RunContext } from '../context.ts';
+import type { RunContext } from '../record/context.ts';
 
 interface Coders extends Pick<RunContext, 'cwd' | 'environment'> {
   readonly agentFile: readonly string[] | undefined;

@@ -5,7 +5,7 @@ import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Fields, KeyOf } from '#definitions/task-file/fields.ts';
-import type { Choice } from './detect/choice.ts';
+import type { Choice } from '../config/detect/choice.ts';
 import type { PlannedTask } from './planned-task.ts';
 
 /**

@@ -5,7 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { isCode, isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { chmodSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from '#base/shell/files.ts';
 import { withSchemaComment } from '#swarm/data-dir/schema-comment.ts';
-import type { RunContext } from '../context.ts';
+import type { RunContext } from '../record/context.ts';
 import type { SavedPlan, SaveOptions } from './goal-plan.ts';
 
 /**

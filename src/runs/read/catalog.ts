@@ -12,7 +12,7 @@ import { findRun } from '#swarm/client/run-scope.ts';
 import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '#swarm/data-dir/discovery.ts';
 import { isSecured } from '#swarm/data-dir/security-folder.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
-import type { ReadContext } from '../context.ts';
+import type { ReadContext } from '../record/context.ts';
 import { laterRevertsAmong } from './later-reverts.ts';
 import { SwarmLog } from './log-reader.ts';
 

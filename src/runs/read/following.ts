@@ -3,7 +3,7 @@ import * as z from 'zod/mini';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { journalOf } from '../follow/journal.ts';
+import { journalOf } from '../record/follow-journal.ts';
 
 const withFollow = z.object({ follow: z.literal(true) });
 

@@ -2,7 +2,7 @@
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Incident } from '#consensus/tasks/run/run-record.ts';
-import { journalOf } from '../follow/journal.ts';
+import { journalOf } from '../record/follow-journal.ts';
 
 /** The incidents of the run itself, and the takeovers among the followers of its pull request. */
 export function incidentsOf(run: RunJson): readonly Incident[] {

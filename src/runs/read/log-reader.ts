@@ -18,7 +18,7 @@ import { isUp, runFolders } from '#swarm/data-dir/discovery.ts';
 import { hasUnfinishedSwarm, hostOf, isResumable, keyOfRun } from '#swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { agentsDownText, lostHostText } from '#views/machines.ts';
-import type { ReadContext } from '../context.ts';
+import type { ReadContext } from '../record/context.ts';
 import { archiveLog } from './archive-log.ts';
 import { followerMachineOf } from './following.ts';
 import { type LogReader, liveLog } from './run-log.ts';

@@ -9,7 +9,7 @@ import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { keyOfRun, readReleasedRun } from '#swarm/data-dir/run-folder.ts';
-import { encodeSettings } from '../host/settings.ts';
+import { encodeSettings } from '../record/settings.ts';
 
 /** The command that gives such a run its record; undefined for any other directory. */
 export function adoptionOf(project: ProjectPlace, folder: SwarmFolder): CommandOf<'start-run'> | undefined {

@@ -8,7 +8,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { type ClientIdentity, ClusterClient, DEFAULT_TIMEOUT_MS, expectRunning } from '#swarm/client/client.ts';
 import { hostOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import type { Notice } from '#swarm/port.ts';
-import type { ReadContext } from '../context.ts';
+import type { ReadContext } from '../record/context.ts';
 import type { SwarmLog } from './log-reader.ts';
 
 /**

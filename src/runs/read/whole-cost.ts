@@ -6,7 +6,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 import { priced, sumOf, type WholeCost } from '#views/whole-cost.ts';
-import { journalOf, usageOfRound } from '../follow/journal.ts';
+import { journalOf, usageOfRound } from '../record/follow-journal.ts';
 
 const withPlanning = z.object({ planning: storedUsage });
 

@@ -19,7 +19,6 @@ import { isLarge, keyOf } from '#swarm/client/large-submission.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { checkTasksWithin } from '../config/restrictions.ts';
-import { checkNoWorktrees } from '../host/worktree-plan.ts';
 import {
   checkLevelForChecks,
   checkNotLoosened,
@@ -30,6 +29,7 @@ import {
 import type { SubmitContext, Target } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
 import { checkPlacement, planBranches } from './submit-worktrees.ts';
+import { checkNoWorktrees } from './worktree-plan.ts';
 
 export interface AddRequest extends Omit<KeyOptions, 'into' | 'tester'> {
   /** The tasks to add, or their source. The `KeyOptions` of the request apply to tasks without their own. */

@@ -12,7 +12,7 @@ import { tokensIn } from '#work/checks/held/tokens.ts';
 import { readUserSecrets } from '#work/checks/held/user-secrets.ts';
 import { Workspace } from '#work/executors/anthropic-api/tools/workspace.ts';
 import { findRepository } from '#work/worktree/open/check.ts';
-import type { RunContext } from '../context.ts';
+import type { RunContext } from '../record/context.ts';
 import { type ReadRuleSources, readRestrictions } from './read-restrictions.ts';
 
 export type TaskWithAttachments = InlineTask & { readonly attachments?: readonly string[] };

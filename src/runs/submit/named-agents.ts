@@ -17,8 +17,8 @@ import { agentNotices, usableAgent } from '#work/executors/trust/file-trust.ts';
 import { findNamedAgents, type NamedAgents, type Placement, searchFor } from '#work/executors/trust/named-agents.ts';
 import { decideUnasked, sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
 import { sandboxProblem } from '#work/sandbox/availability.ts';
-import { settingsOf } from '../host/settings.ts';
-import { workersHere } from '../host/sharing.ts';
+import { settingsOf } from '../record/settings.ts';
+import { workersHere } from './sharing.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
 
 type Task = Pick<TaskSpec, 'agentName' | 'id'> & Placement;

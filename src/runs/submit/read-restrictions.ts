@@ -13,7 +13,7 @@ import { findOwnAgents } from '#work/executors/trust/agent-search.ts';
 import { holderOfRole } from '#work/executors/trust/role-trust.ts';
 import { credentialPaths } from '#work/sandbox/credentials.ts';
 import { canonical } from '#work/sandbox/paths.ts';
-import type { RunContext } from '../context.ts';
+import type { RunContext } from '../record/context.ts';
 
 export interface ReadRuleSources extends Pick<RunContext, 'cwd' | 'environment'> {
   /** The agent files that the user named for the workers. If there are none, the files that hold the workers' roles apply. */

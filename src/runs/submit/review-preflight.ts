@@ -11,7 +11,7 @@ import { executorOf } from '#swarm/data-dir/roster.ts';
 import { whyTesterCannotExecute } from '#work/attempt/goal/tester-ability.ts';
 import { loadRoleAgent } from '#work/attempt/reviewer/agent.ts';
 import { checkReviewers, chooseAgent } from '#work/attempt/reviewer/choice.ts';
-import type { RunSettings } from '../host/settings.ts';
+import type { RunSettings } from '../record/settings.ts';
 
 /**
  * Checks that the reviewers of the tasks are available.

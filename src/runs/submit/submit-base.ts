@@ -21,8 +21,8 @@ import {
   recordOrigin,
   restartResult,
 } from '#work/worktree/result/later-base.ts';
-import type { RunSettings } from '../host/settings.ts';
-import { baseWarnings } from '../land/manual-merge.ts';
+import type { RunSettings } from '../record/settings.ts';
+import { baseWarnings } from '../result/manual-merge.ts';
 import type { Target } from './submit-target.ts';
 
 /** Where new tasks are merged. */

@@ -22,10 +22,10 @@ import {
   skippedCheckWarnings,
 } from '#definitions/task-file/project-keys.ts';
 import { WORK_VARIABLE } from '#work/executors/port.ts';
-import { isInsideTask } from '../act/own-work.ts';
 import { loadProjectFile } from '../config/project-file.ts';
-import { settingsOf } from '../host/settings.ts';
-import { checkUnattendedKeys, type UnattendedKeys } from '../unattended-keys.ts';
+import { isInsideTask } from '../record/own-work.ts';
+import { settingsOf } from '../record/settings.ts';
+import { checkUnattendedKeys, type UnattendedKeys } from '../record/unattended-keys.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
 import { defaultsOf } from './submit-worktrees.ts';
 

@@ -14,7 +14,7 @@ import { placeOf } from '#swarm/data-dir/state-folder.ts';
 import { supervisorOf } from '#swarm/hosting/launch.ts';
 import type { Overview } from '#swarm/port.ts';
 import { secretWarning } from '#views/secrets.ts';
-import { settingsOf } from '../host/settings.ts';
+import { settingsOf } from '../record/settings.ts';
 import { checkReviews } from './review-preflight.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
 

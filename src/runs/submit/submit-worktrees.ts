@@ -17,14 +17,14 @@ import { checkRepository, findRepository } from '#work/worktree/open/check.ts';
 import { recordOrigin } from '#work/worktree/result/later-base.ts';
 import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
 import { fetchRun, pushResult } from '#work/worktree/result/remote.ts';
-import { settingsOf } from '../host/settings.ts';
-import { isSharedResult, runName, SINGLE_TASKS, STRICT_TASKS, unusedRunName } from '../host/worktree-plan.ts';
-import { checkResult } from '../land/manual-merge.ts';
+import { settingsOf } from '../record/settings.ts';
+import { checkResult } from '../result/manual-merge.ts';
 import { checkStrict } from './strict-checks.ts';
 import { type Branches, inherit, joinResult, joinRun } from './submit-base.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
 import { checkTasksIn } from './task-checks.ts';
 import { directoryOf } from './task-directories.ts';
+import { isSharedResult, runName, SINGLE_TASKS, STRICT_TASKS, unusedRunName } from './worktree-plan.ts';
 
 interface BranchRequest extends Pick<SubmitContext, 'cwd' | 'project'> {
   readonly tasks: readonly UnplacedTask[];

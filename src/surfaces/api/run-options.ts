@@ -11,7 +11,7 @@ import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '#definitions/
 import { isNotifyTarget } from '#definitions/task-file/notify-target.ts';
 import type { PlanSource } from '#definitions/task-file/source.ts';
 import { readOptions, shapeOf } from '#definitions/task-file/surface-schemas.ts';
-import type { PlanOptions } from '#runs/host/plan.ts';
+import type { PlanOptions } from '#runs/prepare/plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import type { RunBudget, RunPlanOptions } from './run-port.ts';
 import type { TaskPlan } from './task-plan.ts';

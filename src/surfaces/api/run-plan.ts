@@ -27,9 +27,9 @@ export async function runPlan(plan: string | TaskPlan | GoalPlan, options: RunPl
     : sourceOf(plan, cwd, options.name);
   const hosting = await openHosting(options);
   const [{ planRun }, { readPlan }, { reportFoundFiles }] = await Promise.all([
-    import('#runs/host/plan.ts'),
+    import('#runs/prepare/plan.ts'),
     import('#runs/planning/read-plan.ts'),
-    import('#runs/config/agent-files.ts'),
+    import('#runs/prepare/agent-files.ts'),
   ]);
   // The plan has already reported its client, so detecting that again needs no warning.
   const isDefault = isGoalPlan(plan) && (options.executor ?? options.workers ?? options.agentFiles) === undefined;

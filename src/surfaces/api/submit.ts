@@ -24,7 +24,7 @@ export async function submitThrough(
   // `execute` validates them by the rules of the log, which accepts more than `admitTasks`, such as the id `RUN/TASK`.
   if (isPlain) return (await swarm.execute({ kind: 'submit', key, tasks: specs as readonly TaskSpec[] })).taskIds;
   if (candidates.length > 0) throw severalRuns(candidates);
-  const { submitTasks } = await import('#runs/submit/submit.ts');
+  const { submitTasks } = await import('#runs/act/submit.ts');
   const { taskIds, warnings } = await submitTasks(connection.projectOfSwarm(), { key, tasks: specs });
   for (const warning of warnings) onWarning(warning);
   return run.id === null ? taskIds : taskIds.map(bareId);

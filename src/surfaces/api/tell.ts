@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { checked } from '#base/errors/checked.ts';
 import { type Told, tellTask, tellTaskOfRun } from '#runs/act/tell.ts';
-import type { Project } from '#runs/project.ts';
+import type { Project } from '#runs/project/project.ts';
 import type { TellOptions } from './run-port.ts';
 
 interface Message {

@@ -1,8 +1,8 @@
 /** Turns the latest output line of a task into the short text on its card. */
 
 import type { BareId } from '#base/values/ids.ts';
-import { SINGLE_TASKS } from '#runs/host/worktree-plan.ts';
 import { relativeTo } from '#runs/read/relative-paths.ts';
+import { SINGLE_TASKS } from '#runs/submit/worktree-plan.ts';
 
 export interface ActivityPlace {
   readonly taskId: BareId;

@@ -2,7 +2,7 @@
 
 import { withoutMiddle } from '#base/values/text.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '#runs/read/transcript.ts';
+import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '#runs/inspect/transcript.ts';
 import { agentAndMachine } from '#views/machines.ts';
 import { commentText } from '#work/attempt/comments.ts';
 import { STRUCTURED_TOOL } from '#work/executors/agent-cli/claude-code/events.ts';

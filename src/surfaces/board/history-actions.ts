@@ -6,7 +6,7 @@ import type { FollowUp } from '#runs/act/follow-up.ts';
 import { addFollowUp, followUpDestination } from '#runs/act/follow-up.ts';
 import { startRevert } from '#runs/act/revert.ts';
 import { planRevert } from '#runs/act/revert-plan.ts';
-import { Project } from '#runs/project.ts';
+import { Project } from '#runs/project/project.ts';
 import type { Actor } from './actions.ts';
 import type { Destination, RevertPreview, StartedTask } from './task-wire.ts';
 

@@ -4,7 +4,7 @@ import { type AddressInfo, isIP } from 'node:net';
 import { basename } from 'node:path';
 import { ifBadInput, ifCode, isCode, messageOf, orElse, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { RunContext } from '#runs/context.ts';
+import type { RunContext } from '#runs/record/context.ts';
 import { expectRunning } from '#swarm/client/client.ts';
 import { findSwarmOrJoined, isUp } from '#swarm/data-dir/discovery.ts';
 import { loadRoster, loadToken } from '#swarm/data-dir/roster.ts';

@@ -1,7 +1,7 @@
 import { finalState } from '#base/shell/plain-text.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import type { TaskTranscript } from '#runs/read/transcript.ts';
+import type { TaskTranscript } from '#runs/inspect/transcript.ts';
 import type { LogLine, Notice, Swarm } from '#swarm/port.ts';
 import { callLine } from '#work/executors/call-line.ts';
 import type { OutputLine, OutputPage } from './task-wire.ts';

@@ -4,11 +4,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
-import { Project } from '#runs/project.ts';
+import { readTiming } from '#runs/inspect/timing/timing.ts';
+import { openTranscript, readTranscript } from '#runs/inspect/transcript.ts';
+import { Project } from '#runs/project/project.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { relativeTo } from '#runs/read/relative-paths.ts';
-import { readTiming } from '#runs/read/timing/timing.ts';
-import { openTranscript, readTranscript } from '#runs/read/transcript.ts';
 import {
   type Actor,
   addTask,

@@ -3,7 +3,7 @@
 import { plain } from '#base/shell/plain-text.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { FollowHost } from '#runs/follow/start.ts';
-import type { RunEvent } from '#runs/host/events.ts';
+import type { RunEvent } from '#runs/record/events.ts';
 import { followSummary } from '#views/follow.ts';
 import { EXIT, Interrupts } from './exit.ts';
 import { printLine } from './reach.ts';

@@ -1,5 +1,5 @@
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import type { Project } from '#runs/project.ts';
+import type { Project } from '#runs/project/project.ts';
 import { interruptionLines } from '#views/interruption.ts';
 import { warn } from './exit.ts';
 import { ownCommand } from './own-package.ts';

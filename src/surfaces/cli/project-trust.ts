@@ -2,8 +2,8 @@
 import { ifBadInput } from '#base/errors/errors.ts';
 import { writeKeys } from '#definitions/task-file/fields.ts';
 import { PROJECT_KEYS } from '#definitions/task-file/project-keys.ts';
-import { isInsideTask } from '#runs/act/own-work.ts';
 import { allowProjectFile, findProjectFile, type ProjectFile } from '#runs/config/project-file.ts';
+import { isInsideTask } from '#runs/record/own-work.ts';
 import { printable } from './exit.ts';
 import { confirm } from './prompt.ts';
 

@@ -5,7 +5,7 @@ import { type GrantScope, grantableCommands } from '#consensus/tasks/task/denial
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { openReviewQueue, type ReviewItem, type ReviewQueue } from '#runs/act/review.ts';
-import { readFailedOutput } from '#runs/read/transcript.ts';
+import { readFailedOutput } from '#runs/inspect/transcript.ts';
 import { pageChanges, readChanges } from '#work/worktree/diff/task-diff.ts';
 import { reportError } from './exit.ts';
 import { warnOfInterruptions } from './interrupted-runs.ts';
@@ -152,7 +152,7 @@ async function decideEach(
 /** Resumes each run with its decisions. Several runs are detached, so that none waits for another. */
 async function resumeWith(deferred: ReadonlyMap<string, Decisions>, options: ReviewOptions): Promise<void> {
   if (deferred.size === 0) return;
-  const { planResume } = await import('#runs/host/resume.ts');
+  const { planResume } = await import('#runs/prepare/resume.ts');
   const { startRun } = await import('./run-in-terminal.ts');
   const context = await runContext(options);
   const flags = deferred.size === 1 ? options : ({ ...options, detach: true } as const);

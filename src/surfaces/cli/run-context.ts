@@ -1,7 +1,7 @@
 /** The `RunContext` and the `Project` of this process. */
 import { present } from '#base/values/present.ts';
-import type { RunContext } from '#runs/context.ts';
-import { Project } from '#runs/project.ts';
+import { Project } from '#runs/project/project.ts';
+import type { RunContext } from '#runs/record/context.ts';
 import { openProject, type ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { warn } from './exit.ts';
 import type { PlaceOptions, ReachOptions } from './options.ts';

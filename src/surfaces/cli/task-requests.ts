@@ -4,7 +4,7 @@ import { Option } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { isId } from '#base/values/ids.ts';
-import type { RunContext } from '#runs/context.ts';
+import type { RunContext } from '#runs/record/context.ts';
 import type { ClientIdentity } from '#swarm/client/client.ts';
 import { placeOf } from '#swarm/data-dir/state-folder.ts';
 import { parseInteger, type ReachOptions } from './options.ts';

@@ -4,7 +4,7 @@ import { hasCode, ifSwarmError, messageOf, orElse, SwarmError } from '#base/erro
 import { stopSignals } from '#base/shell/hangup.ts';
 import { processStart, starterOf } from '#base/shell/processes.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { ancestorTaskVariables, isInsideTask } from '#runs/act/own-work.ts';
+import { ancestorTaskVariables, isInsideTask } from '#runs/record/own-work.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import { Membership } from './membership.ts';
 import type { Price, ToolSet } from './server.ts';

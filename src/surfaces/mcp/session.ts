@@ -7,16 +7,16 @@ import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { ClaimContext } from '#runs/act/claim-worktree.ts';
-import type { WorkerChoice } from '#runs/act/delegated-plan.ts';
-import type { DelegatedRuns } from '#runs/act/delegation.ts';
 import { releaseLeases } from '#runs/act/leases.ts';
-import { isInsideTask } from '#runs/act/own-work.ts';
-import type { RunContext } from '#runs/context.ts';
-import { Project } from '#runs/project.ts';
-import type { Run } from '#runs/run.ts';
+import type { SubmitRequest } from '#runs/act/submit.ts';
+import type { WorkerChoice } from '#runs/delegate/delegated-plan.ts';
+import type { DelegatedRuns } from '#runs/delegate/delegation.ts';
+import { Project } from '#runs/project/project.ts';
+import type { Run } from '#runs/project/run.ts';
+import type { RunContext } from '#runs/record/context.ts';
+import { isInsideTask } from '#runs/record/own-work.ts';
 import type { Submission } from '#runs/submit/add.ts';
 import type { TaskWithAttachments } from '#runs/submit/attachments.ts';
-import type { SubmitRequest } from '#runs/submit/submit.ts';
 import { holdLines } from '#swarm/client/account-holds.ts';
 import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
@@ -127,9 +127,9 @@ export class Session {
     request: Omit<SubmitRequest, 'tasks'> & { readonly tasks: readonly TaskWithAttachments[] },
   ): Promise<Submission> {
     const [{ attachmentContext, checkAgentVariables }, { attachToTasks }, { submitTasks }] = await Promise.all([
-      import('#runs/act/delegated-plan.ts'),
+      import('#runs/delegate/delegated-plan.ts'),
       import('#runs/submit/attachments.ts'),
-      import('#runs/submit/submit.ts'),
+      import('#runs/act/submit.ts'),
     ]);
     checkAgentVariables(request.tasks);
     const { RAFT_MANAGER_RUN: ownRun } = this.#options.caller.environment;
@@ -159,7 +159,7 @@ export class Session {
   async runs(): Promise<RunAccess> {
     const { caller, link } = this.#options;
     await link.linked().catch(ifCode('NOT_RUNNING'));
-    const delegation = await import('#runs/act/delegation.ts');
+    const delegation = await import('#runs/delegate/delegation.ts');
     const warnings: string[] = [];
     const context: RunContext = {
       ...this.#context(),

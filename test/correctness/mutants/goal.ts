@@ -55,10 +55,10 @@ export const GOAL_MUTANTS: readonly Mutant[] = [
   {
     id: 'replanned-work-escapes-verify',
     bug: 'work for an unmet criterion lacks the verify that only the tasks of the plan state',
-    file: 'runs/goal/check-task.ts',
+    file: 'runs/host/check-task.ts',
     find: 'withKeysOfTasks(defaults, planned) }',
     replace: 'defaults }',
-    killedBy: 'unit/runs/goal/check-task.test.ts',
+    killedBy: 'unit/runs/host/check-task.test.ts',
     test: 'the commands and restrictions that only tasks state',
   },
 ];

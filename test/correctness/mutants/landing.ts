@@ -40,7 +40,7 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
   {
     id: 'base-lands-unasked',
     bug: 'the commits that a run builds on land unless the user has refused them',
-    file: 'runs/land/landing-base.ts',
+    file: 'runs/result/landing-base.ts',
     find: "return withBase ? 'included' : 'omitted';",
     replace: "return withBase === false ? 'omitted' : 'included';",
     killedBy: 'unit/runs/land/base.gate.test.ts',

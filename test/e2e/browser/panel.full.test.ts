@@ -1,7 +1,7 @@
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
-import { noClient } from '#runs/planning/executor-choice.ts';
+import { noClient } from '#runs/config/executor-choice.ts';
 import type { ConversationItem } from '#surfaces/board/task-wire.ts';
 import type { Card } from '#surfaces/board/wire.ts';
 import { card, type Rest, startScriptedServer } from '../../support/board/scripted-server.ts';

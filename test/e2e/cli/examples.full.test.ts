@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
-import { stagesOf } from '#runs/host/plan.ts';
+import { stagesOf } from '#runs/prepare/plan.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { ROOT } from '../../support/process/harness.ts';

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { detachRun, UNATTENDED } from '#runs/host/detach.ts';
-import { planRun } from '#runs/host/plan.ts';
+import { planRun } from '#runs/prepare/plan.ts';
 import { openProject as openState } from '#swarm/data-dir/state-folder.ts';
 import { allGone, openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';

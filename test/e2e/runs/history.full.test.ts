@@ -5,7 +5,7 @@ import { readTimeline, timelinePath } from '#base/state/timeline.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { openRun } from '#index.ts';
 import type { FollowUp } from '#runs/act/follow-up.ts';
-import type { TaskTranscript } from '#runs/read/transcript.ts';
+import type { TaskTranscript } from '#runs/inspect/transcript.ts';
 import type { RunTiming } from '#views/timing.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';

@@ -10,7 +10,7 @@ const INTERNALS = [
   'src/runs/read/log-reader.ts',
   'src/runs/read/names.ts',
   'src/runs/read/run-log.ts',
-  'src/runs/land/run-store.ts',
+  'src/runs/read/run-store.ts',
   'src/runs/read/stopped-log.ts',
   'src/consensus/tasks/task/task-lookup.ts',
 ];
@@ -52,11 +52,11 @@ const RESTRICTED_CALLS: readonly { name: string; callers: readonly string[]; ins
   // `sendDecisions` sends them, after `decideTask` has checked them.
   { name: 'commandFor', callers: ['src/runs/host/start.ts', 'src/runs/act/decide.ts'], instead: 'decideTask' },
   { name: 'sendDecisions', callers: ['src/runs/host/start.ts', 'src/runs/act/decide.ts'], instead: 'decideTask' },
-  { name: 'startUnattended', callers: ['src/runs/run.ts'], instead: 'Run.apply or Run.add' },
+  { name: 'startUnattended', callers: ['src/runs/project/run.ts'], instead: 'Run.apply or Run.add' },
   {
     name: 'planResume',
     callers: [
-      'src/runs/run.ts',
+      'src/runs/project/run.ts',
       // It only checks that the run could resume.
       'src/runs/act/revert-plan.ts',
       // The user asks to resume, and the surface chooses the host.
@@ -65,7 +65,7 @@ const RESTRICTED_CALLS: readonly { name: string; callers: readonly string[]; ins
       'src/surfaces/cli/review-actions.ts',
       'src/surfaces/cli/commands/run.ts',
       'src/surfaces/cli/commands/runs.ts',
-      'src/runs/act/delegation.ts',
+      'src/runs/delegate/delegation.ts',
       // The follower of a pull request hosts its repairs.
       'src/runs/follow/rounds.ts',
     ],

@@ -10,7 +10,7 @@ import { splitBlocks } from '#base/values/quote.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { Comment } from '#integrations/forge.ts';
 import { followPullRequest } from '#runs/follow/start.ts';
-import type { RunEvent } from '#runs/host/events.ts';
+import type { RunEvent } from '#runs/record/events.ts';
 import type { Assignment, WorkResult } from '#surfaces/api/work.ts';
 import { HostedProject, task } from '../runs/hosted-project.ts';
 import { read, TestRepository } from '../worktree/repository.ts';

@@ -1,8 +1,8 @@
 /** A repository with a shell script as its planner. */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RunContext } from '#runs/context.ts';
 import type { GoalRequest, PlanningEvent } from '#runs/planning/goal-plan.ts';
+import type { RunContext } from '#runs/record/context.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { TestRepository, write } from '../worktree/repository.ts';
 

@@ -143,7 +143,7 @@ export interface RunPlan {
   readonly attachments?: string;
   /** Present if members on other machines work for it. From log level 7. */
   readonly sharing?: Sharing;
-  /** How its workers are started, as JSON that only `runs/host/settings.ts` reads. */
+  /** How its workers are started, as JSON that only `runs/record/settings.ts` reads. */
   readonly settings: string;
 }
 

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { isNothing } from '#consensus/tasks/task/usage.ts';
-import { readProjectCosts } from '#runs/read/costs.ts';
+import { readProjectCosts } from '#runs/inspect/costs.ts';
 import {
   type CostRow,
   costRows,

@@ -32,7 +32,7 @@ async function executeDown(options: PlaceOptions): Promise<void> {
 async function runsInProgress(project: ProjectFolder): Promise<readonly string[]> {
   const keys = runFolders(project).flatMap((run) => (hostOf(run) === undefined ? [] : keyOfRun(run)));
   if (keys.length === 0) return [];
-  const { Project } = await import('#runs/project.ts');
+  const { Project } = await import('#runs/project/project.ts');
   const { contextOf } = await import('../run-context.ts');
   const runs = await new Project(contextOf(project, { timeout: LIST_TIMEOUT_MS })).runs().catch(ifSwarmError);
   return keys.map((key) => runs?.find(({ record }) => record.key === key)?.id ?? key);

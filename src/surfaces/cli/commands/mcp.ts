@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { present } from '#base/values/present.ts';
-import type { WorkerChoice } from '#runs/act/delegated-plan.ts';
+import type { WorkerChoice } from '#runs/delegate/delegated-plan.ts';
 import type { CompactOptions } from '#swarm/data-dir/etcd-retention.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { compactOption } from '../compact-etcd.ts';

@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
-import type { RunContext } from '#runs/context.ts';
 import { detachFollower, type FollowJob, followDetached } from '#runs/follow/detach.ts';
 import { afterFollowing } from '#runs/follow/start.ts';
 import { hostDetached, type RunJob, UNATTENDED } from '#runs/host/detach.ts';
 import { type HostRequest, reportFailure } from '#runs/host/detached-process.ts';
-import { planFollowing, planTakeover, type TakeoverJob } from '#runs/host/takeover.ts';
-import { Project } from '#runs/project.ts';
+import { planFollowing, planTakeover, type TakeoverJob } from '#runs/machines/takeover.ts';
+import { Project } from '#runs/project/project.ts';
+import type { RunContext } from '#runs/record/context.ts';
 import { followInTerminal } from '../follow-in-terminal.ts';
 import { ownCommand } from '../own-package.ts';
 import { printLine } from '../reach.ts';

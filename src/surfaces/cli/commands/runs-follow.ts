@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { detachFollower } from '#runs/follow/detach.ts';
-import { Project } from '#runs/project.ts';
+import { Project } from '#runs/project/project.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { followInTerminal } from '../follow-in-terminal.ts';
 import { withKeyFlags } from '../key-flags.ts';

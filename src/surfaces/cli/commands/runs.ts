@@ -2,10 +2,10 @@ import { Command, Option } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { plainLines } from '#base/shell/plain-text.ts';
 import { RUN_STATES, type RunJson, type RunState } from '#consensus/tasks/run/run.ts';
-import type { ResumeOptions } from '#runs/host/resume.ts';
-import { planResume } from '#runs/host/resume.ts';
-import type { LandOptions } from '#runs/land/land-ended.ts';
-import { Project } from '#runs/project.ts';
+import type { LandOptions } from '#runs/act/land-ended.ts';
+import type { ResumeOptions } from '#runs/prepare/resume.ts';
+import { planResume } from '#runs/prepare/resume.ts';
+import { Project } from '#runs/project/project.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { describeRun } from '#views/history.ts';
 import { interruptionLines } from '#views/interruption.ts';
@@ -133,7 +133,7 @@ async function showRun(name: string | undefined, options: ReachOptions): Promise
   if (run === undefined) {
     throw new SwarmError('UNKNOWN_RUN', `this project has no runs; start one with "${ownCommand()} run FILE"`);
   }
-  const { readTiming } = await import('#runs/read/timing/timing.ts');
+  const { readTiming } = await import('#runs/inspect/timing/timing.ts');
   const tasks = await run.tasks();
   const history = { ...describeRun({ run: run.record, tasks }), timing: readTiming(run, tasks) };
   const all = run.record.result?.pullRequest == null || run.record.follow !== undefined ? [] : await project.runs();
@@ -167,7 +167,7 @@ async function landRun(
   name: string | undefined,
   options: ReachOptions & Pick<LandOptions, 'into' | 'pr' | 'prePush' | 'withBase'>,
 ): Promise<void> {
-  const { landEndedRun } = await import('#runs/land/land-ended.ts');
+  const { landEndedRun } = await import('#runs/act/land-ended.ts');
   const project = await projectToChange(options);
   const run = await project.runFor('land', name);
   if (name === undefined && !options.json) printLine(`landing run ${run.id}`);

@@ -6,8 +6,8 @@ import { DEFAULT_PLAN_FILE, type SwarmFolder } from '#base/state/state-layout.ts
 import { present } from '#base/values/present.ts';
 import { noTasks } from '#consensus/tasks/task/task.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
-import { Project } from '#runs/project.ts';
-import { type Agenda, readAgenda } from '#runs/read/agenda.ts';
+import { type Agenda, readAgenda } from '#runs/inspect/agenda.ts';
+import { Project } from '#runs/project/project.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { crdt } from '#siblings/crdt-synchronizer/client.ts';
 import type { BlackboardJson } from '#siblings/crdt-synchronizer/operation.ts';

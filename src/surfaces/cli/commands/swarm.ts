@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '#consensus/tasks/task/usage.ts';
-import type { Project } from '#runs/project.ts';
+import type { Project } from '#runs/project/project.ts';
 import {
   type BudgetOptions,
   budgetOf,

@@ -5,7 +5,7 @@ import { PRIORITIES, type Priority, type TaskCommand } from '#consensus/tasks/co
 import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { changeTask } from '#runs/act/change-task.ts';
-import { checkSender } from '#runs/act/own-work.ts';
+import { checkSender } from '#runs/record/own-work.ts';
 import { warn } from '../exit.ts';
 import { type RunChoice, runOption, TASK_NAME, withExamples } from '../options.ts';
 import { ownCommand } from '../own-package.ts';

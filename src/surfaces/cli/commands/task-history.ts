@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { Project } from '#runs/project.ts';
+import { Project } from '#runs/project/project.ts';
 import { EXIT, warn } from '../exit.ts';
 import { warnOfInterruptions } from '../interrupted-runs.ts';
 import { type ReachOptions, type RunChoice, runOption } from '../options.ts';
@@ -44,7 +44,7 @@ export function historyCommands(): Command[] {
 }
 
 async function showLogs(id: string, options: ReachOptions): Promise<void> {
-  const { readTranscript } = await import('#runs/read/transcript.ts');
+  const { readTranscript } = await import('#runs/inspect/transcript.ts');
   const project = readProject(options);
   const found = await project.task(id);
   const transcript = readTranscript(found);
@@ -53,7 +53,7 @@ async function showLogs(id: string, options: ReachOptions): Promise<void> {
 }
 
 async function showDiff(id: string, options: RunChoice): Promise<void> {
-  const { readTaskPatch } = await import('#runs/read/task-patch.ts');
+  const { readTaskPatch } = await import('#runs/inspect/task-patch.ts');
   const { isTTY } = process.stdout;
   const found = await readProject(options).task(id, { run: options.run });
   const patch = await readTaskPatch(found, isTTY ? 'terminal' : 'other');

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import { present } from '#base/values/present.ts';
 import { TASK_STATES, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { readFailedOutput } from '#runs/read/transcript.ts';
+import { readFailedOutput } from '#runs/inspect/transcript.ts';
 import { stateAndPhase } from '#views/queue-text.ts';
 import { warnOfInterruptions } from '../interrupted-runs.ts';
 import { collect, type RunChoice, runOption, TASK_NAME } from '../options.ts';

@@ -9,7 +9,7 @@ import type { ResultValues } from '#consensus/tasks/commands/result.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
 import type { ClaimContext } from '#runs/act/claim-worktree.ts';
-import type { Run } from '#runs/run.ts';
+import type { Run } from '#runs/project/run.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
 import { Interrupts } from '../exit.ts';
 import { collect, parseInteger, parseTime, type ReachOptions } from '../options.ts';

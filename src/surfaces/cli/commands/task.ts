@@ -7,8 +7,8 @@ import { EXECUTION } from '#definitions/task-file/execution-keys.ts';
 import { type Fields, KEYS, keyOptionsOf, namesOf, pickFields, TASK_KEYS } from '#definitions/task-file/fields.ts';
 import type { InlineTask } from '#definitions/task-file/inline-tasks.ts';
 import { TASK_ONLY } from '#definitions/task-file/keys.ts';
-import type { WorktreeOptions } from '#runs/host/worktree-plan.ts';
-import { Project } from '#runs/project.ts';
+import { Project } from '#runs/project/project.ts';
+import type { WorktreeOptions } from '#runs/submit/worktree-plan.ts';
 import { idSeenFrom } from '#swarm/client/run-view.ts';
 import { warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';
@@ -88,7 +88,7 @@ async function addTask(name: string | undefined, options: AddOptions): Promise<v
     ...keyOptionsOf(options),
   };
   if (options.in === undefined) await (await import('../project-trust.ts')).askToTrustProject();
-  const { submitTasks } = await import('#runs/submit/submit.ts');
+  const { submitTasks } = await import('#runs/act/submit.ts');
   const submission = await submitTasks(new Project(await submitContext(options)), request);
   const { repeated, runId, warnings } = submission;
   // Like the other commands, this one shows bare ids for a run that the user did not name.

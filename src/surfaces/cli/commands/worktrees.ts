@@ -9,7 +9,7 @@ import {
   type KeptArchives,
   keptArchives,
   keptRunLine,
-} from '#runs/act/remains.ts';
+} from '#runs/result/remains.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { archiveText } from '#views/archived-files.ts';
 import { listWorktrees, sizesOf, type WorktreeEntry } from '#work/worktree/cleanup/clean-up.ts';

@@ -4,7 +4,6 @@ import { plain } from '#base/shell/plain-text.ts';
 import { shellWord } from '#base/shell/processes.ts';
 import { shortPath } from '#runs/config/agent-files.ts';
 import { allowProjectFile, type ProjectFile } from '#runs/config/project-file.ts';
-import type { RunContext } from '#runs/context.ts';
 import {
   discardDraft,
   draftProjectFile,
@@ -14,6 +13,7 @@ import {
   readDraft,
 } from '#runs/init/draft.ts';
 import { NO_VERIFY, type Trial, tryAndAllow } from '#runs/init/trial.ts';
+import type { RunContext } from '#runs/record/context.ts';
 import { EXIT, Interrupts, printable, warn } from '../exit.ts';
 import type { PlaceOptions } from '../options.ts';
 import { ownCommand } from '../own-package.ts';

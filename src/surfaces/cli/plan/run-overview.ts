@@ -1,7 +1,7 @@
 /** What will apply to a run, taken from the validated run and not from the flags. */
 
 import { usdText } from '#consensus/tasks/task/usage.ts';
-import type { PlannedRun } from '#runs/host/plan.ts';
+import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { confinesUnderAuto } from '#work/executors/port.ts';

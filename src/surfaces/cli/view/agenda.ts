@@ -2,7 +2,7 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
-import type { Agenda } from '#runs/read/agenda.ts';
+import type { Agenda } from '#runs/inspect/agenda.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';

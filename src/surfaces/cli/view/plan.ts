@@ -3,7 +3,7 @@
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { costText, isNothing } from '#consensus/tasks/task/usage.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
-import type { Choice } from '#runs/planning/detect/choice.ts';
+import type { Choice } from '#runs/config/detect/choice.ts';
 import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import { hooksOf, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
 import { type Column, pad, type TableOptions, table, width } from './table.ts';

@@ -1,7 +1,7 @@
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { asLines } from '#base/values/text.ts';
-import type { RunEvent } from '#runs/host/events.ts';
+import type { RunEvent } from '#runs/record/events.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import { warn } from '../exit.ts';
 import { ownCommand } from '../own-package.ts';

@@ -3,7 +3,7 @@ import { elapsed } from '#base/values/duration.ts';
 import { shownOutcome } from '#consensus/tasks/task/attempt-outcome.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { costText } from '#consensus/tasks/task/usage.ts';
-import type { AttemptTranscript, TaskTranscript } from '#runs/read/transcript.ts';
+import type { AttemptTranscript, TaskTranscript } from '#runs/inspect/transcript.ts';
 import { agentAndMachine, missingTranscriptText } from '#views/machines.ts';
 
 type Entry = AttemptTranscript['entries'][number];

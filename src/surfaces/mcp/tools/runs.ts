@@ -7,7 +7,7 @@ import { asData } from '#base/values/text.ts';
 import type { Decision } from '#consensus/tasks/task/decision.ts';
 import { microsOf } from '#consensus/tasks/task/usage.ts';
 import { readOptions, shapeOf } from '#definitions/task-file/surface-schemas.ts';
-import type { Project } from '#runs/project.ts';
+import type { Project } from '#runs/project/project.ts';
 import { listAnswer, runAnswer, withWarnings } from '../run-view.ts';
 import { type Call, defineTool, parseInput, type Tool, taskIdSchema } from '../tool.ts';
 import { attachmentsSchema, taskInput } from './submit.ts';
@@ -216,7 +216,7 @@ async function showRun(
 ) {
   const found = await project.run(name);
   const { run, tasks } = await found.read();
-  const { readTiming } = await import('#runs/read/timing/timing.ts');
+  const { readTiming } = await import('#runs/inspect/timing/timing.ts');
   // A model polls a run until it ends, and pays for every answer.
   const timing = found.record.state === 'finished' ? readTiming(found, tasks) : null;
   const holds = run.state === 'running' ? await call.session.accountWarnings() : [];

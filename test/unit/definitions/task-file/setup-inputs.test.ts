@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
-import { unattendedKeyOf } from '#runs/unattended-keys.ts';
+import { unattendedKeyOf } from '#runs/record/unattended-keys.ts';
 
 function tasksOf(inputs: string, keys = '') {
   const text = `workspace: worktree\nsetup: make\nsetupInputs: ${inputs}\ntasks: [{id: a, run: x, ${keys}}]`;

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { openPullRequest, planPullRequest, titleOf } from '#integrations/github/pull-request.ts';
 import { baseRemoteOf } from '#integrations/github/remotes.ts';
 import type { Tool } from '#integrations/import/tool.ts';
-import { fetchBase } from '#runs/land/landing-base.ts';
+import { fetchBase } from '#runs/result/landing-base.ts';
 import { BAD_GATEWAY, GitHub, rejected } from '../../../support/github.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 import { finish, read, startedRun, type TestRepository } from '../../../support/worktree/repository.ts';

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { changeTask } from '#runs/act/change-task.ts';
 import { decideTask } from '#runs/act/decide.ts';
 import { addFollowUp } from '#runs/act/follow-up.ts';
+import { submitTasks } from '#runs/act/submit.ts';
 import { tellTask } from '#runs/act/tell.ts';
-import type { Project } from '#runs/project.ts';
-import { submitTasks } from '#runs/submit/submit.ts';
+import type { Project } from '#runs/project/project.ts';
 import { ASKS, FAILS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
 
 const CHANGES = {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { tellTask } from '#runs/act/tell.ts';
-import { Project } from '#runs/project.ts';
+import { Project } from '#runs/project/project.ts';
 import { execute, recordOf } from '#swarm/client/task-requests.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { startSwarm } from '../../../support/claude-code/playground.ts';

@@ -3,10 +3,10 @@ import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts'
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Author, Comment, PullRequestState } from '#integrations/forge.ts';
-import { encodeJournal, type Journal, journalOf, NO_TRIES } from '#runs/follow/journal.ts';
 import { assess, bareFacts, buildRevision, earlierComments, hasWork, isRoundDue } from '#runs/follow/policy.ts';
 import { observationOf } from '#runs/follow/status.ts';
 import { afterReading, countersOfRound, stuckText, withRound } from '#runs/follow/tries.ts';
+import { encodeJournal, type Journal, journalOf, NO_TRIES } from '#runs/record/follow-journal.ts';
 import { check, comment, HEAD, PULL, STATUS } from '../../../support/forge/readings.ts';
 
 const JOURNAL: Journal = {

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { addFollowUp } from '#runs/act/follow-up.ts';
-import { landEndedRun } from '#runs/land/land-ended.ts';
+import { landEndedRun } from '#runs/act/land-ended.ts';
 import { landOnce } from '#runs/land/land-once.ts';
-import { keepsTarget } from '#runs/submit/continuation.ts';
+import { keepsTarget } from '#runs/prepare/continuation.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type MergedRun, mergedRun, onFeature, type Plan, RESULT } from './merged-run.ts';
 

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { reviewBase } from '#runs/land/landing-base.ts';
+import { reviewBase } from '#runs/result/landing-base.ts';
 import { addRemote } from '../../../support/worktree/queue.ts';
 import type { TestRepository } from '../../../support/worktree/repository.ts';
 import { amendSecretAway, commitSecret, endedRun, mergedRun, onFeature, RESULT } from './merged-run.ts';

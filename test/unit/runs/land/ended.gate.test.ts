@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { cleanRuns } from '#runs/act/clean-branches.ts';
-import { landEndedRun } from '#runs/land/land-ended.ts';
-import { Project } from '#runs/project.ts';
+import { landEndedRun } from '#runs/act/land-ended.ts';
+import { Project } from '#runs/project/project.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { endedRun, type MergedRun, RESULT } from './merged-run.ts';
 

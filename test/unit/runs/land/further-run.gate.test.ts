@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { landEndedRun } from '#runs/land/land-ended.ts';
+import { landEndedRun } from '#runs/act/land-ended.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { endedRun } from './merged-run.ts';
 

@@ -2,7 +2,7 @@ import { chmodSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { runToFollow } from '#runs/follow/start.ts';
-import { Project } from '#runs/project.ts';
+import { Project } from '#runs/project/project.ts';
 import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type MergedRun, mergedRun } from './merged-run.ts';

@@ -2,7 +2,7 @@ import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import type { PullRequestPlan } from '#integrations/github/pull-request.ts';
-import { reviewBase } from '#runs/land/landing-base.ts';
+import { reviewBase } from '#runs/result/landing-base.ts';
 import { GH_SCRIPT } from '../../../support/github.ts';
 import { addRemote } from '../../../support/worktree/queue.ts';
 import { read, type TestRepository, write } from '../../../support/worktree/repository.ts';

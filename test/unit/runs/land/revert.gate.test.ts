@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { runPlan } from '#index.ts';
+import { landEndedRun } from '#runs/act/land-ended.ts';
 import { awaitRevert, type Revert, startRevert } from '#runs/act/revert.ts';
 import { planRevert } from '#runs/act/revert-plan.ts';
 import { revertSpec } from '#runs/act/revert-task.ts';
-import { landEndedRun } from '#runs/land/land-ended.ts';
-import { continuedRuns } from '#runs/land/result-work.ts';
+import { continuedRuns } from '#runs/result/result-work.ts';
 import type { Hosting } from '#surfaces/api/run-hosting.ts';
 import type { Work } from '#surfaces/api/work.ts';
 import { findTaskCommit } from '#work/worktree/result/revert.ts';

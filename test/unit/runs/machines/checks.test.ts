@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { checkTargetCurrent } from '#runs/land/shared-result.ts';
 import { chooseAddress } from '#runs/machines/address.ts';
 import { checkSameRemote, describeRemote, hasFileAt } from '#runs/machines/repository.ts';
+import { checkTargetCurrent } from '#runs/result/shared-result.ts';
 import { addRemote, cloneOf, commitOn } from '../../../support/worktree/queue.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 

@@ -3,10 +3,10 @@ import { existsSync, readdirSync, readFileSync, statSync, symlinkSync, writeFile
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { planRun } from '#runs/host/plan.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import { checkPlanPath, savePlan } from '#runs/planning/save.ts';
 import { MAX_SPECIFICATION_BYTES, readObjective } from '#runs/planning/specification.ts';
+import { planRun } from '#runs/prepare/plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { NO_SANDBOX } from '#work/sandbox/availability.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { encodeJournal, NO_TRIES } from '#runs/follow/journal.ts';
 import { publicRun } from '#runs/read/public-run.ts';
+import { encodeJournal, NO_TRIES } from '#runs/record/follow-journal.ts';
 import { agendaLines } from '#surfaces/cli/view/agenda.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { historyLines } from '#surfaces/cli/view/runs.ts';

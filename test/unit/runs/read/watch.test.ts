@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { Project } from '#runs/project.ts';
-import { taskAfter } from '#runs/read/progress.ts';
+import { taskAfter } from '#runs/inspect/progress.ts';
+import { Project } from '#runs/project/project.ts';
 import { idle, stand } from '../../../support/swarm/instances.ts';
 import { testContext } from '../../surfaces/board/context.ts';
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
-import { encodeJournal, NO_TRIES, type Round } from '#runs/follow/journal.ts';
 import { reportJson } from '#runs/host/report.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
+import { encodeJournal, NO_TRIES, type Round } from '#runs/record/follow-journal.ts';
 import { summaryOf } from '#surfaces/api/run-handle.ts';
 import { entryOf } from '#surfaces/board/run-list.ts';
 import { runPage } from '#surfaces/cli/view/run-page.ts';

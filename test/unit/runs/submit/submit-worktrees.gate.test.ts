@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { swarmFolder } from '#base/state/state-layout.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { RunSettings } from '#runs/host/settings.ts';
+import type { RunSettings } from '#runs/record/settings.ts';
 import { joinRun } from '#runs/submit/submit-base.ts';
 import type { Target } from '#runs/submit/submit-target.ts';
 import { planBranches } from '#runs/submit/submit-worktrees.ts';

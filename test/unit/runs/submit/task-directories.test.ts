@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
-import { planWorktrees } from '#runs/host/worktree-plan.ts';
+import { planWorktrees } from '#runs/submit/worktree-plan.ts';
 import { watchCheckout } from '#work/git/changes.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { taskDefaults } from '#definitions/task-file/fields.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
-import type { PlanOptions } from '#runs/host/plan.ts';
-import { checkNoWorktrees } from '#runs/host/worktree-plan.ts';
+import type { PlanOptions } from '#runs/prepare/plan.ts';
+import { checkNoWorktrees } from '#runs/submit/worktree-plan.ts';
 import { checkOptions, planOptionsOf } from '#surfaces/api/run-options.ts';
 import type { RunPlanOptions } from '#surfaces/api/run-port.ts';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import type { RunContext } from '#runs/context.ts';
+import type { RunContext } from '#runs/record/context.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 
 /** A project in a temporary directory. `dir`: the data directory of its swarm; default: it has none. */

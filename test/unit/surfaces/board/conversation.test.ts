@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { AttemptTranscript } from '#runs/read/transcript.ts';
+import type { AttemptTranscript } from '#runs/inspect/transcript.ts';
 import { type ConversationSource, checksOf, conversationPage } from '#surfaces/board/conversation.ts';
 import { appendItems, prependItems, stepsOf } from '#surfaces/board/page/conversation-items.ts';
 import type { UntimedEntry } from '#swarm/data-dir/transcript-file.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { AttemptTranscript } from '#runs/read/transcript.ts';
+import type { AttemptTranscript } from '#runs/inspect/transcript.ts';
 import { transcriptPage } from '#surfaces/board/output.ts';
 
 test('a transcript is paged like the output in the log, without prompts and tool results', () => {

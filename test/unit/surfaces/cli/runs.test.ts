@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { noTasks, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
-import { stagesOf } from '#runs/host/plan.ts';
+import { stagesOf } from '#runs/prepare/plan.ts';
 import { historyLines, previewLines, runTable } from '#surfaces/cli/view/runs.ts';
 import { runAnswer } from '#surfaces/mcp/run-view.ts';
 import { describeRun } from '#views/history.ts';

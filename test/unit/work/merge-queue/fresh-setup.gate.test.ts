@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { verifyCommit, verifyOnce } from '#runs/land/verify-commit.ts';
+import { verifyCommit, verifyOnce } from '#runs/result/verify-commit.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../attempt/worktree-swarm.ts';

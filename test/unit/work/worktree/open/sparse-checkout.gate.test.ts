@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { detectCommands } from '#runs/planning/detect/commands.ts';
+import { detectCommands } from '#runs/config/detect/commands.ts';
 import { screenCommit } from '#work/checks/held/screen.ts';
 import { findWeakenedChecks } from '#work/checks/weakened/find.ts';
 import { Objects } from '#work/git/objects.ts';

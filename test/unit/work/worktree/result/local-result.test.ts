@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
-import { checkResult } from '#runs/land/manual-merge.ts';
+import { checkResult } from '#runs/result/manual-merge.ts';
 import { commitOf } from '#work/git/place.ts';
 import { recordOrigin } from '#work/worktree/result/later-base.ts';
 import { resultMergeCommand, updateLocalResult } from '#work/worktree/result/local-result.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { fateOfBase, hasDiscarded, reviewBase } from '#runs/land/landing-base.ts';
+import { fateOfBase, hasDiscarded, reviewBase } from '#runs/result/landing-base.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { divideResult, hasTaskCommits } from '#work/worktree/result/base-commits.ts';
 import { type HistoryOptions, stackWork, updateResult } from '#work/worktree/result/stack.ts';

@@ -1,0 +1,92 @@
+/** The run in which an agent reconciles the result of an ended run with new commits on its target. */
+
+import { hasCode } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
+import { limitsLeft } from '#consensus/tasks/task/usage.ts';
+import { newClusterId } from '#swarm/data-dir/roster.ts';
+import { newRunKey } from '#swarm/data-dir/run-folder.ts';
+import { findBranchEdit } from '#work/worktree/result/result-edit.ts';
+import { UNATTENDED } from '../host/detach.ts';
+import { executeRun } from '../host/lifecycle.ts';
+import type { RunReport } from '../host/report.ts';
+import type { Mismatch } from '../land/landing-blocker.ts';
+import { planLandingTask } from '../land/landing-task.ts';
+import type { PlannedRun } from '../prepare/plan.ts';
+import { Catalog } from '../read/catalog.ts';
+import type { RunStore } from '../read/run-store.ts';
+import type { RunContext } from '../record/context.ts';
+import type { RunEvent, RunListener } from '../record/events.ts';
+import { settingsOf } from '../record/settings.ts';
+import { continuedRuns } from '../result/result-work.ts';
+import { checkFurtherWorkers } from '../submit/sharing.ts';
+import { runName } from '../submit/worktree-plan.ts';
+
+/**
+ * Plans a run that starts at the result of `run` and lands on the same target. It has one task, the workers of `run`, and
+ * what is left of its budget.
+ *
+ * @returns a string if no agent can be started: the reason.
+ */
+export async function planLandingRun(
+  mismatch: Mismatch,
+  { context, run, store }: { readonly context: RunContext; readonly run: RunJson; readonly store: RunStore },
+): Promise<PlannedRun | string> {
+  const stored = settingsOf(context.project, run);
+  const { follow: _follow, planning: _planning, roster: earlier, worktrees, ...rest } = stored;
+  const head = (await store.queue())?.head;
+  if (worktrees === undefined || head === undefined) return 'the run has no result';
+  const { pullRequest: _pullRequest, ...place } = worktrees;
+  const edit = await findBranchEdit({ ...place, run: run.id }, { base: head, head, remote: place.remote });
+  const base = edit?.tip ?? head;
+  const others = await new Catalog(context).runs();
+  const open = others.find(({ run: one }) => one.base === base && one.into === mismatch.into && !hasEnded(one.state));
+  if (open !== undefined)
+    return `run ${open.run.id} continues this result and is ${open.run.state}; finish or cancel it`;
+  const task = await planLandingTask(mismatch, { context, run, store });
+  if (typeof task === 'string') return task;
+  if (context.embedWorkers === undefined) {
+    try {
+      await checkFurtherWorkers(context, stored, []);
+    } catch (error) {
+      if (!hasCode(error, 'BAD_INPUT')) throw error;
+      return error.message;
+    }
+  }
+  const [key, now] = [newRunKey(), new Date()];
+  const identity = { name: key, clusterId: newClusterId(), createdAt: now.toISOString() };
+  const continues = [...(await continuedRuns(context, run)), run.id];
+  // A mismatch is found only in a result whose base may land.
+  const inherited = { continues, withBase: { base, target: mismatch.target } };
+  const settings = {
+    ...rest,
+    roster: { ...earlier, ...identity, ...budgetLeft(run) },
+    worktrees: { ...place, ...inherited },
+  };
+  return { key, name: runName('land', now), settings, tasks: [task], changed: [], base, into: mismatch.into };
+}
+
+function budgetLeft(run: RunJson): RunRecord['budget'] {
+  const { maxCostMicros, maxTokens } = limitsLeft(limitsOfRun(run), run.usage);
+  return present({
+    maxTokens: maxTokens ?? undefined,
+    maxCostMicros: maxCostMicros ?? undefined,
+    hardBudget: run.budget.hard,
+  });
+}
+
+/** Hosts the run in this process until it stops. Only warnings and the progress of landing reach `onEvent`. */
+export function hostLandingRun(
+  run: PlannedRun,
+  context: RunContext,
+  caller: { readonly signal?: AbortSignal | undefined; readonly onEvent?: RunListener | undefined },
+): Promise<RunReport> {
+  const { signal: never } = new AbortController();
+  const onEvent = (event: RunEvent): void => {
+    if (event.type === 'warning' || event.type === 'verify-output') caller.onEvent?.(event);
+    if (event.type !== 'started') return;
+    caller.onEvent?.({ type: 'verify-output', text: `started run ${event.runId}: ${run.tasks[0]?.title}\n` });
+  };
+  return executeRun(run, UNATTENDED, { signal: caller.signal ?? never, haltSignal: never, onEvent }, context);
+}

@@ -1,0 +1,56 @@
+/** Brings a fix that the user has committed into a run whose base fails `verify`. */
+
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { canProgress } from '#consensus/tasks/run/completion.ts';
+import { isAncestor } from '#work/git/place.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { updateResult } from '#work/worktree/result/stack.ts';
+import type { RunStore } from '../read/run-store.ts';
+import type { RunContext } from '../record/context.ts';
+import { settingsOf } from '../record/settings.ts';
+import type { HeldResult } from './held-result.ts';
+
+interface BaseFix {
+  /** The user's latest commit. */
+  readonly commit: string;
+  /** A task that is parked because the base fails. Its commands verify the fix. */
+  readonly task: TaskSpec;
+}
+
+/**
+ * Finds a commit of the user that may fix a failing base. Returns undefined unless the run cannot progress because its
+ * base fails, and the user has committed since.
+ */
+export async function findBaseFix({ project }: RunContext, store: RunStore): Promise<BaseFix | undefined> {
+  const run = await store.run();
+  const { base, queue } = run;
+  const [parked] = queue?.standby ?? [];
+  if (base === null || queue == null || parked === undefined || canProgress(await store.tasks())) return undefined;
+  const settings = settingsOf(project, run);
+  const { joinRun } = await import('../submit/submit-base.ts');
+  const { place } = await joinRun({ ...run, base }, settings, { merging: {}, remote: undefined, dryRun: true });
+  const task = await store.spec(parked);
+  if (task === null || settings.worktrees === undefined) return undefined;
+  const isKnown = await isAncestor(settings.worktrees, place.base, queue.head);
+  return isKnown ? undefined : { commit: place.base, task };
+}
+
+/** Moves the head onto the fix if the two pass together. The log then returns the parked work to the queue. */
+export async function adoptBaseFix(result: HeldResult, { commit: onto, task }: BaseFix): Promise<undefined> {
+  const { head } = await result.read();
+  const { history, remote } = task.worktree ?? {};
+  const checkout = await openCheckout(result.place);
+  const update = await updateResult(checkout, { head, onto, history, remote }).finally(() => checkout.release());
+  const intro = `the base fails, and your branch has new commits up to ${onto.slice(0, 12)}`;
+  if (update.kind === 'conflict') return void result.say(`${intro}, but they conflict with the result`);
+  result.say(`${intro}; verifying the result with them`);
+  const verdict = await result.verify(update.commit, task);
+  if (verdict.kind === 'failed') return void result.say(`they are left out, because ${verdict.reason}`);
+  await result.decide({
+    from: head,
+    to: update.commit,
+    rewritten: update.rewritten,
+    verified: true,
+    flaky: verdict.flaky,
+  });
+}

@@ -1,0 +1,161 @@
+/** Plans a run with one task that continues the result of an ended run. Only that result may be fetched, and no process is started. */
+
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { newClusterId } from '#swarm/data-dir/roster.ts';
+import { newRunKey, type RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { commitOf, type RunPlace, resultBranch, resultTip } from '#work/git/place.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
+import { usableRoot } from '#work/worktree/open/worktree-root.ts';
+import { hasLandedIn } from '#work/worktree/result/later-base.ts';
+import type { RunContext } from '../record/context.ts';
+import { type RunSettings, settingsOf } from '../record/settings.ts';
+import { fetchBase } from '../result/landing-base.ts';
+import { fetchPullBranch, firstWithWork } from '../result/pull-branch.ts';
+import { continuedRuns } from '../result/result-work.ts';
+import { fetchRunResult } from '../result/shared-result.ts';
+import { checkFurtherWorkers } from '../submit/sharing.ts';
+import { checkStrict } from '../submit/strict-checks.ts';
+import { runName } from '../submit/worktree-plan.ts';
+import type { PlannedRun } from './plan.ts';
+
+/**
+ * Plans a run in which the task `spec` continues the result of `run`. The new run has the settings of `run`, and keeps
+ * its target unless that would deliver other work than the user expects.
+ *
+ * @throws SwarmError BAD_INPUT if the executor or a variable is not available, or the task is invalid; WRONG_STATE if
+ *   the repository has no commit to start from; DISK_FULL; SANDBOX_UNAVAILABLE.
+ */
+export async function planContinuation(context: RunContext, spec: TaskSpec, run: RunJson): Promise<PlannedRun> {
+  const name = runName(`${spec.id}.yaml`, new Date());
+  const planned = { ...(await planLaterRun(context, run, [spec])), name };
+  if (spec.worktree === undefined) return { ...planned, tasks: validated([spec]) };
+  const {
+    pullRequest: stored,
+    withBase,
+    ...place
+  } = settingsOf(context.project, run).worktrees ?? (await newPlace(context));
+  await fetchRunResult(context, run);
+  const onForge = await baseOnForge(run, { ...place, run: run.id }, stored);
+  const { base, isResult } = onForge ?? (await baseAfter(run, { ...place, run: spec.worktree.run }));
+  const pullRequest = onForge?.pullRequest ?? stored;
+  await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
+  const target = keepsTarget(context, run) ? { into: run.into ?? undefined, pullRequest } : {};
+  const inherited = isResult
+    ? { continues: [...(await continuedRuns(context, run)), run.id], withBase }
+    : { continues: [] };
+  return {
+    ...planned,
+    settings: {
+      ...planned.settings,
+      worktrees: { ...place, ...present({ ...inherited, pullRequest: target.pullRequest }) },
+    },
+    tasks: validated([{ ...spec, worktree: { ...spec.worktree, run: name, base } }]),
+    base,
+    ...present({ into: target.into }),
+  };
+}
+
+/**
+ * A new run with the workers and settings of `run`, but without its branches. It does not follow a pull request.
+ *
+ * @throws SwarmError BAD_INPUT if the executor or a variable of `specs` is not available; SANDBOX_UNAVAILABLE.
+ */
+export async function planLaterRun(
+  { environment, project }: RunContext,
+  run: RunJson,
+  specs: readonly TaskSpec[],
+): Promise<Pick<PlannedRun, 'changed' | 'key' | 'settings'>> {
+  const settings = settingsOf(project, run);
+  const { follow: _follow, planning: _planning, revertsIn: _revertsIn, roster: earlier, worktrees, ...rest } = settings;
+  await checkFurtherWorkers({ environment, project }, settings, specs);
+  await checkStrict(specs, { environment, repository: worktrees?.repository });
+  const key = newRunKey();
+  const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: new Date().toISOString() };
+  return { key, changed: [], settings: { ...rest, roster } };
+}
+
+type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
+
+/**
+ * Chooses the base of a run that continues one with a pull request; undefined for other runs. A followed pull request
+ * has repairs that the result lacks, so later work starts on its branch. After the merge, when the result is deleted,
+ * later work starts on the base of the pull request.
+ */
+async function baseOnForge(
+  { follow, id, queue, result }: RunJson,
+  place: RunPlace,
+  stored: PullRequestPlan | undefined,
+): Promise<{ readonly base: string; readonly isResult: boolean; readonly pullRequest: PullRequestPlan } | undefined> {
+  const { base, branch, remote } = follow ?? stored ?? {};
+  if (base === undefined || branch === undefined || remote === undefined) return undefined;
+  if (follow?.state === 'closed' || result?.into != null) return undefined;
+  const tip = follow?.state === 'merged' ? undefined : await fetchPullBranch(place, { branch, remote });
+  const onRemote = await fetchBase(place, { base, remote }, new AbortController().signal);
+  // The base in a fork may lag behind that of the pull request.
+  const bases = [onRemote?.commit, tip === undefined ? await commitOf(place, 'HEAD') : undefined];
+  const head = await commitOf(place, tip?.commit ?? follow?.head ?? queue?.head ?? 'HEAD');
+  const merged = head === undefined ? onRemote?.commit : await firstWithWork(place, head, bases);
+  if (merged !== undefined) return { base: merged, isResult: false, pullRequest: { remote, base } };
+  if (tip !== undefined) return { base: tip.commit, isResult: true, pullRequest: { remote, base, branch } };
+  const cause = `neither ${remote}/${base} nor HEAD has the work of its pull request`;
+  throw new SwarmError('WRONG_STATE', `cannot continue run ${id}: ${cause}; check out a commit that has it`);
+}
+
+/**
+ * Whether a run that continues `run` delivers to the same target. It must not deliver work that the user has cancelled
+ * or landed elsewhere, or that waits because of its goal.
+ */
+export function keepsTarget(context: Pick<RunContext, 'project'>, run: RunJson): boolean {
+  const { goal, into, result, state } = run;
+  if (result?.into != null) return result.into === into;
+  return state === 'finished' && !isGoalOpen(goal) && withheldTarget(context, run) === undefined;
+}
+
+/**
+ * The local branch that a finished run with a goal has not reached. A later run must not land there unasked, because it has no
+ * tester, and the branch may have moved since the goal was checked.
+ */
+export function withheldTarget({ project }: Pick<RunContext, 'project'>, run: RunJson): string | undefined {
+  const { follow, goal, into, result, state } = run;
+  if (state !== 'finished' || result?.into != null || (goal?.status !== 'met' && !isGoalOpen(goal))) return undefined;
+  const isFollowed = follow !== undefined && follow.state !== 'closed';
+  return isFollowed || settingsOf(project, run).worktrees?.pullRequest !== undefined ? undefined : (into ?? undefined);
+}
+
+/** Chooses the repository and the root of the worktrees, for a task in a worktree that was added to a run without any. */
+async function newPlace({ cwd }: RunContext): Promise<NonNullable<RunSettings['worktrees']>> {
+  const { repository, root } = await checkRepository(cwd);
+  return { repository, root };
+}
+
+/**
+ * Chooses the base of a later run: the tip of the branch that has received the result, also by a manual merge, squash
+ * or rebase; otherwise the result itself.
+ */
+async function baseAfter(
+  { id, into, result }: RunJson,
+  place: { readonly repository: string; readonly run: string },
+): Promise<{ readonly base: string; readonly isResult: boolean }> {
+  const target = result?.into ?? into;
+  const tip =
+    (target === null ? undefined : await commitOf(place, `refs/heads/${target}`)) ?? (await commitOf(place, 'HEAD'));
+  const unlanded = await resultTip(place);
+  if (tip !== undefined && (unlanded === undefined || (await hasLandedIn(place, unlanded, tip)))) {
+    return { base: tip, isResult: false };
+  }
+  if (unlanded !== undefined) return { base: unlanded, isResult: true };
+  throw new SwarmError(
+    'WRONG_STATE',
+    `cannot continue run ${id}: ${place.repository} has neither ${resultBranch(place.run)} nor a commit`,
+  );
+}
+
+/** Validates tasks as the log would, and returns them. An invalid task must be rejected before its run is recorded. */
+export function validated(tasks: readonly TaskSpec[]): readonly TaskSpec[] {
+  return (parseCommand({ kind: 'submit', key: 'continuation', tasks }) as SubmitCommand).tasks;
+}

@@ -1,0 +1,57 @@
+import type { BareId, TaskId } from '#base/values/ids.ts';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
+import type { FollowRecord } from '#consensus/tasks/run/follow.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunResult } from '#consensus/tasks/run/run-result.ts';
+import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId, qualifiedId, renameTask } from '#consensus/tasks/task/task-id.ts';
+import { findRun } from '#swarm/client/run-scope.ts';
+import type { TaskClient } from '#swarm/client/run-view.ts';
+import { PATIENT } from '../record/host-wait.ts';
+import { type HeldQueue, liveLog, type RunLog } from './run-log.ts';
+
+/** A `RunLog` that is bound to one run. Task ids are bare, except in `QueueRecord`. */
+export type RunStore = ReturnType<typeof storeOf>;
+
+export function storeOf(log: RunLog, runId: string) {
+  return {
+    run: async (): Promise<RunJson> => findRun(await log.runs(runId), runId),
+    tasks: async (): Promise<readonly TaskJson<BareId>[]> =>
+      markReverted(await log.tasks(runId)).map((task) => renameTask(task, bareId)),
+    async spec(id: TaskId): Promise<TaskSpec | null> {
+      const spec = await log.spec(qualifiedId(runId, id));
+      return spec && renameTask(spec, bareId);
+    },
+    queue: (): Promise<QueueRecord | undefined> => log.queue(runId),
+    startQueue: (head: string): Promise<void> => log.startQueue(runId, head),
+    hold: <T>(use: (queue: HeldQueue) => Promise<T>): Promise<T> => log.hold(runId, use),
+    recordResult: (result: RunResult): Promise<void> => log.recordResult(runId, result),
+    recordFollow: (follow: FollowRecord): Promise<void> => log.recordFollow(runId, follow),
+  };
+}
+
+/** The store of a run in a running swarm. Its requests have a long timeout, because the swarm may just have started. */
+export function logStore(client: TaskClient, runId: string): RunStore {
+  return storeOf(liveLog(client, PATIENT), runId);
+}
+
+/** The specs of the merged tasks, in the order in which they finished. */
+export async function mergedSpecs(store: Pick<RunStore, 'spec' | 'tasks'>): Promise<readonly TaskSpec[]> {
+  const specs: TaskSpec[] = [];
+  for (const { id } of await mergedTasks(store)) specs.push(...[(await store.spec(id)) ?? []].flat());
+  return specs;
+}
+
+/** The spec of the merged task that finished last. */
+export async function lastMerged(store: RunStore): Promise<TaskSpec | undefined> {
+  const last = (await mergedTasks(store)).at(-1);
+  return (last && (await store.spec(last.id))) ?? undefined;
+}
+
+/** The merged tasks, in the order in which they finished. */
+export async function mergedTasks(store: Pick<RunStore, 'tasks'>): Promise<readonly TaskJson<BareId>[]> {
+  const merged = (await store.tasks()).filter((task) => task.merged);
+  return merged.toSorted((a, b) => (a.finishedIndex ?? 0) - (b.finishedIndex ?? 0));
+}

@@ -1,0 +1,119 @@
+/** What a result consists of according to the log: the tasks of its run, and of the runs that it continues. */
+
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
+import { checkKey } from '#consensus/tasks/queue/check-key.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId, qualifiedId, renameTask } from '#consensus/tasks/task/task-id.ts';
+import type { Work } from '#integrations/github/description.ts';
+import type { Authorship } from '#work/worktree/result/base-commits.ts';
+import { Catalog, type RunEntry } from '../read/catalog.ts';
+import { mergedSpecs, type RunStore } from '../read/run-store.ts';
+import type { ReadContext } from '../record/context.ts';
+import { settingsOf } from '../record/settings.ts';
+
+export interface ResultWork extends Authorship {
+  /** The first of `runs` that is still in the history. */
+  readonly origin: Pick<RunJson, 'base' | 'id'>;
+  /** One task for each distinct `verify`, directory and environment. The task that was merged last comes first. */
+  readonly checks: readonly TaskSpec[];
+  /** Whether an agent has adapted the result to new commits on its target. */
+  readonly isReconciled: boolean;
+}
+
+interface DoneTask {
+  readonly run: RunJson;
+  readonly task: TaskJson;
+  readonly spec: TaskSpec;
+}
+
+export async function readResultWork(context: ReadContext, store: RunStore): Promise<ResultWork> {
+  const run = await store.run();
+  const continued = await continuedRuns(context, run);
+  const done = [...(await doneTasks(run, await store.tasks(), store)), ...(await continuedTasks(context, continued))];
+  const merged = done.filter(({ task }) => task.merged);
+  const runs = [...continued, run.id];
+  // A continuing run starts at a commit of the result, which is not the user's.
+  const onUserCommits = done.filter((one) => one.run.id === runs[0] || one.spec.worktree?.base !== one.run.base);
+  return {
+    runs,
+    origin: done.at(-1)?.run ?? run,
+    taskCommits: new Set(merged.flatMap(({ task }) => task.commit ?? [])),
+    bases: new Set(onUserCommits.flatMap(({ spec }) => spec.worktree?.base ?? [])),
+    checks: distinctChecks([...merged, ...done].map(({ spec }) => spec)),
+    isReconciled: done.some(({ task }) => isLandingTask(task)),
+  };
+}
+
+/** What the description of a pull request covers. A follow-up or revert has no goal, so it gets that of the run it continues. */
+export async function describedWork(context: ReadContext, store: RunStore): Promise<Work> {
+  const run = await store.run();
+  const earlier = await entriesOf(context, await continuedRuns(context, run));
+  const tasks: TaskJson[] = [];
+  const verify = new Set<string>();
+  for (const one of [...earlier.toReversed().map(storeOfEntry), store]) {
+    tasks.push(...(await one.tasks()));
+    for (const { worktree } of await mergedSpecs(one)) if (worktree?.verify !== undefined) verify.add(worktree.verify);
+  }
+  const inherited = earlier.find((entry) => entry.run.goal !== undefined)?.run.goal;
+  const goal = run.goal ?? (inherited && { ...inherited, isOutdated: true });
+  return { goal, tasks: markReverted(tasks), verify: [...verify] };
+}
+
+function storeOfEntry({ log, run }: RunEntry): Pick<RunStore, 'spec' | 'tasks'> {
+  return {
+    tasks: async () => (await log.tasks(run.id)).map((task) => renameTask(task, bareId)),
+    spec: (id) => log.spec(qualifiedId(run.id, id)),
+  };
+}
+
+/** The runs with these ids that are still in the history, newest first. */
+async function entriesOf(context: ReadContext, ids: readonly string[]): Promise<readonly RunEntry[]> {
+  return ids.length === 0 ? [] : (await new Catalog(context).runs()).filter(({ run }) => ids.includes(run.id));
+}
+
+/** The ids of the runs on whose result `run` starts, oldest first. */
+export async function continuedRuns(context: ReadContext, run: RunJson): Promise<readonly string[]> {
+  const stored = settingsOf(context.project, run).worktrees?.continues;
+  if (stored !== undefined || run.file !== null) return stored ?? [];
+  // Releases before 0.4.0 did not store the continued runs, so they are found by their commits.
+  const isContinued = ({ base, createdAt, queue, result }: RunJson): boolean =>
+    createdAt < run.createdAt && base !== run.base && queue?.head === run.base && result?.into == null;
+  const earlier = (await new Catalog(context).runs()).find((entry) => isContinued(entry.run));
+  return earlier === undefined ? [] : [...(await continuedRuns(context, earlier.run)), earlier.run.id];
+}
+
+/** Keeps the first task of each group of tasks that are verified alike. */
+function distinctChecks(specs: readonly TaskSpec[]): readonly TaskSpec[] {
+  const checks = new Map<string, TaskSpec>();
+  for (const spec of specs) {
+    const { id, worktree } = spec;
+    if (worktree?.verify === undefined) continue;
+    const key = checkKey({ ...spec, taskId: bareId(id), worktree });
+    if (!checks.has(key)) checks.set(key, spec);
+  }
+  return [...checks.values()];
+}
+
+/** The merged or completed tasks of a run, latest first, without those of the tester and the planner. */
+async function doneTasks(run: RunJson, tasks: readonly TaskJson[], log: Pick<RunStore, 'spec'>): Promise<DoneTask[]> {
+  const done: DoneTask[] = [];
+  for (const task of tasks.toSorted((a, b) => (b.finishedIndex ?? 0) - (a.finishedIndex ?? 0))) {
+    const spec = task.merged || task.state === 'completed' ? await log.spec(task.id) : null;
+    if (spec !== null && spec.role === undefined) done.push({ run, task, spec });
+  }
+  return done;
+}
+
+/** The `doneTasks` of the runs with these ids, latest first. */
+async function continuedTasks(context: ReadContext, ids: readonly string[]): Promise<readonly DoneTask[]> {
+  const entries = await entriesOf(context, ids);
+  const done = entries.map(async ({ log, run }) => doneTasks(run, await log.tasks(run.id), log));
+  return (await Promise.all(done)).flat();
+}
+
+export function isLandingTask({ source }: Pick<TaskJson, 'source'>): boolean {
+  return source === LANDING_SOURCE;
+}

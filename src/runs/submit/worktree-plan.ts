@@ -1,0 +1,173 @@
+/** Assigns branches to tasks that run in worktrees, before they are submitted. */
+
+import { basename, extname } from 'node:path';
+import { present } from '#base/values/present.ts';
+import type { TaskFile } from '#definitions/task-file/admit.ts';
+import {
+  flagNeedsWorktrees,
+  type KeyOptions,
+  keyOptionsOf,
+  mergeOptionsOf,
+  WORKTREE_KEYS,
+  writeKeys,
+} from '#definitions/task-file/fields.ts';
+import { toolNamed } from '#integrations/import/tool.ts';
+import { realPathOf } from '#swarm/data-dir/discovery.ts';
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
+import { hasPrePushHook } from '#work/git/git-hooks.ts';
+import { commitOf, resultBranch } from '#work/git/place.ts';
+import { checkRemote } from '#work/git/remote-refs.ts';
+import { checkRepository } from '#work/worktree/open/check.ts';
+import type { RunSettings } from '../record/settings.ts';
+import { reviewBase } from '../result/landing-base.ts';
+import { checkTasksIn } from './task-checks.ts';
+import { directoryOf } from './task-directories.ts';
+
+/** Each option has the name of its command-line flag. */
+export interface WorktreeOptions extends KeyOptions {
+  /** Stay on this machine, even if a file has `remote`. */
+  readonly noRemote?: boolean;
+  /** Leave the result on its branch, even if a file has `into` or `pr`. */
+  readonly noInto?: boolean;
+  /** False skips the user's pre-push hook for the pull request. */
+  readonly prePush?: boolean;
+  /** Also land the commits of the run's base that `into` lacks when the run starts. */
+  readonly withBase?: boolean;
+  /** The parent directory of the worktrees. */
+  readonly worktrees?: string;
+}
+
+interface WorktreeRequest {
+  /** A directory inside the repository, in which tasks work unless they name another. */
+  readonly cwd: string;
+  /** The variables that workers will inherit. */
+  readonly environment: NodeJS.ProcessEnv;
+  /** The number of agents that work concurrently; used to check the free disk space. */
+  readonly agents: number;
+  /** The name for the branches until the log has allocated the run's id. */
+  readonly name: string;
+  readonly options: WorktreeOptions;
+  /** The path of the task file, if the tasks were read from one. */
+  readonly path?: string | undefined;
+  warn(text: string): void;
+}
+
+/** @throws SwarmError BAD_INPUT if an option is set that applies only to tasks in worktrees. */
+export function checkNoWorktrees(options: WorktreeOptions): void {
+  const { follow, into, pr, remote, setup, verify, withBase } = options;
+  const flags = { pr, follow, verify, setup, into, withBase, remote, ...mergeOptionsOf(options) };
+  const values = Object.entries({ ...flags, ...writeKeys(WORKTREE_KEYS, keyOptionsOf(options)) });
+  // Tasks without worktrees have no reviewer, which is all that `--no-review` asks for.
+  const [unused] = values.find(([, value]) => value !== undefined && value !== false) ?? [];
+  if (unused !== undefined) throw flagNeedsWorktrees(unused);
+}
+
+/**
+ * Checks the repository and assigns branches to the tasks of a file. Changes nothing.
+ *
+ * @throws SwarmError BAD_INPUT if worktrees cannot be created; DISK_FULL.
+ */
+export async function planWorktrees(
+  file: TaskFile,
+  { agents, cwd, environment, name: run, options, path, warn }: WorktreeRequest,
+): Promise<
+  { readonly taskFile: TaskFile; readonly base?: string; readonly into?: string } & Pick<
+    RunSettings,
+    'merging' | 'worktrees'
+  >
+> {
+  const { inWorktrees, needsWorktrees } = await import('#definitions/task-file/task-file.ts');
+  if (!needsWorktrees(file)) {
+    checkNoWorktrees(options);
+    return { taskFile: file };
+  }
+  // The extra worktree is for merging.
+  const { base, notes, repository, root } = await checkRepository(cwd, {
+    count: agents + 1,
+    taskFile: path,
+    worktrees: options.worktrees,
+  });
+  for (const note of notes) warn(note);
+  const { prePush } = options;
+  const remote = remoteOf(file, options);
+  if (remote !== undefined) await checkSharing(repository, remote, warn);
+  const delivery = options.noInto ? undefined : file;
+  const { into = delivery?.into, pr = delivery?.pr } = options;
+  if (into !== undefined) await checkBranchName({ repository }, into);
+  const pullRequest = pr ? await findPullRequestTarget(repository, into) : undefined;
+  const given = mergeOptionsOf(options);
+  const effective = { ...mergeOptionsOf(file), ...given };
+  const branch = await currentBranch({ repository });
+  const review = await reviewBase({ base, branch, into, pullRequest, repository, withBase: options.withBase });
+  if (review.warning !== undefined) warn(review.warning);
+  const existingTarget = into !== undefined && (await tipOf({ repository }, into)) !== undefined ? into : undefined;
+  const directory = repository === realPathOf(cwd) ? undefined : directoryOf(cwd);
+  const taskFile = inWorktrees(file, { run, base, ...present({ directory, remote }), ...effective });
+  for (const warning of await checkTasksIn(repository, taskFile.tasks, environment)) warn(warning);
+  return {
+    taskFile,
+    base,
+    worktrees: {
+      repository,
+      root,
+      continues: [],
+      ...present({ branch, directory, existingTarget, prePush, pullRequest, remote, withBase: review.approval }),
+    },
+    ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
+  };
+}
+
+async function checkSharing(repository: string, remote: string, warn: (text: string) => void): Promise<void> {
+  await checkRemote({ repository }, remote);
+  if (await hasPrePushHook(repository)) warn(`the run pushes its work to ${remote} without your pre-push hook`);
+}
+
+/** The remote through which the run shares its branches. Undefined if the run stays on this machine. */
+export function remoteOf(file: TaskFile, options: WorktreeOptions): string | undefined {
+  const hasWorktrees = file.origin.tasks.some(({ steps }) => steps !== undefined);
+  return options.noRemote || !hasWorktrees ? undefined : (options.remote ?? file.remote);
+}
+
+/** The name of the result of tasks that are added one at a time. They are merged into `raft/tasks/result`. */
+export const SINGLE_TASKS = 'tasks';
+/** The name of the result of single tasks with `sandbox: strict`, which cannot share a result with other tasks. */
+export const STRICT_TASKS = 'strict-tasks';
+
+/** True for the name of a result that tasks join one at a time. */
+export function isSharedResult(name: string): boolean {
+  return name === SINGLE_TASKS || name === STRICT_TASKS;
+}
+
+/**
+ * Finds the remote and the base branch of a pull request. This checks, before any agent starts, that it can be opened.
+ *
+ * @throws SwarmError BAD_INPUT
+ */
+export async function findPullRequestTarget(
+  repository: string,
+  into: string | undefined,
+): Promise<NonNullable<RunWorktrees['pullRequest']>> {
+  const { planPullRequest } = await import('#integrations/github/pull-request.ts');
+  return planPullRequest(toolNamed('gh', repository), repository, into);
+}
+
+/** Names a run after its file and the time: `plan-1223-1405` for `plan.yaml` on 23 December at 14:05. */
+export function runName(file: string, now: Date): string {
+  const stem = basename(file, extname(file))
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, '-')
+    .replace(/^-|-$/g, '')
+    .slice(0, 30);
+  const two = (part: number): string => String(part).padStart(2, '0');
+  const time = `${two(now.getMonth() + 1)}${two(now.getDate())}-${two(now.getHours())}${two(now.getMinutes())}`;
+  return `${stem === '' ? 'run' : stem}-${time}`;
+}
+
+/** The first of `name`, `name-2`, `name-3`, … that has no result branch. */
+export async function unusedRunName(repository: string, name: string): Promise<string> {
+  for (let number = 1; ; number += 1) {
+    const run = number === 1 ? name : `${name}-${number}`;
+    if ((await commitOf({ repository }, `refs/heads/${resultBranch(run)}`)) === undefined) return run;
+  }
+}

@@ -1,0 +1,307 @@
+import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { detectCommands } from '#runs/config/detect/commands.ts';
+import { TestRepository, write } from '../../../../support/worktree/repository.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+interface Case {
+  readonly why: string;
+  readonly files: Files;
+  readonly start?: string;
+  readonly missing?: string;
+  readonly commands: readonly [setup: string | null, verify: string | null];
+  /** Part of either reason. */
+  readonly reason?: string;
+}
+
+const PROGRAMS = ['npm', 'pnpm', 'yarn', 'uv', 'python3', 'poetry', 'cargo', 'go', 'mvn', 'make'];
+
+function choose(repository: TestRepository, { missing, start = '.' }: Pick<Case, 'missing' | 'start'> = {}) {
+  const bin = join(repository.folder, 'bin');
+  mkdirSync(bin, { recursive: true });
+  for (const name of PROGRAMS.filter((one) => one !== missing)) writeFileSync(join(bin, name), '', { mode: 0o755 });
+  return detectCommands(join(repository.top, start), { PATH: bin });
+}
+
+async function detect(...request: Parameters<typeof choose>) {
+  const choices = await choose(...request);
+  return { commands: choices.map(({ value }) => value), reasons: choices.map(({ reason }) => reason).join('\n') };
+}
+
+const pkg = (more: object = {}): string =>
+  JSON.stringify({ scripts: { test: 'node --test' }, dependencies: { a: '1' }, ...more });
+
+const NPM = { 'package.json': pkg(), 'package-lock.json': '{}' };
+const BERRY_LOCK = '__metadata:\n  version: 8\n';
+const WORKSPACE = {
+  'package.json': pkg({ scripts: {}, workspaces: ['./packages/*', '!packages/old'] }),
+  'packages/a/package.json': pkg(),
+  'packages/b/package.json': '{}',
+  'packages/old/package.json': pkg(),
+};
+const PROJECT = '[project]\nname = "x"\n';
+const UNITTEST = 'import unittest\n';
+const VENV_PYTEST = '.venv/bin/python -m pytest -v';
+const MAVEN_LOCKS = '-Daether.syncContext.named.factory=file-lock -Daether.syncContext.named.nameMapper=file-gav';
+
+const pip = (...installs: readonly string[]): string =>
+  ['python3 -m venv .venv', ...installs].join(' && .venv/bin/python -m pip install ');
+
+const CASES: readonly Case[] = [
+  { why: 'npm', files: NPM, commands: ['npm ci', 'npm test'], reason: 'package-lock.json' },
+  {
+    why: 'no lock file, and a byte order mark',
+    files: { 'package.json': `\uFEFF${pkg()}` },
+    commands: ['npm install --no-package-lock', 'npm test'],
+  },
+  { why: 'no dependencies', files: { 'package.json': pkg({ dependencies: {} }) }, commands: [null, 'npm test'] },
+  {
+    why: 'a stray lock file of npm',
+    files: { ...NPM, 'pnpm-lock.yaml': '' },
+    commands: ['pnpm install --frozen-lockfile', 'pnpm test'],
+    reason: '(not package-lock.json)',
+  },
+  {
+    why: 'two lock files, one installed manager',
+    files: { ...NPM, 'yarn.lock': '' },
+    missing: 'yarn',
+    commands: ['npm ci', 'npm test'],
+  },
+  {
+    why: 'packageManager outranks lock files',
+    files: { ...NPM, 'package.json': pkg({ packageManager: 'yarn@4.1.0+sha512.abc' }) },
+    commands: ['yarn install --no-immutable', 'yarn test'],
+  },
+  {
+    why: 'Yarn 1',
+    files: { 'package.json': pkg(), 'yarn.lock': '# yarn lockfile v1\n' },
+    commands: ['yarn install --frozen-lockfile --mutex "file:$(FORCE_COLOR=0 yarn -s cache dir)/.mutex"', 'yarn test'],
+  },
+  {
+    why: 'a manager that is not installed',
+    files: { 'package.json': pkg(), 'pnpm-lock.yaml': '' },
+    missing: 'pnpm',
+    commands: [null, null],
+    reason: 'pnpm-lock.yaml requires pnpm, which is not in PATH',
+  },
+  { why: 'Bun', files: { 'package.json': pkg(), 'bun.lock': '' }, commands: [null, null], reason: 'bun' },
+  {
+    why: 'broken JSON and TOML',
+    files: { 'package.json': '{,', 'Cargo.toml': '[package', 'pyproject.toml': '=' },
+    commands: [null, null],
+    reason: 'Cargo.toml is not valid TOML',
+  },
+  {
+    why: 'npm workspaces',
+    files: { ...WORKSPACE, 'package-lock.json': '' },
+    commands: ['npm ci', 'npm test --workspaces --if-present'],
+    reason: '1 of 2 workspace packages',
+  },
+  {
+    why: 'Yarn 4 workspaces',
+    files: { ...WORKSPACE, 'yarn.lock': BERRY_LOCK },
+    commands: ['yarn install --immutable', 'yarn workspaces foreach -A -vv run test'],
+  },
+  {
+    why: 'pnpm workspaces',
+    files: { ...WORKSPACE, 'pnpm-workspace.yaml': 'packages:\r\n  - "**"\r\n' },
+    commands: ['pnpm install --no-frozen-lockfile', 'pnpm -r run test'],
+  },
+  {
+    why: 'a member whose test script would fail',
+    files: { ...WORKSPACE, 'package-lock.json': '', 'packages/b/package.json': pkg({ scripts: { test: 'exit 1' } }) },
+    commands: ['npm ci', '(cd ./packages/a && npm test)'],
+  },
+  {
+    why: 'started in a member',
+    files: { ...WORKSPACE, 'package-lock.json': '' },
+    start: 'packages/a',
+    commands: ['(cd ../.. && npm ci)', 'npm test'],
+  },
+  {
+    why: 'started in an excluded package',
+    files: { ...WORKSPACE, 'package-lock.json': '' },
+    start: 'packages/old',
+    commands: ['npm install --no-package-lock', 'npm test'],
+  },
+  {
+    why: 'started below two languages',
+    files: { ...NPM, 'go.mod': '', 'src/Makefile': 'html:\n' },
+    start: 'src',
+    commands: ['npm ci && go mod download', 'npm test && (cd .. && go test -v ./...)'],
+  },
+  {
+    why: 'projects side by side',
+    files: {
+      "it's $web/package.json": pkg({ dependencies: {} }),
+      'api/go.mod': '',
+      'api/vendor/modules.txt': '',
+      'examples/go.mod': '',
+    },
+    commands: [null, "(cd ./api && go test -v ./...) && (cd './it'\\''s $web' && npm test)"],
+  },
+  {
+    why: 'uv with pytest in a group',
+    files: {
+      'pyproject.toml': `${PROJECT}[dependency-groups]\ndocs = ["pytest"]\ntest = ["pytest>=8"]\n`,
+      'uv.lock': '',
+    },
+    commands: ['uv sync --locked --group test', 'uv run --group test python -m pytest -v'],
+  },
+  {
+    why: 'uv with a requirements file',
+    files: { 'pyproject.toml': PROJECT, 'requirements-dev.txt': 'ruff\npytest==8\n' },
+    commands: ['uv sync', 'uv run --with-requirements requirements-dev.txt python -m pytest -v'],
+  },
+  {
+    why: 'uv with unittest',
+    files: { 'pyproject.toml': PROJECT, 'tests/test_a.py': UNITTEST },
+    commands: ['uv sync', 'uv run python -m unittest discover -v -s ./tests'],
+  },
+  {
+    why: 'test functions that unittest would miss',
+    files: { 'pyproject.toml': PROJECT, 'test_a.py': `${UNITTEST}def test_a(): pass\n` },
+    commands: ['uv sync', 'uv run --with pytest python -m pytest -v'],
+  },
+  {
+    why: 'pip with an extra',
+    files: { 'pyproject.toml': `${PROJECT}[project.optional-dependencies]\ntests = ["pytest"]\n` },
+    missing: 'uv',
+    commands: [pip("-e '.[tests]'"), VENV_PYTEST],
+  },
+  {
+    why: 'pip with a group',
+    files: { 'pyproject.toml': `${PROJECT}[dependency-groups]\ndev = ["pytest"]\n`, 'uv.lock': '' },
+    missing: 'uv',
+    commands: [pip('-e .', "'pip>=25.1'", '--group dev'), VENV_PYTEST],
+    reason: 'not uv.lock',
+  },
+  {
+    why: 'sources that pip would look for in the public index',
+    files: { 'pyproject.toml': `${PROJECT}[tool.uv.sources]\n`, 'test_a.py': '' },
+    missing: 'uv',
+    commands: [null, null],
+    reason: 'requires uv',
+  },
+  {
+    why: 'requirements files',
+    files: { 'requirements.txt': '', 'requirements/dev.txt': 'pytest\n' },
+    commands: [pip('-r requirements.txt', '-r requirements/dev.txt'), VENV_PYTEST],
+  },
+  {
+    why: 'requirements without tests',
+    files: { ...NPM, 'requirements.txt': 'mkdocs' },
+    commands: ['npm ci', 'npm test'],
+  },
+  {
+    why: 'setup.py',
+    files: { 'setup.py': 'setup(extras_require={"dev": DEV})', 'test_a.py': '' },
+    commands: [pip("-e '.[dev]'", 'pytest'), VENV_PYTEST],
+  },
+  {
+    why: 'Django',
+    files: { 'requirements.txt': '', 'manage.py': 'import django', 'shop/tests.py': '' },
+    commands: [pip('-r requirements.txt'), '.venv/bin/python manage.py test -v 2'],
+  },
+  {
+    why: 'Poetry',
+    files: { 'pyproject.toml': '[tool.poetry.group.test.dependencies]\npytest = "*"\n' },
+    commands: [`${pip()} && VIRTUAL_ENV="$PWD/.venv" poetry install --with test`, VENV_PYTEST],
+  },
+  {
+    why: 'PDM falls back on make',
+    files: { 'pyproject.toml': PROJECT, 'pdm.lock': '', Makefile: 'deps:\ninstall:\ncheck: lint\n' },
+    commands: ['make deps', 'make check'],
+    reason: 'pdm.lock',
+  },
+  {
+    why: 'a Cargo workspace outranks make',
+    files: { 'Cargo.toml': '[workspace]\n', Makefile: 'test:\n' },
+    commands: ['cargo fetch', 'cargo test --workspace'],
+  },
+  {
+    why: 'a member of a Cargo workspace',
+    files: { 'Cargo.toml': '[workspace]\n', 'Cargo.lock': '', 'a/Cargo.toml': '' },
+    start: 'a',
+    commands: ['cargo fetch --locked', 'cargo test'],
+  },
+  {
+    why: 'a Go workspace',
+    files: { 'go.work': 'use .\nuse (\n\t"./a" // first\n\t../outside\n)\n', 'go.mod': '', 'a/go.mod': '' },
+    commands: ['go mod download', 'go test -v ./... ./a/...'],
+  },
+  {
+    why: 'a Maven module',
+    files: { 'pom.xml': '<module>core</module>', 'core/pom.xml': '' },
+    start: 'core',
+    commands: [null, `(cd .. && mvn -B test -pl ./core -am ${MAVEN_LOCKS})`],
+  },
+  {
+    why: 'a target that a directory shadows',
+    files: { Makefile: 'all \\\n test: ; ./run\n', 'test/a': '' },
+    commands: [null, 'make -B test'],
+  },
+  { why: 'a phony target', files: { Makefile: '.PHONY: test\ntest::\n', 'test/a': '' }, commands: [null, 'make test'] },
+  {
+    why: 'no target',
+    files: { Makefile: 'test := 1\ncheck: X = 1\n# test:\nall:\n\ttest: x\n.PHONY: test\n' },
+    commands: [null, null],
+    reason: 'no target "test"',
+  },
+  { why: 'nothing', files: { 'README.md': '' }, commands: [null, null], reason: 'found none of package.json' },
+];
+
+test.each(CASES)('$why', async ({ commands, files, reason = '', ...where }) => {
+  const repository = TestRepository.withFiles(files);
+  expect(await detect(repository, where)).toEqual({ commands, reasons: expect.stringContaining(reason) });
+});
+
+test.each([
+  { why: 'Gradle', paths: 'build.gradle src/com/example/A.java', leftOut: 'JVM code (build.gradle, 1 of 5' },
+  {
+    why: 'a project far below',
+    paths: 'apps/api/Gemfile apps/api/a.rb',
+    leftOut: 'Ruby code (apps/api/Gemfile, 1 of 5',
+  },
+  { why: 'a tool that is missing', paths: 'go.mod a.go', leftOut: 'Go code (go.mod, 1 of 5' },
+  { why: 'much code without a manifest', paths: 'a.c b.c', leftOut: 'C or C++ code (2 of 6' },
+  {
+    why: 'a separate package',
+    paths: 'api/package.json api/yarn.lock api/a.ts api/b.ts',
+    leftOut: 'JavaScript code (api/package.json, 2 of 6',
+  },
+  { why: 'a member', paths: 'api/package.json api/a.ts api/b.ts' },
+  { why: 'scripts and examples', paths: 'release.py Gemfile examples/a.rb' },
+])('what npm test leaves out: $why', async ({ leftOut, paths }) => {
+  const files = Object.fromEntries(`a.js b.js c.js d.js ${paths}`.split(' ').map((path) => [path, '']));
+  const [, verify] = await choose(TestRepository.withFiles({ ...NPM, ...files }), { missing: 'go' });
+  expect(verify?.leftOut).toEqual(leftOut && [`${leftOut} source files)`]);
+  expect(verify).toMatchObject({ value: 'npm test', reason: expect.stringContaining(leftOut ?? '') });
+});
+
+test('only committed files count', async () => {
+  const repository = TestRepository.withFiles({ 'package.json': pkg() });
+  write(repository.top, { 'package.json': '{}', 'package-lock.json': '{}', 'go.mod': '' });
+  expect(await detect(repository)).toEqual({
+    commands: ['npm install --no-package-lock', 'npm test'],
+    reasons: expect.stringContaining('not committed, and so not in worktrees: go.mod'),
+  });
+});
+
+test('the Maven wrapper needs neither Maven nor its executable bit', async () => {
+  const repository = TestRepository.withFiles({ 'pom.xml': '', mvnw: '', '.mvn/wrapper/maven-wrapper.properties': '' });
+  expect((await detect(repository, { missing: 'mvn' })).commands).toEqual([null, `sh mvnw -B test ${MAVEN_LOCKS}`]);
+  chmodSync(join(repository.top, 'mvnw'), 0o755);
+  repository.commit({});
+  expect((await detect(repository, { missing: 'mvn' })).commands).toEqual([null, `./mvnw -B test ${MAVEN_LOCKS}`]);
+});
+
+test('a manifest may be a symbolic link', async () => {
+  const repository = new TestRepository();
+  symlinkSync('build/rules.mk', join(repository.top, 'Makefile'));
+  symlinkSync('package.json', join(repository.top, 'package.json'));
+  repository.commit({ 'build/rules.mk': 'test:\n' });
+  expect((await detect(repository)).commands).toEqual([null, 'make test']);
+});

@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import { planCheck } from '#runs/host/check-task.ts';
+import type { RunSettings } from '#runs/record/settings.ts';
+import { GoalLog } from '../../../support/tasks/goal-log.ts';
+
+function checkWith(defaults: object) {
+  const log = new GoalLog({ tester: { model: 'opus' } });
+  const worktree = { setup: 'npm ci', directory: 'web', testChanges: 'allow', review: {} };
+  log.add('a', worktree, { sandbox: 'strict', env: { MODE: 'test' } });
+  const settings = { defaults, worktrees: { repository: '/repository', root: '/worktrees' } } as RunSettings;
+  return planCheck('check', { planned: [log.task('r/a').spec], run: log.run('r'), settings });
+}
+
+test("a check has the run's commands and its tester", async () => {
+  const { role, worktree } = await checkWith({ verify: 'make test' });
+  expect([role, worktree?.verify, worktree?.directory]).toEqual([
+    { name: 'tester', model: 'opus' },
+    'make test',
+    undefined,
+  ]);
+});
+
+test('it has the commands and restrictions that only tasks state, but not their waivers', async () => {
+  const check = await checkWith({});
+  const worktree = { setup: 'npm ci', verify: 'npm test', directory: 'web', review: {} };
+  expect(check).toMatchObject({ sandbox: 'strict', env: { MODE: 'test' }, worktree });
+  expect(check.worktree?.testChanges).toBeUndefined();
+});

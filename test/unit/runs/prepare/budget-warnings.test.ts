@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { budgetWarnings } from '#runs/prepare/budget-warnings.ts';
+
+const NONE = { maxCostUsd: null, maxTokens: null };
+
+test.each([
+  { executor: 'codex', limit: { maxCostUsd: 5 }, warns: /cost budget.*--none --run plan-1".*--budget-tokens/ },
+  { executor: 'exec:agent', limit: { maxCostUsd: 5 }, warns: /cost budget.*`timeout`/ },
+  { executor: 'exec:agent', limit: { maxTokens: 5 }, warns: /token budget.*`timeout`/ },
+  { executor: 'exec:agent', limit: {}, warns: undefined },
+  { executor: 'gemini', limit: { maxTokens: 5 }, warns: undefined },
+  { executor: 'gemini', limit: { maxTokens: 5, hard: true }, warns: /by a whole call/ },
+  { executor: 'opencode', limit: { maxCostUsd: 5, hard: true }, warns: /price it does not know/ },
+  { executor: 'claude-code', limit: { maxCostUsd: 5 }, warns: undefined },
+  { executor: 'command', limit: { maxCostUsd: 5 }, warns: undefined },
+] as const)('$executor with the budget $limit warns: $warns', async ({ executor, limit, warns }) => {
+  const warnings = await budgetWarnings({ id: 'plan-1', budget: { ...NONE, ...limit } }, [executor, executor]);
+  expect(warnings).toEqual(warns === undefined ? [] : [expect.stringMatching(warns)]);
+});

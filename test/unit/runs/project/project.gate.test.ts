@@ -1,0 +1,72 @@
+/** The runs of one project, side by side, and its default run. */
+import { expect, test } from 'vitest';
+import { isSettled } from '#consensus/tasks/task/task.ts';
+import { cancelRun } from '#runs/act/cancel.ts';
+import { decideTask } from '#runs/act/decide.ts';
+import { addFollowUp } from '#runs/act/follow-up.ts';
+import { submitTasks } from '#runs/act/submit.ts';
+import { ASKS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
+import { until } from '../../../support/swarm/instances.ts';
+import { TestRepository } from '../../../support/worktree/repository.ts';
+
+test('of two runs of one file, one is cancelled, and the other fails and is resumed', async () => {
+  const repository = TestRepository.withFiles({ 'base.txt': 'base\n' });
+  const checkout = repository.state();
+  const project = await HostedProject.open(repository);
+  const file = project.writePlan({ workspace: 'worktree', tasks: [task('first'), task('held', 'first')] });
+  const startHeld = async () => {
+    const held = project.hold('held');
+    return { ...(await project.host(await project.plan(file))), finish: await held };
+  };
+  const read = async (id: string) => statesOf(await (await project.services.run(id)).read());
+  const filesOf = (id: string) => repository.git('ls-tree', '--name-only', `raft/${id}/result`).split('\n');
+
+  const cancelled = await startHeld();
+  const resumed = await startHeld();
+  expect((await project.services.runs()).map(({ id }) => id)).toEqual([resumed.id, cancelled.id]);
+  await expect(project.services.run('other')).rejects.toThrow(resumed.id);
+  await expect(project.services.run('pl')).rejects.toThrow(
+    `run pl is ambiguous; specify one of ${resumed.id} (running), ${cancelled.id} (running)`,
+  );
+
+  await cancelRun(await project.services.run(cancelled.id), 'ann');
+  const ended = { run: 'cancelled', first: 'completed', held: 'cancelled' };
+  expect(statesOf(await cancelled.report)).toEqual(ended);
+  expect(await read(resumed.id)).toEqual({ run: 'running', first: 'completed', held: 'running' });
+
+  resumed.finish({ failed: 'it is broken' });
+  expect(statesOf(await resumed.report)).toEqual({ run: 'needs-review', first: 'completed', held: 'failed' });
+  expect((await project.resume()).run).toMatchObject({ id: resumed.id, state: 'finished' });
+  await expect(cancelRun(await project.services.run(resumed.id), 'ann')).rejects.toThrow('has already finished');
+
+  expect(project.calls).toEqual(['first', 'held', 'first', 'held', 'held']);
+  expect(filesOf(resumed.id)).toEqual(['base.txt', 'first.txt', 'held.txt']);
+  expect(filesOf(cancelled.id)).toEqual(['base.txt', 'first.txt']);
+  expect(await read(cancelled.id)).toEqual(ended);
+  expect(repository.state()).toEqual(checkout);
+});
+
+test('the default run takes a task, an answer and a follow-up, and is not listed as a run', async () => {
+  const repository = TestRepository.withFiles({ 'base.txt': 'base\n' });
+  const project = await HostedProject.open(repository);
+  const { services } = project;
+  const stateOf = async (id: string) => (await services.task(id)).task.state;
+  const settled = async (id: string) => {
+    await until(async () => isSettled(await stateOf(id)));
+    return stateOf(id);
+  };
+  project.work.set('ask', ASKS);
+
+  await submitTasks(services, { tasks: [{ ...task('ask'), workspace: 'worktree' }] });
+  expect(await settled('ask')).toBe('parked');
+  await expect(services.task('other')).rejects.toMatchObject({ code: 'UNKNOWN_TASK' });
+
+  const decided = await decideTask(await services.task('ask'), { choice: 'answer', text: 'Use 8080.' }, 'ann');
+  expect([decided.resumed, await settled('ask')]).toEqual([false, 'completed']);
+
+  const added = await addFollowUp(services, { task: 'ask', text: 'Document the port.' });
+  expect(added).toMatchObject({ taskId: 'ask-follow-up', runId: null, isNewRun: false });
+  expect(await settled(added.taskId)).toBe('completed');
+  expect(repository.git('ls-tree', '--name-only', 'raft/tasks/result')).toBe('ask-follow-up.txt\nask.txt\nbase.txt');
+  expect(await services.runs()).toEqual([]);
+});
