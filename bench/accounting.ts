@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gitIn } from '#work/git/place.ts';
-import { asSetup, provenanceFile, startProvenance, uncommittedWork } from '#work/worktree/commit/provenance.ts';
 import { stageWork } from '#work/worktree/commit/stage.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { asSetup, provenanceFile, startProvenance, uncommittedWork } from '#work/worktree/files/provenance.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 
 const SIZES = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [5_000, 50_000];
 const ROUNDS = 3;

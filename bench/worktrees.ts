@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { watchCheckout } from '#work/git/changes.ts';
 import type { RunPlace } from '#work/git/place.ts';
+import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { closeWorktree, sizesOf } from '#work/worktree/cleanup/clean-up.ts';
 import { commitTask } from '#work/worktree/commit/commit.ts';
-import { checkRepository } from '#work/worktree/open/check.ts';
 import { makeClean } from '#work/worktree/open/clean-checkout.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { openWorktree, type TaskWorktree } from '#work/worktree/open/worktree.ts';
 import { followHead, followTasks, readResultTip } from '#work/worktree/result/result-branch.ts';
 import { stackWork, type Work } from '#work/worktree/result/stack.ts';
-import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
 import { cpuMs } from './cpu-time.ts';
 
 /**

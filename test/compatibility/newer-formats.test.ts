@@ -33,7 +33,7 @@ import { readArchive, readReleasedRun, readRunOrder } from '#swarm/data-dir/run-
 import { readTranscriptFile } from '#swarm/data-dir/transcript-file.ts';
 import { loadAssignment } from '#swarm/hosting/assignment.ts';
 import { decodeBackup } from '#swarm/recovery/backup-file.ts';
-import { readRecord } from '#work/worktree/record.ts';
+import { readRecord } from '#work/worktree/record/record.ts';
 import { unpack } from './recording.ts';
 
 const NAME = 'builder-1' as NodeId;

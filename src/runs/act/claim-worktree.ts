@@ -23,8 +23,8 @@ import {
 import type { AttemptHost } from '#work/attempt/port.ts';
 import { confinementOf } from '#work/executors/trust/task-confinement.ts';
 import { remoteQueueLog } from '#work/merge-queue/queue-log.ts';
-import { findRepository } from '#work/worktree/open/check.ts';
-import { requireConfinement } from '#work/worktree/steps/confinement.ts';
+import { findRepository } from '#work/worktree/checkout/check.ts';
+import { requireConfinement } from '#work/worktree/isolation/confinement.ts';
 import { settingsOf } from '../record/settings.ts';
 
 export type ClaimSwarm = Pick<Swarm, 'execute' | 'query'>;

@@ -29,7 +29,7 @@ import {
 import type { ExecutionResult } from '#work/executors/port.ts';
 import { outputTail } from '#work/merge-queue/output.ts';
 import { closeWorktree } from '#work/worktree/cleanup/clean-up.ts';
-import { enterDirectory } from '#work/worktree/open/directory.ts';
+import { enterDirectory } from '#work/worktree/files/directory.ts';
 import { type ClaimContext, type ClaimSwarm, type WorktreeClaim, withClaimAttempt } from './claim-worktree.ts';
 
 /** The git worktree in which a task must be done. */

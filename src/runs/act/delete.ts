@@ -4,7 +4,7 @@ import { ifCode, SwarmError } from '#base/errors/errors.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { removeRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
-import { removeArchives } from '#work/worktree/cleanup/archive.ts';
+import { removeArchives } from '#work/worktree/files/archive.ts';
 import { removePrivateLog } from '../host/clean-up.ts';
 import { takeRunLock } from '../host/lock.ts';
 import { keepRunCosts } from '../inspect/costs.ts';

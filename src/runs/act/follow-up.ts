@@ -10,7 +10,7 @@ import { DEFAULT_CHECKS } from '#definitions/task-file/checks.ts';
 import { SHARED_KEYS, writeKeys } from '#definitions/task-file/fields.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';
-import { findRepository } from '#work/worktree/open/check.ts';
+import { findRepository } from '#work/worktree/checkout/check.ts';
 import { fetchResult } from '#work/worktree/result/result-branch.ts';
 import { historyNameOf } from '../inspect/transcript.ts';
 import { keepsTarget, planContinuation, withheldTarget } from '../prepare/continuation.ts';

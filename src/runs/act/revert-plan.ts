@@ -9,7 +9,7 @@ import { isPrompt, PROMPT_WORK, type TaskJson } from '#consensus/tasks/task/task
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { commitOf } from '#work/git/place.ts';
-import { checkRepository } from '#work/worktree/open/check.ts';
+import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { findTaskCommit } from '#work/worktree/result/revert.ts';
 import { planContinuation } from '../prepare/continuation.ts';
 import { type Destination, destinationAfter, destinationIn } from '../prepare/destination.ts';

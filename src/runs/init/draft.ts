@@ -7,7 +7,7 @@ import type { Usage } from '#consensus/tasks/task/usage.ts';
 import { type Environment, lackingVariable } from '#definitions/hooks/environment.ts';
 import { parseProjectFile } from '#definitions/task-file/project-file.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
-import { checkRepository, findRepository } from '#work/worktree/open/check.ts';
+import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
 import type { Choice } from '../config/detect/choice.ts';
 import { detectCommands } from '../config/detect/commands.ts';
 import {

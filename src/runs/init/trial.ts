@@ -10,8 +10,8 @@ import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/proj
 import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
 import { firstLine } from '#work/merge-queue/output.ts';
 import type { CheckPhase } from '#work/merge-queue/port.ts';
-import { checkRepository } from '#work/worktree/open/check.ts';
-import { withDisposablePlace } from '#work/worktree/open/planning-checkout.ts';
+import { checkRepository } from '#work/worktree/checkout/check.ts';
+import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';
 import { allowProjectFile, type ProjectFile } from '../config/project-file.ts';
 import type { RunContext } from '../record/context.ts';
 import { verifyOnce } from '../result/verify-commit.ts';

@@ -1,7 +1,7 @@
 /** What a landing reports. */
 
 import type { RunResult } from '#consensus/tasks/run/run-result.ts';
-import type { TaskArchive } from '#work/worktree/cleanup/archive.ts';
+import type { TaskArchive } from '#work/worktree/files/archive.ts';
 
 /** Where the merged work of a run is. */
 export interface Landing {

@@ -2,10 +2,10 @@
 import { haveSameFiles } from '#work/git/branches.ts';
 import { isMergedInto } from '#work/git/place.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { readLog } from '#work/worktree/record/task-start.ts';
 import { type Division, divideResult, hasTaskCommits, lackedText } from '#work/worktree/result/base-commits.ts';
 import { type ResultUpdate, updateResult } from '#work/worktree/result/stack.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
-import { readLog } from '#work/worktree/task-start.ts';
 import { baseChoices, fateOfBase, landCommand, type NamedCommit } from '../result/landing-base.ts';
 import type { HeldResult } from './held-result.ts';
 import { filesText, type Refusal } from './landing-blocker.ts';

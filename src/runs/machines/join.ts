@@ -24,7 +24,7 @@ import { isInUse } from '#swarm/hosting/reshape.ts';
 import { withStartLock } from '#swarm/hosting/start-lock.ts';
 import { putAside } from '#swarm/hosting/take-over.ts';
 import { TRUST_NOTICE } from '#views/machines.ts';
-import { checkRepository } from '#work/worktree/open/check.ts';
+import { checkRepository } from '#work/worktree/checkout/check.ts';
 import type { RunContext } from '../record/context.ts';
 import { voteNotices } from '../submit/votes.ts';
 import { type AddressOptions, chooseAddress, withAddress } from './address.ts';

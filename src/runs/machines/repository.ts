@@ -3,7 +3,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { gitAt, isInAny, type RunPlace, settingsAt } from '#work/git/place.ts';
 import { checkPush, checkRemote, fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
-import { checkRepository } from '#work/worktree/open/check.ts';
+import { checkRepository } from '#work/worktree/checkout/check.ts';
 
 /** What an invitation says about the repository. */
 export interface SharedRemote {

@@ -1,6 +1,6 @@
 /** Whether the work for a goal will reach the user's branch. */
 import { currentBranch } from '#work/git/branches.ts';
-import { findRepository } from '#work/worktree/open/check.ts';
+import { findRepository } from '#work/worktree/checkout/check.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 
 /** The branch that is checked out around `cwd`; undefined if HEAD is detached. @throws SwarmError BAD_INPUT */

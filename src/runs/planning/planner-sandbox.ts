@@ -3,7 +3,7 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
 import { taskPolicy } from '#work/executors/trust/task-confinement.ts';
-import { type Confinement, requireConfinement } from '#work/worktree/steps/confinement.ts';
+import { type Confinement, requireConfinement } from '#work/worktree/isolation/confinement.ts';
 import type { RunContext } from '../record/context.ts';
 
 interface Planned extends Pick<RunContext, 'environment' | 'project'> {

@@ -3,7 +3,7 @@
 import type { BareId } from '#base/values/ids.ts';
 import { escapeRegExp } from '#base/values/text.ts';
 import { refName } from '#work/git/place.ts';
-import { directoryName, MERGE_DIRECTORY_PATTERN, possibleRoots } from '#work/worktree/open/directory-names.ts';
+import { directoryName, MERGE_DIRECTORY_PATTERN, possibleRoots } from '#work/worktree/checkout/directory-names.ts';
 
 export interface TaskPlace {
   readonly taskId: BareId;

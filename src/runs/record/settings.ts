@@ -26,8 +26,8 @@ import { realPathOf } from '#swarm/data-dir/discovery.ts';
 import { changePaths, fromStored, parseRoster, type Roster, toStored } from '#swarm/data-dir/roster.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 import { type RunWorktrees, runFolderOf } from '#swarm/data-dir/run-folder.ts';
-import { possibleRoots } from '#work/worktree/open/directory-names.ts';
-import { defaultRoot } from '#work/worktree/open/worktree-root.ts';
+import { possibleRoots } from '#work/worktree/checkout/directory-names.ts';
+import { defaultRoot } from '#work/worktree/checkout/worktree-root.ts';
 import { existingPath, findCheckout, followMove, isCopy, isOfOriginal, type Move, movedPath } from './relocation.ts';
 
 /**

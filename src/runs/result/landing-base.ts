@@ -8,10 +8,10 @@ import type { BaseApproval, RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { switchCommand, tipOf } from '#work/git/branches.ts';
 import { commitOf, isAncestor, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
+import { readLog } from '#work/worktree/record/task-start.ts';
 import { type Division, lackedText } from '#work/worktree/result/base-commits.ts';
 import { USER_BRANCHES } from '#work/worktree/result/landed.ts';
 import { readCheckout } from '#work/worktree/result/later-base.ts';
-import { readLog } from '#work/worktree/task-start.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;

@@ -4,11 +4,11 @@ import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { commitOf, type RunPlace, resultBranch } from '#work/git/place.ts';
-import { locateWorktrees } from '#work/worktree/open/check.ts';
+import { locateWorktrees } from '#work/worktree/checkout/check.ts';
+import { type LogEntry, readLog } from '#work/worktree/record/task-start.ts';
 import { divideResult, lackedText } from '#work/worktree/result/base-commits.ts';
 import { type Origin, readCheckout, readResultTips } from '#work/worktree/result/later-base.ts';
 import { updateLocalResult } from '#work/worktree/result/local-result.ts';
-import { type LogEntry, readLog } from '#work/worktree/task-start.ts';
 
 type Result = Pick<WorktreeSpec, 'base' | 'remote' | 'run'>;
 

@@ -3,8 +3,8 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { shellWord } from '#base/shell/processes.ts';
 import { asPath, counted, megabytes } from '#base/values/text.ts';
-import { type RunArchives, totalArchives } from '#work/worktree/cleanup/archive.ts';
 import { type Cleaned, isAtRisk, type KeptRun, runsWithLeftovers } from '#work/worktree/cleanup/clean-up.ts';
+import { type RunArchives, totalArchives } from '#work/worktree/files/archive.ts';
 
 export interface KeptArchives extends RunArchives {
   /** The run still has branches or worktrees, which `clean --force` discards together with its archives. */

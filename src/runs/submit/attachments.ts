@@ -11,7 +11,7 @@ import { decode } from '#integrations/import/source.ts';
 import { tokensIn } from '#work/checks/held/tokens.ts';
 import { readUserSecrets } from '#work/checks/held/user-secrets.ts';
 import { Workspace } from '#work/executors/anthropic-api/tools/workspace.ts';
-import { findRepository } from '#work/worktree/open/check.ts';
+import { findRepository } from '#work/worktree/checkout/check.ts';
 import type { RunContext } from '../record/context.ts';
 import { type ReadRuleSources, readRestrictions } from './read-restrictions.ts';
 

@@ -5,7 +5,7 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { whyMixed } from '#consensus/tasks/run/strict-results.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { hasCommitHook } from '#work/git/git-hooks.ts';
-import { requireConfinement } from '#work/worktree/steps/confinement.ts';
+import { requireConfinement } from '#work/worktree/isolation/confinement.ts';
 
 interface Machine {
   readonly environment: Environment;

@@ -13,7 +13,7 @@ import type { UnplacedTask } from '#definitions/task-file/read-task.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { currentBranch, moveTakenResult } from '#work/git/branches.ts';
 import { commitOf } from '#work/git/place.ts';
-import { checkRepository, findRepository } from '#work/worktree/open/check.ts';
+import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
 import { recordOrigin } from '#work/worktree/result/later-base.ts';
 import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
 import { fetchRun, pushResult } from '#work/worktree/result/remote.ts';

@@ -8,7 +8,7 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { isDirectoryPath } from '#consensus/tasks/task/directory.ts';
 import { pathFrom, realPathOf } from '#swarm/data-dir/discovery.ts';
 import { resultTip } from '#work/git/place.ts';
-import { checkDirectory } from '#work/worktree/open/directory.ts';
+import { checkDirectory } from '#work/worktree/files/directory.ts';
 
 const REMEDY = 'To work at the top of the repository, start there, or add "directory: /" to the task file';
 

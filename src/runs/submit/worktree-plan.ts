@@ -18,7 +18,7 @@ import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
 import { hasPrePushHook } from '#work/git/git-hooks.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';
 import { checkRemote } from '#work/git/remote-refs.ts';
-import { checkRepository } from '#work/worktree/open/check.ts';
+import { checkRepository } from '#work/worktree/checkout/check.ts';
 import type { RunSettings } from '../record/settings.ts';
 import { reviewBase } from '../result/landing-base.ts';
 import { checkTasksIn } from './task-checks.ts';

@@ -8,7 +8,7 @@ import type { RunContext } from '#runs/record/context.ts';
 import { expectRunning } from '#swarm/client/client.ts';
 import { findSwarmOrJoined, isUp } from '#swarm/data-dir/discovery.ts';
 import { loadRoster, loadToken } from '#swarm/data-dir/roster.ts';
-import { findRepository } from '#work/worktree/open/check.ts';
+import { findRepository } from '#work/worktree/checkout/check.ts';
 import { OneTimeCode } from './guard.ts';
 import { BoardMetrics, type MeteredSwarm } from './metrics.ts';
 import { loadPage } from './page-files.ts';

@@ -2,8 +2,8 @@
 
 import type { ExecutionResult } from '../executors/port.ts';
 import { watchCheckout } from '../git/changes.ts';
+import { guardSubmodules } from '../worktree/isolation/confinement.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
-import { guardSubmodules } from '../worktree/steps/confinement.ts';
 import { readFacts } from './delivery/facts.ts';
 import { despiteFullDisk, despiteOutages } from './delivery/outages.ts';
 import { recordConcerns } from './delivery/worktree-ending.ts';

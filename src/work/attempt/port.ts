@@ -9,7 +9,7 @@ import type { Execution, ExecutionResult, Executor } from '../executors/port.ts'
 import type { Measure } from '../merge-queue/measure.ts';
 import type { MergeLock } from '../merge-queue/merge-lock.ts';
 import type { QueueLog } from '../merge-queue/port.ts';
-import type { Confinement } from '../worktree/steps/confinement.ts';
+import type { Confinement } from '../worktree/isolation/confinement.ts';
 import type { OutputSource } from './progress-feed.ts';
 import type { ReviewedWorker } from './reviewer/choice.ts';
 

@@ -9,8 +9,8 @@ import type { AgentResult, Checks, Hold, Review } from '#consensus/tasks/task/ev
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import type { ExecutionResult, HeldPaths } from '../executors/port.ts';
 import type { MergeVerdict } from '../merge-queue/merger.ts';
+import type { Conflict } from '../worktree/commit/catch-up.ts';
 import type { CommitOutcome } from '../worktree/commit/commit.ts';
-import type { Conflict } from '../worktree/conflicts/catch-up.ts';
 import type { LockFailure } from '../worktree/conflicts/lock-files.ts';
 import type { Ending, Retry, Verdict } from './policy.ts';
 import type { ReviewOrder, ReviewOutcome } from './reviewer/port.ts';

@@ -1,6 +1,6 @@
 import { withoutExitCode } from '#base/errors/reasons.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
-import { MERGE_DIRECTORY_PATTERN } from '../worktree/open/directory-names.ts';
+import { MERGE_DIRECTORY_PATTERN } from '../worktree/checkout/directory-names.ts';
 
 /** A failed verification. */
 interface Failure {

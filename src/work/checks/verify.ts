@@ -3,7 +3,7 @@
 import { timed } from '#base/state/timeline.ts';
 import { lockOneOf, machineFolder } from '../git/locks.ts';
 import type { AbortOptions, Worktree } from '../git/place.ts';
-import { endDaemons } from '../worktree/steps/daemons.ts';
+import { endDaemons } from '../worktree/isolation/daemons.ts';
 import { runStep, type Step, type StepResult } from '../worktree/steps/step.ts';
 import { Checkout } from './test-results/checkout.ts';
 import { TestOutputReader } from './test-results/output.ts';

@@ -6,7 +6,7 @@ import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import { runVerify } from '../checks/verify.ts';
 import { recordVerifyTime } from '../checks/verify-time.ts';
 import type { Worktree } from '../git/place.ts';
-import { hasDirectory } from '../worktree/open/directory.ts';
+import { hasDirectory } from '../worktree/files/directory.ts';
 import { guardSharedState } from '../worktree/shared-state/guard.ts';
 import { requireSpace } from '../worktree/steps/outages.ts';
 import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktree/steps/step.ts';

@@ -2,9 +2,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Millis } from '#base/values/ids.ts';
 import type { Worktree } from '../git/place.ts';
+import {
+  endAbandonedDaemons,
+  endDaemons,
+  hasDaemons,
+  listServers,
+  type Servers,
+} from '../worktree/isolation/daemons.ts';
 import { makeClean } from '../worktree/open/clean-checkout.ts';
 import { isMergeCheckout } from '../worktree/open/merge-checkout.ts';
-import { endAbandonedDaemons, endDaemons, hasDaemons, listServers, type Servers } from '../worktree/steps/daemons.ts';
 import { STEP_TIMEOUT_MS } from '../worktree/steps/step.ts';
 import { type CleanCheck, checkSetup, checkVerify } from './check.ts';
 import type { CheckOutcome } from './port.ts';

@@ -14,7 +14,7 @@ import { isTestFile } from '../checks/earlier-tests/test-files.ts';
 import { hidesTestOutput } from '../checks/weakened/find.ts';
 import { excludingOmitted } from '../git/omitted-paths.ts';
 import { gitAt, type RunPlace, treeOf } from '../git/place.ts';
-import { recordFolder } from '../worktree/record.ts';
+import { recordFolder } from '../worktree/record/record.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
 import type { Checked, TestHistory, VerifyRun } from './port.ts';
 import { withheldVariables } from './withheld-variables.ts';

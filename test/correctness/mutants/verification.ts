@@ -17,7 +17,7 @@ export const VERIFICATION_MUTANTS: readonly Mutant[] = [
     file: 'work/merge-queue/clean-check.ts',
     find: 'if (foreign.length === 0) return outcome;',
     replace: "if (foreign.length === 0 || outcome.kind === 'passed') return outcome;",
-    killedBy: 'unit/work/worktree/steps/daemons.linux.gate.test.ts',
+    killedBy: 'unit/work/worktree/isolation/daemons.linux.gate.test.ts',
     test: 'a fixed port ends',
   },
   {

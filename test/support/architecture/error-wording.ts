@@ -19,11 +19,11 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/integrations/import/github.ts': 'message',
   'src/base/shell/parent-shell.ts': 'message',
   // The message of a commit or of a reflog entry.
-  'src/work/worktree/conflicts/catch-up.ts': 'message',
+  'src/work/worktree/commit/catch-up.ts': 'message',
   'src/work/worktree/commit/closing-keywords.ts': 'message',
   'src/work/worktree/commit/left-behind.ts': 'message',
   'src/work/worktree/commit/lineage.ts': 'message',
-  'src/work/worktree/commit/local-commits.ts': 'message',
+  'src/work/worktree/files/local-commits.ts': 'message',
   'src/work/worktree/commit/reconcile.ts': 'message',
   'src/work/worktree/commit/reflog.ts': 'message',
   'src/work/worktree/result/revert.ts': 'message',

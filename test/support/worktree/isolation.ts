@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished } from 'vitest';
 import { runVerify } from '#work/checks/verify.ts';
 import { executorEnvironment } from '#work/worktree/isolation/environment.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { runSetup } from '#work/worktree/steps/step.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
 import type { TestRepository } from './repository.ts';
 
 type Variables = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 /** Builds the histories that the merge queue and earlier releases leave, with plain git. */
 import { resultBranch } from '#work/git/place.ts';
-import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree, type TaskWorktree } from '#work/worktree/open/worktree.ts';
 import { type TestRepository, write } from './repository.ts';
 
 type Files = Readonly<Record<string, string>>;

@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { lockOneOf } from '#work/git/locks.ts';
 import type { Worktree } from '#work/git/place.ts';
-import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree, type TaskWorktree } from '#work/worktree/open/worktree.ts';
 import { type DirectoryCopy, readCopy, writeCopy } from './directory-copy.ts';
 import { startedRun, type TestRepository, write } from './repository.ts';
 

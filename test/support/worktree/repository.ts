@@ -6,10 +6,10 @@ import { onTestFinished, vi } from 'vitest';
 import { commitOf, gitAt, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { type CommitOutcome, commitTask } from '#work/worktree/commit/commit.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { openWorktree, type TaskWorktree } from '#work/worktree/open/worktree.ts';
+import { ownStart, taskOf } from '#work/worktree/record/task-start.ts';
 import { readResultTip } from '#work/worktree/result/result-branch.ts';
 import { stackWork } from '#work/worktree/result/stack.ts';
-import { ownStart, taskOf } from '#work/worktree/task-start.ts';
-import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
 import { type DirectoryCopy, readCopy, writeCopy } from './directory-copy.ts';
 
 type Files = Readonly<Record<string, string>>;

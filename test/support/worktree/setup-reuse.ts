@@ -2,8 +2,8 @@ import { expect, onTestFinished } from 'vitest';
 import type { Worktree } from '#work/git/place.ts';
 import { makeClean } from '#work/worktree/open/clean-checkout.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { runSetup, type Step } from '#work/worktree/steps/step.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
 import { bash, pathWith } from './isolation.ts';
 import { startedRun } from './repository.ts';
 

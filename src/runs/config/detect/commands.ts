@@ -5,7 +5,7 @@ import { upwardsFrom } from '#base/shell/parent-directories.ts';
 import { findProgram } from '#base/shell/parent-shell.ts';
 import { shellWord } from '#base/shell/processes.ts';
 import { absolutePath } from '#base/shell/program.ts';
-import { findRepository } from '#work/worktree/open/check.ts';
+import { findRepository } from '#work/worktree/checkout/check.ts';
 import { cargo } from './cargo.ts';
 import type { Choice } from './choice.ts';
 import { AUXILIARY, findUntestedParts, type TestedProject } from './coverage.ts';

@@ -6,7 +6,7 @@ import { present } from '#base/values/present.ts';
 import { withEscapes } from '#base/values/quote.ts';
 import type { AttemptResult } from '#consensus/tasks/commands/command.ts';
 import { commitOf } from '../../git/place.ts';
-import { changeRecord, readRecord } from '../../worktree/record.ts';
+import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import { watchClaim } from '../../worktree/shared-state/guard.ts';
 import { followUpOf } from '../comments.ts';
 import { readFacts } from '../delivery/facts.ts';

@@ -26,7 +26,7 @@ import { outputTail } from '../../merge-queue/output.ts';
 import { checkCleanUnlessOutage } from '../../merge-queue/setup-outage.ts';
 import { makeClean } from '../../worktree/open/clean-checkout.ts';
 import { openCheckout } from '../../worktree/open/merge-checkout.ts';
-import { changeRecord, readRecord, type WorktreeRecord } from '../../worktree/record.ts';
+import { changeRecord, readRecord, type WorktreeRecord } from '../../worktree/record/record.ts';
 import type { Attempt } from '../open-attempt.ts';
 
 export type EarlierTestsCheck =

@@ -3,8 +3,8 @@
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { commitOf, gitIn } from '../../git/place.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
-import { readRecord } from '../../worktree/record.ts';
-import { hasMergeOf } from '../../worktree/task-start.ts';
+import { readRecord } from '../../worktree/record/record.ts';
+import { hasMergeOf } from '../../worktree/record/task-start.ts';
 import type { Entry, Facts } from '../machine/state.ts';
 import type { Attempt } from '../open-attempt.ts';
 import { describeWork } from './worktree-steps.ts';

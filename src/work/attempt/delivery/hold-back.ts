@@ -10,7 +10,7 @@ import type { Described, Finding } from '../../checks/held/inspector.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
 import { commitOf } from '../../git/place.ts';
 import { MAX_FEEDBACK_CHARS } from '../../merge-queue/output.ts';
-import { changeRecord, readRecord } from '../../worktree/record.ts';
+import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import type { Attempt } from '../open-attempt.ts';
 
 interface Screening {

@@ -6,7 +6,7 @@
 
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import { treeOf, type Worktree } from '../../git/place.ts';
-import { changeRecord, readRecord } from '../../worktree/record.ts';
+import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 
 type Loss = Pick<Rejection, 'output' | 'reason'>;
 

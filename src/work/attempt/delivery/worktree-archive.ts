@@ -4,7 +4,7 @@ import { isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import type { Worktree } from '../../git/place.ts';
-import { archiveWork } from '../../worktree/cleanup/archive.ts';
+import { archiveWork } from '../../worktree/files/archive.ts';
 
 /**
  * Archives the ignored files of finished work, and adds the archive to its result. A failure does not fail the task: its

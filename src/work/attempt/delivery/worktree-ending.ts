@@ -16,8 +16,8 @@ import {
 } from '#definitions/agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
-import { changeRecord, readRecord } from '../../worktree/record.ts';
-import type { TaskWorktree } from '../../worktree/worktree.ts';
+import type { TaskWorktree } from '../../worktree/open/worktree.ts';
+import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import { wordsOf } from './stops.ts';
 import { outputText } from './worktree-feedback.ts';
 

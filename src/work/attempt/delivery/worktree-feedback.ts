@@ -3,7 +3,7 @@ import { asBlock, withEscapes } from '#base/values/quote.ts';
 import { asData, listText } from '#base/values/text.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import { firstLine, outputTail } from '../../merge-queue/output.ts';
-import type { Conflict } from '../../worktree/conflicts/catch-up.ts';
+import type { Conflict } from '../../worktree/commit/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../worktree/conflicts/conflict-text.ts';
 import { lockFilesLast } from '../../worktree/conflicts/lock-tools.ts';
 import type { Retry } from '../policy.ts';

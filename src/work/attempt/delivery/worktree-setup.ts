@@ -7,8 +7,8 @@ import { gitIn, type Worktree } from '../../git/place.ts';
 import { checkSetup } from '../../merge-queue/check.ts';
 import type { CheckOutcome } from '../../merge-queue/port.ts';
 import { ruleOutOutage } from '../../merge-queue/setup-outage.ts';
-import { removeAll } from '../../worktree/cleanup/remove-all.ts';
-import { uncommittedWork } from '../../worktree/commit/provenance.ts';
+import { uncommittedWork } from '../../worktree/files/provenance.ts';
+import { removeAll } from '../../worktree/files/remove-all.ts';
 import type { Attempt } from '../open-attempt.ts';
 import { despiteOutages, untilOthersMayTry } from './outages.ts';
 

@@ -18,11 +18,11 @@ import type { Checkpoint, Execution, Executor, SavedTurn } from '../../executors
 import { findNamedAgents, searchFor } from '../../executors/trust/named-agents.ts';
 import { gitIn } from '../../git/place.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
+import { findRepository } from '../../worktree/checkout/check.ts';
+import { enterDirectory } from '../../worktree/files/directory.ts';
+import { guardSubmodules } from '../../worktree/isolation/confinement.ts';
 import { testerEnvironment } from '../../worktree/isolation/environment.ts';
-import { findRepository } from '../../worktree/open/check.ts';
-import { enterDirectory } from '../../worktree/open/directory.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
-import { guardSubmodules } from '../../worktree/steps/confinement.ts';
 import { commentsIn } from '../comments.ts';
 import type { OpenedAttempt } from '../open-attempt.ts';
 import { type AttemptOutcome, outcomeOfRound, reportOfRound } from '../outcome.ts';

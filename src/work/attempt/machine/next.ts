@@ -8,7 +8,7 @@ import { isStop } from '#definitions/agents/final-message.ts';
 import { missingProgramIn } from '../../git/hook-programs.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { firstLine } from '../../merge-queue/output.ts';
-import type { Refusal } from '../../worktree/commit/refusal.ts';
+import type { Refusal } from '../../worktree/record/refusal.ts';
 import { stopOf } from '../delivery/stops.ts';
 import {
   needsEmptyRequest,

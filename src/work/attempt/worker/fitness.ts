@@ -7,7 +7,7 @@ import { isExecutorName } from '#definitions/agents/executor-name.ts';
 import { runsModel } from '../../executors/model-support.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { checkRemote } from '../../git/remote-refs.ts';
-import { findRepository } from '../../worktree/open/check.ts';
+import { findRepository } from '../../worktree/checkout/check.ts';
 import { fetchCommits } from '../../worktree/result/result-branch.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 import { whyNotConfined } from './strict-attempt.ts';

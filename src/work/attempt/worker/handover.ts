@@ -9,9 +9,9 @@ import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
 import { commitUnfinished } from '../../worktree/commit/commit.ts';
 import { setCheckpoint } from '../../worktree/commit/reflog.ts';
+import { ownStart } from '../../worktree/record/task-start.ts';
 import { pushTask } from '../../worktree/result/remote.ts';
 import { guardCommit } from '../../worktree/shared-state/guard.ts';
-import { ownStart } from '../../worktree/task-start.ts';
 import type { OpenedAttempt } from '../open-attempt.ts';
 
 const MAX_LISTED_FINDINGS = 3;

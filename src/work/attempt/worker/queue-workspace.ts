@@ -6,7 +6,7 @@ import { raftVariables } from '#definitions/hooks/environment.ts';
 import type { RunPlace } from '../../git/place.ts';
 import { GitWorkspace } from '../../merge-queue/git-workspace.ts';
 import type { MergeSettings } from '../../merge-queue/keeper.ts';
-import { locateWorktrees } from '../../worktree/open/check.ts';
+import { locateWorktrees } from '../../worktree/checkout/check.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 
 export function mergeSettingsOf(options: AttemptOptions): MergeSettings {

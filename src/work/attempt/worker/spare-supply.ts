@@ -7,10 +7,10 @@ import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { Worktree } from '../../git/place.ts';
 import { closeWorktree } from '../../worktree/cleanup/clean-up.ts';
+import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { trimSetAside } from '../../worktree/setup/store.ts';
 import { prepareSpare } from '../../worktree/spares/create.ts';
 import { countSpares, removeSpares, STOP_WAIT_MS } from '../../worktree/spares/pool.ts';
-import type { TaskWorktree } from '../../worktree/worktree.ts';
 import { spareDemand } from './spare-demand.ts';
 
 interface SupplyOptions {

@@ -8,8 +8,8 @@ import { sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { confinementOf } from '../../executors/trust/task-confinement.ts';
 import type { Worktree } from '../../git/place.ts';
 import { runConfined } from '../../sandbox/confine.ts';
-import { findRepository } from '../../worktree/open/check.ts';
-import { type Confinement, requireConfinement, runIn } from '../../worktree/steps/confinement.ts';
+import { findRepository } from '../../worktree/checkout/check.ts';
+import { type Confinement, requireConfinement, runIn } from '../../worktree/isolation/confinement.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 
 /** The confinement for everything that executes the task's files. Undefined unless the task or the agent file is strict. */

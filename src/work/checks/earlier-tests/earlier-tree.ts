@@ -4,7 +4,7 @@ import { type Entry, isPresent, Objects } from '../../git/objects.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { editTree, isFile, modeOf, objectOf, readBlob, type Version } from '../../git/versions.ts';
 import { baselineOf } from '../../worktree/commit/baseline.ts';
-import { readRecord } from '../../worktree/record.ts';
+import { readRecord } from '../../worktree/record/record.ts';
 import { withEarlierModules } from './rust-modules.ts';
 import { isTestFile, testFileKind } from './test-files.ts';
 import { testPlaces } from './test-places.ts';

@@ -5,11 +5,11 @@ import { type Change, isFile, Objects } from '../../git/objects.ts';
 import { isOmitted, type OmittedPaths, omittedPaths, withoutChanged } from '../../git/omitted-paths.ts';
 import { commitOf } from '../../git/place.ts';
 import { findUnfiltered } from '../../git/unfiltered.ts';
-import { isDependencyPath, isInOneOf, markedFolders } from '../../worktree/commit/dependency-folders.ts';
-import { existsElsewhere } from '../../worktree/commit/local-commits.ts';
 import { type Commit, readAllCommits, squashCommits } from '../../worktree/commit/own-commits.ts';
-import { readAttribution } from '../../worktree/commit/provenance.ts';
-import type { TaskWorktree } from '../../worktree/worktree.ts';
+import { isDependencyPath, isInOneOf, markedFolders } from '../../worktree/files/dependency-folders.ts';
+import { existsElsewhere } from '../../worktree/files/local-commits.ts';
+import { readAttribution } from '../../worktree/files/provenance.ts';
+import type { TaskWorktree } from '../../worktree/open/worktree.ts';
 import { type Described, type Finding, Inspector } from './inspector.ts';
 import { readUserSecrets } from './user-secrets.ts';
 

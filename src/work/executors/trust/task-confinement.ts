@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { locateProject } from '#base/state/state-layout.ts';
 import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
-import type { Confinement } from '../../worktree/steps/confinement.ts';
+import type { Confinement } from '../../worktree/isolation/confinement.ts';
 import { type HostSpec, taskHosts } from './sandbox-trust.ts';
 
 interface TaskPolicyRequest extends Omit<PolicyRequest, 'hosts' | 'stateDirs'> {

@@ -5,15 +5,15 @@ import { ifSwarmError } from '#base/errors/errors.ts';
 import type { BareId } from '#base/values/ids.ts';
 import { asLines, asPath } from '#base/values/text.ts';
 import { gitAt, gitFolder, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
-import { nestedWork } from '../commit/nested-repositories.ts';
-import { uncommittedWork } from '../commit/provenance.ts';
 import { newFiles } from '../commit/stage.ts';
-import { taskTrailer } from '../commit/trailer.ts';
-import { grantWorktreeAccess } from '../open/access.ts';
-import { readRecord } from '../record.ts';
+import { grantWorktreeAccess } from '../files/access.ts';
+import { nestedWork } from '../files/nested-repositories.ts';
+import { uncommittedWork } from '../files/provenance.ts';
+import { stateOf } from '../open/worktree.ts';
+import { readRecord } from '../record/record.ts';
+import { findStart, isLandingOf, type LogEntry, readLog } from '../record/task-start.ts';
+import { taskTrailer } from '../record/trailer.ts';
 import { addsNothing, hasLanded } from '../result/landed.ts';
-import { findStart, isLandingOf, type LogEntry, readLog } from '../task-start.ts';
-import { stateOf } from '../worktree.ts';
 
 /** A run, and all commits that count as its result: the head, and the result branch where that differs. */
 export interface RunResults extends RunPlace {

@@ -13,8 +13,8 @@ import {
   unmergedPaths,
   type Version,
 } from '../../git/versions.ts';
-import { readRecord } from '../record.ts';
-import { ownStart } from '../task-start.ts';
+import { readRecord } from '../record/record.ts';
+import { ownStart } from '../record/task-start.ts';
 
 /**
  * The tree or commit that the work up to `commit` is compared with. If the task itself has merged its base, this is its

@@ -9,12 +9,15 @@ import { gitIn, resultBranch, resultTip, type Worktree } from '../../git/place.t
 import { type CommitSettings, commitSettings, signingOption } from '../../git/signing.ts';
 import { writeConflicts } from '../conflicts/conflict-record.ts';
 import { leftMarkers } from '../conflicts/resolution.ts';
+import { grantWorktreeAccess } from '../files/access.ts';
+import { refuseNestedWork } from '../files/nested-repositories.ts';
 import { cargoVariables } from '../isolation/cargo.ts';
-import { grantWorktreeAccess } from '../open/access.ts';
-import { changeRecord, readRecord, type WorktreeRecord } from '../record.ts';
-import type { Confinement } from '../steps/confinement.ts';
-import { ownStart } from '../task-start.ts';
-import type { TaskWorktree } from '../worktree.ts';
+import type { Confinement } from '../isolation/confinement.ts';
+import type { TaskWorktree } from '../open/worktree.ts';
+import { changeRecord, readRecord, type WorktreeRecord } from '../record/record.ts';
+import type { Refusal } from '../record/refusal.ts';
+import { ownStart } from '../record/task-start.ts';
+import { taskTrailer } from '../record/trailer.ts';
 import { closingOnlyOwn } from './closing-keywords.ts';
 import {
   asSubject,
@@ -29,14 +32,11 @@ import {
   proposedMessage,
   withTrailersOf,
 } from './commit-message.ts';
-import { refuseNestedWork } from './nested-repositories.ts';
 import { type Commit, ownCommits, readCommits, rewriteCommits, UTF8_MESSAGES } from './own-commits.ts';
 import { type ReconcileOptions, reconcile } from './reconcile.ts';
 import { CHECKPOINT, gitFile, readReflog, setCheckpoint } from './reflog.ts';
-import type { Refusal } from './refusal.ts';
 import { readStaged, restageRewritten } from './restage.ts';
 import { changesSince, stageWork } from './stage.ts';
-import { taskTrailer } from './trailer.ts';
 
 export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
   readonly task: CommitSubject;

@@ -5,10 +5,10 @@ import { ifSwarmError } from '#base/errors/errors.ts';
 import { escapeRegExp } from '#base/values/text.ts';
 import { Pauses } from '../../git/changes.ts';
 import type { Worktree } from '../../git/place.ts';
-import { DEPENDENCY_PATTERNS } from './dependency-folders.ts';
-import { FileState, listFiles } from './path-scan.ts';
-import { markWriters, readHookFiles } from './provenance.ts';
-import { exclude } from './setup-changes.ts';
+import { DEPENDENCY_PATTERNS } from '../files/dependency-folders.ts';
+import { FileState, listFiles } from '../files/path-scan.ts';
+import { markWriters, readHookFiles } from '../files/provenance.ts';
+import { exclude } from '../files/setup-changes.ts';
 
 /** A call of a tool that can write. */
 export type WritingCall =

@@ -3,9 +3,9 @@ import { lstat, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode } from '#base/errors/errors.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
-import { isDependencyPath } from './dependency-folders.ts';
-import { scanFiles } from './path-scan.ts';
-import { markGenerated, readAttribution, uncommittedWork } from './provenance.ts';
+import { isDependencyPath } from '../files/dependency-folders.ts';
+import { scanFiles } from '../files/path-scan.ts';
+import { markGenerated, readAttribution, uncommittedWork } from '../files/provenance.ts';
 
 type Folder = Pick<Worktree, 'path' | 'record'>;
 

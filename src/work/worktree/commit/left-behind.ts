@@ -6,9 +6,9 @@ import { ifMissing } from '#base/errors/errors.ts';
 import { writeFile } from '#base/shell/files.ts';
 import { commitOf, gitFolder, gitIn, isAncestor } from '../../git/place.ts';
 import { changesBetween, emptyTree, versionsInWorktree } from '../../git/versions.ts';
-import type { TaskWorktree } from '../worktree.ts';
+import type { TaskWorktree } from '../open/worktree.ts';
+import type { Refusal } from '../record/refusal.ts';
 import { hasOnlyCommits, type Reflog } from './reflog.ts';
-import type { Refusal } from './refusal.ts';
 
 interface Leftover {
   readonly commit: string;

@@ -4,9 +4,9 @@ import { gitFolderOf, runGit } from '#base/shell/git.ts';
 import { gitAt, gitIn, isAncestor, resultTip } from '../../git/place.ts';
 import { branchPrefix } from '../../git/refs.ts';
 import { emptyTree } from '../../git/versions.ts';
-import { readRecord } from '../record.ts';
-import { type LogEntry, readLog, taskOf } from '../task-start.ts';
-import type { TaskWorktree } from '../worktree.ts';
+import type { TaskWorktree } from '../open/worktree.ts';
+import { readRecord } from '../record/record.ts';
+import { type LogEntry, readLog, taskOf } from '../record/task-start.ts';
 import { baselineOf } from './baseline.ts';
 import { currentBranch, isReset, type Reflog } from './reflog.ts';
 

@@ -1,8 +1,8 @@
 import { invariant } from '#base/errors/errors.ts';
 import { gitIn } from '../../git/place.ts';
 import { type CommitSettings, commitSettings, signingOption } from '../../git/signing.ts';
-import { changeRecord, readRecord } from '../record.ts';
-import type { TaskWorktree } from '../worktree.ts';
+import type { TaskWorktree } from '../open/worktree.ts';
+import { changeRecord, readRecord } from '../record/record.ts';
 import { setCheckpoint } from './reflog.ts';
 
 export interface Commit {

@@ -7,6 +7,7 @@ import { asData } from '#base/values/text.ts';
 import { commitOf, gitAt, gitIn, isAncestor } from '../../git/place.ts';
 import { commitSettings } from '../../git/signing.ts';
 import { emptyTree, readRawDiff, unmergedPaths } from '../../git/versions.ts';
+import { widenCheckout } from '../checkout/sparse-checkout.ts';
 import {
   type ConflictRecord,
   pathsOf,
@@ -19,11 +20,11 @@ import { quotedPath } from '../conflicts/conflict-text.ts';
 import { mergeEncryptedFiles } from '../conflicts/filtered-conflicts.ts';
 import { deferLockConflicts } from '../conflicts/lock-files.ts';
 import { checkResolutions, unresolved } from '../conflicts/resolution.ts';
-import { widenCheckout } from '../open/sparse-checkout.ts';
-import { changeRecord, readRecord } from '../record.ts';
-import type { Confinement } from '../steps/confinement.ts';
-import type { LogEntry } from '../task-start.ts';
-import { removeStaleLocks, type TaskWorktree } from '../worktree.ts';
+import type { Confinement } from '../isolation/confinement.ts';
+import { removeStaleLocks, type TaskWorktree } from '../open/worktree.ts';
+import { changeRecord, readRecord } from '../record/record.ts';
+import type { Refusal } from '../record/refusal.ts';
+import type { LogEntry } from '../record/task-start.ts';
 import { combinedMessage } from './commit-message.ts';
 import { mergeInto, planTransfer, type Transfer } from './inherited.ts';
 import { leftBehind } from './left-behind.ts';
@@ -40,7 +41,6 @@ import {
   readReflog,
   setCheckpoint,
 } from './reflog.ts';
-import type { Refusal } from './refusal.ts';
 import { stageWork } from './stage.ts';
 
 export interface ReconcileOptions {

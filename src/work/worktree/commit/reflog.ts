@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { ifMissing } from '#base/errors/errors.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
-import { readRecord } from '../record.ts';
-import type { TaskWorktree } from '../worktree.ts';
+import type { TaskWorktree } from '../open/worktree.ts';
+import { readRecord } from '../record/record.ts';
 
 const ACTION = 'raft-manager checkpoint';
 

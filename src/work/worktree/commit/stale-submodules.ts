@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifMissing } from '#base/errors/errors.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
-import { staleSubmodules } from './nested-repositories.ts';
-import { repositoryAt } from './repository-scan.ts';
+import { staleSubmodules } from '../files/nested-repositories.ts';
+import { repositoryAt } from '../files/repository-scan.ts';
 
 type Folder = Pick<Worktree, 'path' | 'record'>;
 

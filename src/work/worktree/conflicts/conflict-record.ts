@@ -17,7 +17,7 @@ import {
   unmergedPaths,
   versionsInWorktree,
 } from '../../git/versions.ts';
-import { readStored, writeStored } from '../record.ts';
+import { readStored, writeStored } from '../record/record.ts';
 import { hasMarkers, markerSizes, resolvedText } from './conflict-markers.ts';
 import { isLockFile } from './lock-tools.ts';
 

@@ -8,8 +8,8 @@ import { absolutePath, failureOf, type ProgramResult } from '#base/shell/program
 import type { Millis } from '#base/values/ids.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { readBlob } from '../../git/versions.ts';
-import { readStored, writeStored } from '../record.ts';
-import { runIn, withWritable } from '../steps/confinement.ts';
+import { runIn, withWritable } from '../isolation/confinement.ts';
+import { readStored, writeStored } from '../record/record.ts';
 import { diagnoseInstall } from '../steps/outages.ts';
 import type { Step } from '../steps/step.ts';
 import { taskEnvironment } from '../steps/task-environment.ts';

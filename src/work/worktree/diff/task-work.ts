@@ -17,11 +17,11 @@ import {
   resultTip,
   type Worktree,
 } from '../../git/place.ts';
+import { readCurrentRecord } from '../checkout/moved.ts';
 import { newFiles } from '../commit/stage.ts';
-import { readCurrentRecord } from '../open/moved.ts';
-import { readRecord, recordFolder } from '../record.ts';
+import { readRecord, recordFolder } from '../record/record.ts';
+import { findStart } from '../record/task-start.ts';
 import { fetchCommits, fetchResult } from '../result/result-branch.ts';
-import { findStart } from '../task-start.ts';
 
 /** A task whose work is looked at. `worktree` is null if it works in the folder that all share. */
 export interface LookedAtTask {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { rm } from '#base/shell/files.ts';
 import type { Worktree } from '../../git/place.ts';
 import { wrapperDirectory } from '../../git/wrapper-path.ts';
-import { removeAll } from '../cleanup/remove-all.ts';
+import { removeAll } from '../files/remove-all.ts';
 
 /**
  * The isolation directory of a worktree. It is beside the git wrapper, where a sandbox can read it and the project's

@@ -8,10 +8,10 @@ import { absolutePath, type ProgramResult, type ProgramRun } from '#base/shell/p
 import type { Worktree } from '../../git/place.ts';
 import { wrapperDirectory } from '../../git/wrapper-path.ts';
 import { canonical, entriesIn, installedPath, pathEntries, unique } from '../../sandbox/paths.ts';
-import { parentsOf } from '../commit/dependency-folders.ts';
+import { parentsOf } from '../files/dependency-folders.ts';
 import { replaceFile } from '../shared-state/store.ts';
-import { type Confinement, runIn, withWritable } from '../steps/confinement.ts';
 import { cargoVariables } from './cargo.ts';
+import { type Confinement, runIn, withWritable } from './confinement.ts';
 import { isolationDirectory } from './directory.ts';
 import { counterpartOf, type Redirection, redirectionTo } from './other-checkouts.ts';
 import { copyingVariables, installCopyingWrappers } from './package-managers.ts';

@@ -11,7 +11,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { type Environment, inheritedEnvironment } from '#definitions/hooks/environment.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { entriesIn, installedPath, pathEntries } from '../../sandbox/paths.ts';
-import { removeAll } from '../cleanup/remove-all.ts';
+import { removeAll } from '../files/remove-all.ts';
 import { readText, replaceFile } from '../shared-state/store.ts';
 import { isolationDirectory } from './directory.ts';
 import { redirectionTo } from './other-checkouts.ts';

@@ -8,7 +8,7 @@ import { cp, isWithin, rename, rm, symlink } from '#base/shell/files.ts';
 import { shellWord } from '#base/shell/processes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { canonical, entriesIn, readSettings } from '../../sandbox/paths.ts';
-import { isDependencyPath } from '../commit/dependency-folders.ts';
+import { isDependencyPath } from '../files/dependency-folders.ts';
 import { draftOf, replaceFile } from '../shared-state/store.ts';
 import { checkoutPattern, counterpartOf, type Redirection, redirectionTo } from './other-checkouts.ts';
 import { editableFiles } from './python.ts';

@@ -1,10 +1,10 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { type AbortOptions, gitFolder, gitIn, type Worktree } from '../../git/place.ts';
-import { changeRecord } from '../record.ts';
+import { grantTopAccess } from '../files/access.ts';
+import { endDaemons } from '../isolation/daemons.ts';
+import { changeRecord } from '../record/record.ts';
 import { setAsideOutput } from '../setup/store.ts';
-import { endDaemons } from '../steps/daemons.ts';
-import { populate, removeStaleLocks, stateOf, writeExcludes } from '../worktree.ts';
-import { grantTopAccess } from './access.ts';
+import { populate, removeStaleLocks, stateOf, writeExcludes } from './worktree.ts';
 
 /**
  * Leaves exactly the files of `commit` and of `.worktreeinclude` in a worktree, with a detached HEAD, after any use.

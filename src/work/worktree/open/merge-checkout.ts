@@ -1,6 +1,6 @@
 import { ifCode } from '#base/errors/errors.ts';
 import type { AbortOptions, RunPlace, Worktree } from '../../git/place.ts';
-import { openFolder } from '../worktree.ts';
+import { openFolder } from './worktree.ts';
 
 /** True for the record name of a checkout for verifying or reviewing. No id of a task ends with `+`. */
 export function isMergeCheckout(name: string): boolean {

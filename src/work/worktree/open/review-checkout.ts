@@ -2,10 +2,10 @@
 import { join } from 'node:path';
 import { rm } from '#base/shell/files.ts';
 import { gitAt, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
+import { copyLocalInstructions } from '../checkout/include.ts';
+import { recordMiseTrust } from '../checkout/mise-trust.ts';
 import { makeClean } from './clean-checkout.ts';
-import { copyLocalInstructions } from './include.ts';
 import { openCheckout } from './merge-checkout.ts';
-import { recordMiseTrust } from './mise-trust.ts';
 
 /** Matches the directories and files from which agents' clients read settings and instructions, at any depth. */
 const CLIENT_FILES =

@@ -3,7 +3,7 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { firstItems, shortened } from '#base/values/text.ts';
 import type { RunPlace } from '../../git/place.ts';
-import { type LogEntry, readLog } from '../task-start.ts';
+import { type LogEntry, readLog } from '../record/task-start.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 

@@ -12,7 +12,7 @@ import {
 } from '../../git/place.ts';
 import { branchPrefix, readRefs, updateRefs } from '../../git/refs.ts';
 import { fetchObjects, hasObjects, listRemote, pushRefs } from '../../git/remote-refs.ts';
-import type { TaskWorktree } from '../worktree.ts';
+import type { TaskWorktree } from '../open/worktree.ts';
 
 // Machines share the branches of a run through a remote repository.
 

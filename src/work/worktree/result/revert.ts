@@ -15,8 +15,8 @@ import {
 } from '../../git/place.ts';
 import { TreeMerger } from '../../git/tree-merger.ts';
 import { asSubject } from '../commit/commit-message.ts';
-import { taskTrailer } from '../commit/trailer.ts';
-import type { TaskWorktree } from '../worktree.ts';
+import type { TaskWorktree } from '../open/worktree.ts';
+import { taskTrailer } from '../record/trailer.ts';
 import { fetchCommits } from './result-branch.ts';
 
 interface LoggedCommit {

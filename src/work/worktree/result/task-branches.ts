@@ -5,7 +5,7 @@ import type { BareId } from '#base/values/ids.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import { type AbortOptions, gitIn, type RunPlace, refName, type Worktree } from '../../git/place.ts';
 import { branchPrefix, readRefs, updateRefs } from '../../git/refs.ts';
-import { readRecord, recordFolder } from '../record.ts';
+import { readRecord, recordFolder } from '../record/record.ts';
 
 export interface Move {
   readonly ref: string;

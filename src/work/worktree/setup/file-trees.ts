@@ -7,7 +7,7 @@ import { stampOf } from '#base/shell/file-stamps.ts';
 import { mkdir, rename } from '#base/shell/files.ts';
 import { absolutePath, failureOf, runProgram } from '#base/shell/program.ts';
 import { Pauses } from '../../git/changes.ts';
-import { removeAll } from '../cleanup/remove-all.ts';
+import { removeAll } from '../files/remove-all.ts';
 
 /** The `stampOf` each relative path, parents first. */
 export type Stamps = ReadonlyMap<string, string>;

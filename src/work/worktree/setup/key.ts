@@ -6,7 +6,7 @@ import type { Worktree } from '../../git/place.ts';
 import { withoutGitWrapper } from '../../git/wrapper-path.ts';
 import { canonical, installedPath } from '../../sandbox/paths.ts';
 import { programsIn, startsUnmarkedServer } from '../isolation/commands.ts';
-import type { Confinement } from '../steps/confinement.ts';
+import type { Confinement } from '../isolation/confinement.ts';
 import type { setupInputsDigest } from './inputs.ts';
 
 export type SetupStep = Parameters<typeof setupInputsDigest>[1] & { readonly confinement: Confinement | undefined };

@@ -17,7 +17,7 @@ import { Pauses } from '../../git/changes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { wrapperDirectory } from '../../git/wrapper-path.ts';
 import { canonical } from '../../sandbox/paths.ts';
-import { hasDaemons } from '../steps/daemons.ts';
+import { hasDaemons } from '../isolation/daemons.ts';
 import { compareStamps, type Stamps, stampTrees } from './file-trees.ts';
 
 export interface Output {

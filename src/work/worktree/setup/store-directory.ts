@@ -8,8 +8,8 @@ import { mkdir, rm } from '#base/shell/files.ts';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { gitFolder, type Worktree } from '../../git/place.ts';
 import { entriesIn } from '../../sandbox/paths.ts';
-import { removeEmptyParents } from '../cleanup/remove-checkout.ts';
-import { readStored, writeStored } from '../record.ts';
+import { removeEmptyParents } from '../checkout/remove-checkout.ts';
+import { readStored, writeStored } from '../record/record.ts';
 import { discardTree } from './file-trees.ts';
 
 const MAX_ENTRIES = 8;

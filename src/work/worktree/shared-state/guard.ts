@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import { gitFolder, idOf, type RunPlace, taskBranch, type Worktree } from '../../git/place.ts';
-import { grantTopAccess } from '../open/access.ts';
+import { grantTopAccess } from '../files/access.ts';
 import { areHooksIntact, restoreBaseline } from './baseline.ts';
 import { addFindings, takeFindings } from './findings.ts';
 import { adoptFormerStore, formerPathOf, ownerOf } from './former-store.ts';

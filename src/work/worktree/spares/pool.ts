@@ -15,10 +15,10 @@ import type { Millis } from '#base/values/ids.ts';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
 import { lockOneOf } from '../../git/locks.ts';
 import { gitFolder, idOf, type RunPlace, refName, type Worktree } from '../../git/place.ts';
-import { removeAll, removeInBackground } from '../cleanup/remove-all.ts';
-import { removeEmptyParents, trashOf } from '../cleanup/remove-checkout.ts';
-import { checkoutStateFile } from '../open/checkout-state.ts';
-import { readStored, writeStored } from '../record.ts';
+import { removeEmptyParents, trashOf } from '../checkout/remove-checkout.ts';
+import { removeAll, removeInBackground } from '../files/remove-all.ts';
+import { checkoutStateFile } from '../record/checkout-state.ts';
+import { readStored, writeStored } from '../record/record.ts';
 import { ifStoreFails } from '../setup/store-directory.ts';
 
 type Run = Pick<RunPlace, 'repository' | 'run'>;

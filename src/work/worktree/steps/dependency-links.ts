@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ifCode, orElse } from '#base/errors/errors.ts';
 import { isWithin, rm } from '#base/shell/files.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
-import { DEPENDENCY_PATTERNS, isDependencyPath } from '../commit/dependency-folders.ts';
+import { DEPENDENCY_PATTERNS, isDependencyPath } from '../files/dependency-folders.ts';
 
 const ifBroken = ifCode('ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES');
 

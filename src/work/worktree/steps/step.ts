@@ -7,17 +7,17 @@ import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { Worktree } from '../../git/place.ts';
 import { withSandboxCause } from '../../sandbox/blocked.ts';
-import { attributeRepositories } from '../commit/nested-repositories.ts';
-import { asSetup } from '../commit/provenance.ts';
+import { widenCheckout } from '../checkout/sparse-checkout.ts';
+import { attributeRepositories } from '../files/nested-repositories.ts';
+import { asSetup } from '../files/provenance.ts';
+import type { Confinement } from '../isolation/confinement.ts';
+import { daemonMark, endDaemons, hasDaemons } from '../isolation/daemons.ts';
 import { runIsolated } from '../isolation/environment.ts';
 import { unshareFiles } from '../isolation/shared-files.ts';
-import { widenCheckout } from '../open/sparse-checkout.ts';
-import { changeRecord, readRecord } from '../record.ts';
+import { changeRecord, readRecord } from '../record/record.ts';
 import { reuseOrRun } from '../setup/reuse.ts';
 import type { SourceReads } from '../setup/source-reads.ts';
 import { readSetupState } from '../setup/state.ts';
-import type { Confinement } from './confinement.ts';
-import { daemonMark, endDaemons, hasDaemons } from './daemons.ts';
 import { removeDependencyLinks } from './dependency-links.ts';
 
 /** A command of the plan that this program runs in a worktree. */

@@ -6,8 +6,8 @@ import { type Environment, inheritedEnvironment, mayBeSet, takenVariables } from
 import { agentEnvironment, type Worktree } from '../../git/place.ts';
 import { withGitWrapper } from '../../git/wrapper-path.ts';
 import { canonical } from '../../sandbox/paths.ts';
+import { withMiseTrust } from '../checkout/mise-trust.ts';
 import { redirectionTo } from '../isolation/other-checkouts.ts';
-import { withMiseTrust } from '../open/mise-trust.ts';
 
 /** Variables that commands commonly need besides PATH, HOME, LANG and TERM. Secrets are passed by `envFrom` only. */
 const TASK_VARIABLES = ['USER', 'LOGNAME', 'SHELL', 'TMPDIR', 'TZ', 'LC_ALL', 'LC_CTYPE', 'CI', 'NO_COLOR'];

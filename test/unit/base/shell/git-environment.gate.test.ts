@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { gitAt } from '#work/git/place.ts';
 import { listRemote, pushRefs } from '#work/git/remote-refs.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { readResultTip } from '#work/worktree/result/result-branch.ts';
 import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
 import { committed, read, startedRun, type TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const REF = 'refs/heads/shared';

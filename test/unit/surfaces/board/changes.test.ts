@@ -1,9 +1,9 @@
 import { rmSync, symlinkSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { changesIn, readBaseFile, readTaskChanges } from '#surfaces/board/changes.ts';
-import { checkRepository } from '#work/worktree/open/check.ts';
+import { checkRepository } from '#work/worktree/checkout/check.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { readResultTip } from '#work/worktree/result/result-branch.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
 import { commitWork, TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const NOT_ABORTED = new AbortController().signal;

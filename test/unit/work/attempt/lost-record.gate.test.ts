@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { recordFile, recordFolder } from '#work/worktree/record.ts';
+import { recordFile, recordFolder } from '#work/worktree/record/record.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 

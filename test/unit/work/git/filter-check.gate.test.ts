@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { checkRepository } from '#work/worktree/open/check.ts';
+import { checkRepository } from '#work/worktree/checkout/check.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const FILES = { 'data/.gitattributes': '*.txt filter=a.b\n', 'data/z ü.txt': 'text\n', 'a.sh': 'cat\n' };

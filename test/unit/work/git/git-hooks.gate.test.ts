@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { missingProgramIn, packageOfHooks } from '#work/git/hook-programs.ts';
 import { missingFrom } from '#work/worktree/commit/ignored-files.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { commitWork, read, startedRun, type TestRepository, write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../attempt/worktree-swarm.ts';
 

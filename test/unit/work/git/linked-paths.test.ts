@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Checkout } from '#work/checks/test-results/checkout.ts';
 import { runVerify } from '#work/checks/verify.ts';
 import { textInWorktree } from '#work/git/versions.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { startedRun, write } from '../../../support/worktree/repository.ts';
 
 const TAP = '1..1\nok 1 - outside\n';

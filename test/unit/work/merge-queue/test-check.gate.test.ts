@@ -5,7 +5,7 @@ import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
 import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
 import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import { TestCheck } from '#work/merge-queue/test-check.ts';
-import { recordFolder } from '#work/worktree/record.ts';
+import { recordFolder } from '#work/worktree/record/record.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { read, TestRepository, write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../attempt/worktree-swarm.ts';

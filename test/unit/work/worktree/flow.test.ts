@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { moveTakenResult } from '#work/git/branches.ts';
+import { catchUpWithHead } from '#work/worktree/commit/catch-up.ts';
 import { changedPaths } from '#work/worktree/commit/commit.ts';
-import { catchUpWithHead } from '#work/worktree/conflicts/catch-up.ts';
-import { hasMergeOf } from '#work/worktree/task-start.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
+import { hasMergeOf } from '#work/worktree/record/task-start.ts';
 import { committed, commitWork, finish, startedRun, write } from '../../../support/worktree/repository.ts';
 
 test('a task goes from its worktree to the result, and its merge is found again', async () => {

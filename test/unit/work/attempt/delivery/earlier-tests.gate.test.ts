@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { checkEarlierTests } from '#work/attempt/delivery/earlier-tests.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { PATH } from '../../../../support/shell/playground.ts';
 import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
 

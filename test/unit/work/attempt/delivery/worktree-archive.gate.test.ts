@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { listArchives } from '#work/worktree/cleanup/archive.ts';
 import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
+import { listArchives } from '#work/worktree/files/archive.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
 import { withSubmodule } from '../../../../support/worktree/submodule.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';

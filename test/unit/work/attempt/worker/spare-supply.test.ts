@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { SpareSupply } from '#work/attempt/worker/spare-supply.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { ManualClock } from '../../../../support/swarm/manual-clock.ts';
 import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 import { startedRun } from '../../../../support/worktree/repository.ts';

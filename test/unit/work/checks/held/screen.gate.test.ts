@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { screenCommit } from '#work/checks/held/screen.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { madeUp, madeUpKey, madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';
 import { startedRun, write } from '../../../../support/worktree/repository.ts';
 

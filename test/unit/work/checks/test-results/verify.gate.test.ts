@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { runVerify } from '#work/checks/verify.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import type { Step } from '#work/worktree/steps/step.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
 import { startedRun } from '../../../../support/worktree/repository.ts';
 
 const VITEST = fileURLToPath(new URL('../../../../../node_modules/.bin/vitest', import.meta.url));

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findWeakenedChecks } from '#work/checks/weakened/find.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { commitWork, startedRun, write } from '../../../../support/worktree/repository.ts';
 
 test('follows verify through unchanged files of its directory, in any line ending and with any file name', async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { cleanWorktrees, closeWorktree, listWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { commitIn, HISTORIES, land, restack } from '../../../../support/worktree/landing.ts';
 import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
 

@@ -2,7 +2,7 @@ import { chmodSync, cpSync, existsSync, readdirSync, renameSync, rmSync } from '
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { cleanWorktrees, closeWorktree, listWorktrees, sizesOf } from '#work/worktree/cleanup/clean-up.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { preparedOnce, preparedTask } from '../../../../support/worktree/prepared.ts';
 import { committed, finish, startedRun, type TestRepository, write } from '../../../../support/worktree/repository.ts';
 

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { commitOf } from '#work/git/place.ts';
 import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { removeRemoteBranches } from '#work/worktree/cleanup/remote-branches.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { adoptResult } from '#work/worktree/result/local-result.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
 import { addRemote, cloneOf, commitOn } from '../../../../support/worktree/queue.ts';
 import { committed, read, startedRun, write } from '../../../../support/worktree/repository.ts';
 

@@ -1,10 +1,10 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { checkRepository } from '#work/worktree/checkout/check.ts';
+import { catchUpWithHead } from '#work/worktree/commit/catch-up.ts';
 import { commitTask, recentSubjects } from '#work/worktree/commit/commit.ts';
-import { catchUpWithHead } from '#work/worktree/conflicts/catch-up.ts';
-import { checkRepository } from '#work/worktree/open/check.ts';
-import { changeRecord } from '#work/worktree/record.ts';
+import { changeRecord } from '#work/worktree/record/record.ts';
 import { preparedTask } from '../../../../support/worktree/prepared.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { watchCheckout } from '#work/git/changes.ts';
 import { commitTask } from '#work/worktree/commit/commit.ts';
-import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree, type TaskWorktree } from '#work/worktree/open/worktree.ts';
 import { eventually } from '../../../../support/claude-code/playground.ts';
 import { freezeClock } from '../../../../support/freeze-clock.ts';
 import { preparedTask } from '../../../../support/worktree/prepared.ts';

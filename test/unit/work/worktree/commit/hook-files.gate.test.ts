@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { archiveWork } from '#work/worktree/cleanup/archive.ts';
 import { HookWatch, type WritingCall } from '#work/worktree/commit/hook-files.ts';
 import { missingFrom } from '#work/worktree/commit/ignored-files.ts';
 import { newFiles } from '#work/worktree/commit/stage.ts';
+import { archiveWork } from '#work/worktree/files/archive.ts';
 import { ownFolder } from '../../../../support/shell/playground.ts';
 import { preparedTask } from '../../../../support/worktree/prepared.ts';
 import { committed, read } from '../../../../support/worktree/repository.ts';

@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import { beginAgain, catchUpWithHead } from '#work/worktree/commit/catch-up.ts';
 import { commitTask } from '#work/worktree/commit/commit.ts';
-import { beginAgain, catchUpWithHead } from '#work/worktree/conflicts/catch-up.ts';
-import { ownStart } from '#work/worktree/task-start.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
+import { ownStart } from '#work/worktree/record/task-start.ts';
 import { locked, preparedOnce } from '../../../../support/worktree/prepared.ts';
 import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
 

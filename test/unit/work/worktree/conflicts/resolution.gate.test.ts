@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import { catchUpWithHead, openConflicts } from '#work/worktree/commit/catch-up.ts';
 import { commitTask } from '#work/worktree/commit/commit.ts';
-import { catchUpWithHead, openConflicts } from '#work/worktree/conflicts/catch-up.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { locked, preparedOnce } from '../../../../support/worktree/prepared.ts';
 import { committed, startedRun } from '../../../../support/worktree/repository.ts';
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { resultTip } from '#work/git/place.ts';
 import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { findWork, readPatch } from '#work/worktree/diff/task-work.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { commitIn, HISTORIES, land, restack } from '../../../../support/worktree/landing.ts';
 import { startedRun, write } from '../../../../support/worktree/repository.ts';
 

@@ -3,10 +3,10 @@ import { chmodSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'n
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { checkoutStateFile } from '#work/worktree/open/checkout-state.ts';
 import { makeClean } from '#work/worktree/open/clean-checkout.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
-import { MERGE_FOLDER, openFolder } from '#work/worktree/worktree.ts';
+import { MERGE_FOLDER, openFolder } from '#work/worktree/open/worktree.ts';
+import { checkoutStateFile } from '#work/worktree/record/checkout-state.ts';
 import { read, startedRun, write } from '../../../../support/worktree/repository.ts';
 
 test('a clean checkout has nothing that git clean and git reset leave', async () => {

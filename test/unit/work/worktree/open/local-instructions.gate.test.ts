@@ -2,8 +2,8 @@ import { existsSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readUserSecrets } from '#work/checks/held/user-secrets.ts';
-import { withPlanningCheckout } from '#work/worktree/open/planning-checkout.ts';
 import { withReviewCheckout } from '#work/worktree/open/review-checkout.ts';
+import { withPlanningCheckout } from '#work/worktree/planning-checkout.ts';
 import { bash, openTask } from '../../../../support/worktree/isolation.ts';
 import { committed, read, startedRun, write } from '../../../../support/worktree/repository.ts';
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { isTransient, SwarmError } from '#base/errors/errors.ts';
 import { gitAt } from '#work/git/place.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { fetchRun, pushTask } from '#work/worktree/result/remote.ts';
 import {
   dropStaging,
@@ -12,7 +13,6 @@ import {
   pinCandidate,
   readResultTip,
 } from '#work/worktree/result/result-branch.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
 import { preparedOnce } from '../../../../support/worktree/prepared.ts';
 import { addRemote, cloneOf, commitOn } from '../../../../support/worktree/queue.ts';
 import { read, startedRun, write } from '../../../../support/worktree/repository.ts';

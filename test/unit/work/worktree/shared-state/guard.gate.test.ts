@@ -128,7 +128,7 @@ describe('a hook that points into a worktree', () => {
     worktree.release();
     const source = new URL('../../../../../src/work/worktree/', import.meta.url);
     const script = `
-      const { openWorktree } = await import('${source}worktree.ts');
+      const { openWorktree } = await import('${source}open/worktree.ts');
       const { guardSharedState } = await import('${source}shared-state/guard.ts');
       const worktree = await openWorktree(${JSON.stringify(repository.place)}, 'one');
       await guardSharedState(worktree, 'command', async () => {

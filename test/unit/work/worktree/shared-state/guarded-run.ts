@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { openWorktree, type TaskWorktree } from '#work/worktree/open/worktree.ts';
 import { guardSharedState, reportSharedState } from '#work/worktree/shared-state/guard.ts';
 import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
-import { openWorktree, type TaskWorktree } from '#work/worktree/worktree.ts';
 import { locked, preparedOnce } from '../../../../support/worktree/prepared.ts';
 import { startedRun } from '../../../../support/worktree/repository.ts';
 

@@ -6,11 +6,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { RunPlace } from '#work/git/place.ts';
 import { cleanWorktrees, closeWorktree, listWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { openWorktree } from '#work/worktree/open/worktree.ts';
 import { trimSetAside } from '#work/worktree/setup/store.ts';
 import { prepareSpare } from '#work/worktree/spares/create.ts';
 import { countSpares, removeSpares } from '#work/worktree/spares/pool.ts';
 import { runSetup } from '#work/worktree/steps/step.ts';
-import { openWorktree } from '#work/worktree/worktree.ts';
 import { PATH } from '../../../../support/shell/playground.ts';
 import { finish, read, startedRun, write } from '../../../../support/worktree/repository.ts';
 

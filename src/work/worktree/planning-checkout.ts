@@ -1,0 +1,77 @@
+/** A disposable checkout in which a planner reads the project. */
+import { randomBytes } from 'node:crypto';
+import { endMarked, type Mark, processStart } from '#base/shell/processes.ts';
+import type { RunPlace, Worktree } from '../git/place.ts';
+import { copyLocalInstructions } from './checkout/include.ts';
+import { recordMiseTrust } from './checkout/mise-trust.ts';
+import { cleanWorktrees, runsWithLeftovers } from './cleanup/clean-up.ts';
+import { openCheckout } from './open/merge-checkout.ts';
+
+/** Matches `plan-PID-RANDOM+`, which takes the place of a run's name. No run has such a name, as no id ends with `+`. */
+const PLANNING = /^plan-(\d+)-[0-9a-f]+\+$/;
+
+interface Request extends Pick<RunPlace, 'repository' | 'root'> {
+  readonly commit: string;
+  readonly signal: AbortSignal;
+  /** Called for a checkout that cannot be removed. */
+  warn(text: string): void;
+}
+
+/** Calls `use` with a checkout of `commit` that has the files of a task's new worktree, and removes it afterwards. */
+export function withPlanningCheckout<T>(request: Request, use: (checkout: Worktree) => Promise<T>): Promise<T> {
+  const { signal } = request;
+  return withDisposablePlace(request, async (place) => {
+    const checkout = await inTurn(() => openCheckout(place, { signal }));
+    try {
+      await Promise.all([copyLocalInstructions(checkout, signal), recordMiseTrust(checkout, signal)]);
+      return await use(checkout);
+    } finally {
+      checkout.release();
+    }
+  });
+}
+
+/**
+ * Calls `use` with a place for checkouts that belong to no run, and removes them afterwards, together with the checkouts
+ * and planners that killed callers have left.
+ */
+export async function withDisposablePlace<T>(request: Request, use: (place: RunPlace) => Promise<T>): Promise<T> {
+  const { commit, repository, root } = request;
+  const run = `plan-${process.pid}-${randomBytes(4).toString('hex')}+`;
+  try {
+    return await use({ repository, root, run, head: commit });
+  } finally {
+    await inTurn(() => removeCheckouts(run, request));
+  }
+}
+
+let latest: Promise<unknown> = Promise.resolve();
+
+/**
+ * Runs `change` after all earlier ones have ended. A cancelled planner's checkout may still be being removed when the
+ * next one is created in the same parent directory.
+ */
+function inTurn<T>(change: () => Promise<T>): Promise<T> {
+  const result = latest.then(change, change);
+  latest = result;
+  return result;
+}
+
+async function removeCheckouts(run: string, { repository, warn }: Request): Promise<void> {
+  const abandoned = (await runsWithLeftovers(repository)).filter(isAbandoned);
+  for (const name of abandoned) await endMarked(planningMark({ run: name }));
+  for (const name of [run, ...abandoned]) {
+    const { kept } = await cleanWorktrees(repository, { run: name, force: true });
+    for (const { path, reason } of name === run ? kept : []) warn(`${path} was not removed: ${reason}`);
+  }
+}
+
+/** The variable that tags the processes of the planner in a checkout. */
+export function planningMark({ run }: Pick<RunPlace, 'run'>): Mark {
+  return { RAFT_PLAN_ID: run };
+}
+
+function isAbandoned(run: string): boolean {
+  const pid = PLANNING.exec(run)?.[1];
+  return pid !== undefined && processStart(Number(pid)) === undefined;
+}

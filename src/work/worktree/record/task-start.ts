@@ -1,0 +1,141 @@
+/** Finds the commit that separates a task's own change from the work that it builds on. */
+
+import { basename } from 'node:path';
+import type { BareId } from '#base/values/ids.ts';
+import { gitAt, idOf, isAncestor, mergeBase, type RunPlace, resultTip, type Worktree } from '../../git/place.ts';
+import { readRecord } from './record.ts';
+
+/** The trailer of a merge commit that a task starts from. Its value is `RUN/TASK`. */
+export const START_TRAILER = 'Raft-Start';
+
+export interface TaskCommit {
+  readonly taskId: BareId;
+  readonly commit: string;
+  /** The starts in the record of the task's worktree, latest first. */
+  readonly starts?: readonly string[] | undefined;
+  /** The task's `WorktreeSpec.base`. */
+  readonly base?: string | undefined;
+}
+
+/**
+ * The commit whose difference to `commit` is the task's own change. It is `commit` itself if the task has no commits.
+ *
+ * If the task had to resolve conflicts between the head and its base, no commit contains both, and the difference also
+ * has the changes of the base.
+ *
+ * @throws SwarmError BAD_INPUT if `commit` has no history in common with the result; as `runGit` does.
+ */
+export async function ownStart({ place, record }: Pick<Worktree, 'place' | 'record'>, commit: string): Promise<string> {
+  const { base, starts } = (await readRecord(record)) ?? {};
+  return findStart(place, { taskId: taskOf(record), commit, starts, base });
+}
+
+/** The id of the task whose worktree has this record. */
+export function taskOf(record: string): string {
+  return idOf(basename(record));
+}
+
+/**
+ * Finds a task's start as `ownStart` does, but without a worktree. It also works after the task has landed and the
+ * run's branches are deleted.
+ */
+export async function findStart(place: RunPlace, work: TaskCommit): Promise<string> {
+  const { base, commit, starts = [] } = work;
+  const result = (await resultTip(place)) ?? (await successorOf(place, commit));
+  const fork = await mergeBase(place, [result, commit]);
+  if (fork === starts[0]) return fork;
+  if (fork === commit) return startOfLanded(place, work, result);
+  // The merge base is too early if the result was restacked, or if the task builds on newer commits of the user.
+  const isStart = async (start: string): Promise<boolean> =>
+    start === fork || ((await isAncestor(place, start, commit)) && (await isAncestor(place, fork, start)));
+  for (const start of starts) if (await isStart(start)) return start;
+  for (const start of [...(await startsInHistory(place, work, fork)), base]) {
+    if (start !== undefined && (await isStart(start))) return start;
+  }
+  return fork;
+}
+
+/** The ref that replaces a deleted result: a branch of the user that contains `commit`, or else the user's HEAD. */
+async function successorOf(place: RunPlace, commit: string): Promise<string> {
+  const args = ['for-each-ref', '--format=%(refname)', `--contains=${commit}`, 'refs/heads', 'refs/remotes'];
+  const names = (await gitAt(place, args)).stdout.split('\n');
+  return names.find((name) => name !== '' && !/^refs\/(?:heads|remotes\/[^/]+)\/raft\//.test(name)) ?? 'HEAD';
+}
+
+/**
+ * Finds the start of a task whose commit `result` already contains: as the second parent of the task's merge, as the
+ * task's one commit, or as its start.
+ */
+async function startOfLanded(place: RunPlace, { commit, taskId }: TaskCommit, result: string): Promise<string> {
+  const name = `${place.run}/${taskId}`;
+  const merges = await readLog(place, ['--merges', '--ancestry-path', `${commit}..${result}`]);
+  const merge = merges.find((entry) => entry.parents[1] === commit && isLandingOf(entry, place.run, taskId));
+  if (merge?.parents[0] !== undefined) {
+    return findStart({ ...place, head: merge.parents[0] }, { taskId, commit });
+  }
+  const [own] = await readLog(place, ['--max-count=1', commit]);
+  return (own?.tasks.includes(name) ? own.parents[0] : undefined) ?? commit;
+}
+
+/** Whether the result has a merge commit of this task whose second parent is `commit`. */
+export async function hasMergeOf(
+  place: RunPlace,
+  { commit, taskId }: Record<'commit' | 'taskId', string>,
+): Promise<boolean> {
+  const merges = await readLog(place, ['--first-parent', '--merges', `${commit}..${place.head ?? commit}`]);
+  return merges.some((merge) => merge.parents[1] === commit && isLandingOf(merge, place.run, taskId));
+}
+
+/**
+ * Whether a merge commit of the result belongs to this task. Merge commits of earlier releases have no trailer, and are
+ * recognized by their subject.
+ */
+export function isLandingOf({ subject, tasks }: LogEntry, run: string, taskId: BareId): boolean {
+  return tasks.includes(`${run}/${taskId}`) || subject.startsWith(`Merge task ${taskId}:`);
+}
+
+/** Possible starts after `fork` for a task whose record is missing or outdated, latest first. */
+async function startsInHistory(
+  place: RunPlace,
+  { commit, taskId }: TaskCommit,
+  fork: string,
+): Promise<readonly (string | undefined)[]> {
+  const name = `${place.run}/${taskId}`;
+  const log = await readLog(place, ['--topo-order', `${fork}..${commit}`]);
+  const marked = log.find(({ parents, starts }) => parents.length > 1 && starts.includes(name));
+  // Commits of other tasks are a former result only below the task's first commit. Above it, they were cherry-picked.
+  let former: string | undefined;
+  for (const { id, parents, tasks } of log.toReversed()) {
+    const isOfOther = !tasks.includes(name) && tasks.some((task) => task.startsWith(`${place.run}/`));
+    if (isOfOther) former = id;
+    else if (parents.length < 2) break;
+  }
+  return [marked?.id, former];
+}
+
+export interface LogEntry {
+  readonly id: string;
+  readonly parents: readonly string[];
+  readonly subject: string;
+  /** The values of the commit's `Raft-Task` trailers. */
+  readonly tasks: readonly string[];
+  /** The values of the commit's `Raft-Start` trailers. */
+  readonly starts: readonly string[];
+}
+
+/** The commits that `git rev-list` selects with these arguments. `input` is for `--stdin`. */
+export async function readLog(
+  place: Pick<RunPlace, 'repository'>,
+  selection: readonly string[],
+  input = '',
+): Promise<readonly LogEntry[]> {
+  const trailers = ['Raft-Task', START_TRAILER].map((key) => `%(trailers:key=${key},valueonly,unfold,separator=%x20)`);
+  const format = `--format=${['%H', '%P', ...trailers, '%s'].join('%x00')}`;
+  const { stdout } = await gitAt(place, ['rev-list', format, ...selection, '--'], { input });
+  const words = (text = ''): readonly string[] => text.split(' ').filter((word) => word !== '');
+  return stdout.split('\n').flatMap((line) => {
+    const [id = '', parents, tasks, starts, subject] = line.split('\0');
+    if (subject === undefined) return [];
+    return [{ id, parents: words(parents), subject, tasks: words(tasks), starts: words(starts) }];
+  });
+}
