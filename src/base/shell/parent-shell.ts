@@ -3,8 +3,9 @@ import { Socket } from 'node:net';
 import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { invariant, isCode, isSystemError } from '../errors/errors.ts';
+import { shellWord } from '../values/shell-word.ts';
 import { openSync } from './files.ts';
-import { reportSession, shellWord } from './processes.ts';
+import { reportSession } from './processes.ts';
 import { type SpawnError, type Spawned, spawnPlain } from './spawn.ts';
 import { couldNotStart, type Exit, killedBy, type NotStarted, type Start, type Started } from './started.ts';
 

@@ -337,8 +337,3 @@ export const ifUnreadable = ifCode('ENOENT', 'ESRCH', 'EACCES', 'EPERM');
 function readIfThere(path: string): string | undefined {
   return orElse(() => readFileSync(path, 'utf8'), ifUnreadable);
 }
-
-/** Encodes text as one word of a POSIX shell. */
-export function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}

@@ -7,8 +7,9 @@ import type { Socket } from 'node:net';
 import { resolve } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
 import type { Millis } from '../values/ids.ts';
+import { shellWord } from '../values/shell-word.ts';
 import { findProgram } from './parent-shell.ts';
-import { reportSession, shellWord } from './processes.ts';
+import { reportSession } from './processes.ts';
 import { type Spawned, spawnPlain } from './spawn.ts';
 import {
   couldNotStart,

@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 import type { Readable, Writable } from 'node:stream';
-import { shellWord } from './processes.ts';
+import { shellWord } from '../values/shell-word.ts';
 import type { SpawnError } from './spawn.ts';
 
 /** What a program is started with. */

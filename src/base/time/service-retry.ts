@@ -1,9 +1,10 @@
 /** Executes the retry policy for external services (`base/errors/retry.ts`). */
-import { setTimeout as delay } from 'node:timers/promises';
-import { ifCode, messageOf, reworded, type SwarmError } from '../errors/errors.ts';
+
+import { messageOf, reworded, type SwarmError } from '../errors/errors.ts';
 import { nextRetry, RETRY_POLICY, type RetryDecision, type RetryPolicy } from '../errors/retry.ts';
 import { durationText } from '../values/duration.ts';
 import type { Millis } from '../values/ids.ts';
+import { sleep } from './abortable-wait.ts';
 
 /** The result of one attempt. A permanent failure is thrown instead. */
 export type Attempted<T> =
@@ -113,11 +114,6 @@ function finalError(error: SwarmError, reason: string): SwarmError {
   return reworded(error, `${error.message} (${reason})`);
 }
 
-/** Resolves after `ms`, or as soon as `signal` is aborted. */
-export async function sleep(ms: Millis, signal?: AbortSignal): Promise<void> {
-  await delay(ms, undefined, { signal }).catch(ifCode('ABORT_ERR'));
-}
-
 /**
  * The delay that a `Retry-After` header requests, as seconds or as an HTTP date (RFC 9110 §10.2.3). A date in the past
  * is 0; a missing or invalid header is undefined. `now`: wall clock in ms.
@@ -137,12 +133,4 @@ export function requestFailureOf(error: unknown): string {
   if (!(error instanceof Error)) return messageOf(error);
   if (error.name === 'TimeoutError') return 'the request timed out';
   return error.cause === undefined ? error.message.trim() : requestFailureOf(error.cause);
-}
-
-/** Once `until` is aborted, this stops listening and never resolves. */
-export function whenAborted(signal: AbortSignal, until?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true, ...(until && { signal: until }) });
-  });
 }

@@ -1,5 +1,5 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { clip, oneLine } from '#base/values/text.ts';
 import type { Priority } from '#consensus/tasks/commands/command.ts';
 import { type Problem, quoted } from '#definitions/task-file/problems.ts';

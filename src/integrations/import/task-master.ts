@@ -1,6 +1,6 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_DEPENDENCIES, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { shortened } from '#base/values/text.ts';
 import type { Priority } from '#consensus/tasks/commands/command.ts';
 import { LIST_INSTRUCTIONS } from '#consensus/tasks/task/task-list.ts';

@@ -1,8 +1,8 @@
 /** Continues the conversation of a finished task as a new task. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
 import { present } from '#base/values/present.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';

@@ -1,7 +1,7 @@
 /** Follows a pull request: polls it, records what it sees, and then acts on that. `policy.ts` has the decisions. */
 
 import { hasCode, hasKind, ifSwarmError, isTransient, messageOf, SwarmError } from '#base/errors/errors.ts';
-import { sleep } from '#base/time/service-retry.ts';
+import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import type { PullRequestState } from '#integrations/forge.ts';

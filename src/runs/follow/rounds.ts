@@ -1,7 +1,7 @@
 /** Takes the repair runs of a pull request from their start to their replies. Each step can be repeated after a crash. */
 import { isDeepStrictEqual } from 'node:util';
 import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
-import { sleep } from '#base/time/service-retry.ts';
+import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import { exhaustion, limitsLeft, tokensOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';

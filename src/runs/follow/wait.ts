@@ -1,6 +1,6 @@
 /** Waits for the follower of a pull request, wherever that runs. */
 import { invariant } from '#base/errors/errors.ts';
-import { sleep } from '#base/time/service-retry.ts';
+import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import { hostOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';

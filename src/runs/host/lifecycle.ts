@@ -2,14 +2,14 @@
 
 import { basename } from 'node:path';
 import { messageOf } from '#base/errors/errors.ts';
-import { whenAborted } from '#base/time/service-retry.ts';
+import { whenAborted } from '#base/time/abortable-wait.ts';
 import { present } from '#base/values/present.ts';
 import { hasEnded } from '#consensus/tasks/run/run.ts';
 import { spendingOf } from '#consensus/tasks/run/spending.ts';
+import { refreshSchemaCopy } from '#integrations/editors/schema-comment.ts';
 import { type Notifier, openNotifier } from '#integrations/notifications/notify.ts';
 import { saveRunCosts } from '#swarm/data-dir/run-costs.ts';
 import { type RunOrder, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
-import { refreshSchemaCopy } from '#swarm/data-dir/schema-comment.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
 import { watchStopRequest } from '../record/stop-request.ts';

@@ -4,7 +4,7 @@ import * as z from 'zod/mini';
 import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { sleep } from '#base/time/service-retry.ts';
+import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { clip } from '#base/values/text.ts';
 import { INCIDENT_LEVEL } from '#consensus/tasks/run/incidents.ts';

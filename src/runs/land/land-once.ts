@@ -2,8 +2,8 @@
 
 import { ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import { shellWord } from '#base/shell/processes.ts';
 import { present } from '#base/values/present.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { clip } from '#base/values/text.ts';
 import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';

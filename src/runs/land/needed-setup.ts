@@ -1,7 +1,7 @@
 /** Finds out whether a landing has outdated the packages in the user's checkout. */
 
 import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { gitAt } from '#work/git/place.ts';
 import { DEPENDENCY_PATHSPECS } from '#work/worktree/setup/manifests.ts';
 import type { RunStore } from '../read/run-store.ts';

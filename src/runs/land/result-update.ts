@@ -1,7 +1,7 @@
 /** Brings the result of a run up to date with its target, and moves the target. The caller holds the merge queue. */
 
 import { invariant } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { advanceBranch, currentBranch, mergeCommand, tipOf } from '#work/git/branches.ts';
 import { operationOn } from '#work/git/operation.ts';
 import { isAncestor, isMergedInto, resultBranch } from '#work/git/place.ts';

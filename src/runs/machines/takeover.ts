@@ -1,7 +1,7 @@
 /** Prepares a shared run for a host that replaces a lost one without being asked. No process is started. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { sleep } from '#base/time/service-retry.ts';
+import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Succession } from '#consensus/tasks/run/succession.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { hasCode, ifBadInput, SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
 import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
-import { whenAborted } from '#base/time/service-retry.ts';
+import { whenAborted } from '#base/time/abortable-wait.ts';
 import { present } from '#base/values/present.ts';
 import { listText } from '#base/values/text.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';

@@ -4,7 +4,7 @@ import { accessSync, constants, existsSync, lstatSync, type Stats, statSync } fr
 import { dirname, join, resolve } from 'node:path';
 import { isCode, isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { chmodSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from '#base/shell/files.ts';
-import { withSchemaComment } from '#swarm/data-dir/schema-comment.ts';
+import { withSchemaComment } from '#integrations/editors/schema-comment.ts';
 import type { RunContext } from '../record/context.ts';
 import type { SavedPlan, SaveOptions } from './goal-plan.ts';
 

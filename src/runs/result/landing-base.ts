@@ -1,8 +1,8 @@
 /** Decides what becomes of the commits that a run builds on and its target lacks. */
 
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
 import { present } from '#base/values/present.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { baseRemoteOf } from '#integrations/github/remotes.ts';
 import type { BaseApproval, RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { switchCommand, tipOf } from '#work/git/branches.ts';

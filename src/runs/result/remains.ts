@@ -1,7 +1,7 @@
 /** Describes what a run leaves in a repository after a clean-up, and the commands that remove it. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { asPath, counted, megabytes } from '#base/values/text.ts';
 import { type Cleaned, isAtRisk, type KeptRun, runsWithLeftovers } from '#work/worktree/cleanup/clean-up.ts';
 import { type RunArchives, totalArchives } from '#work/worktree/files/archive.ts';

@@ -1,7 +1,7 @@
 /** Explains why submitted tasks will not start, and what to do about it. */
 import { join } from 'node:path';
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { worksFor } from '#consensus/tasks/run/sharing.ts';

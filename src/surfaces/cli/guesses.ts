@@ -1,5 +1,5 @@
 /** Leads a user who has guessed a command to the one that does the job. The guesses are not aliases. */
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 
 /** The commands for each group of words that users try at the top level. The parser suggests only by spelling. */
 export const GUESSES: Readonly<Record<string, readonly string[]>> = {

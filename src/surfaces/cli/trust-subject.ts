@@ -2,7 +2,7 @@
 import { basename, resolve } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { type ClientLaunch, clientHooks, declaredServers } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';

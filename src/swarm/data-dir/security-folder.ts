@@ -2,9 +2,9 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { renameSync, rmSync } from '#base/shell/files.ts';
-import { shellWord } from '#base/shell/processes.ts';
 import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { readIfThere, writeWhole } from './files.ts';
 
 // Hooks read this folder for every tool call of a person's session: no schema library here.

@@ -1,5 +1,5 @@
 import { SwarmError } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';

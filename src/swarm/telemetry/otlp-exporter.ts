@@ -7,7 +7,8 @@ import { externalError, messageOf, reworded, SwarmError } from '#base/errors/err
 import { isConnectionError, kindOfStatus, RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { plain } from '#base/shell/plain-text.ts';
-import { type Attempted, requestFailureOf, retryAfterMs, retrying, sleep } from '#base/time/service-retry.ts';
+import { sleep } from '#base/time/abortable-wait.ts';
+import { type Attempted, requestFailureOf, retryAfterMs, retrying } from '#base/time/service-retry.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { clip, counted } from '#base/values/text.ts';

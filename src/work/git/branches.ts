@@ -1,7 +1,7 @@
 import { externalError, hasCode, SwarmError } from '#base/errors/errors.ts';
 import { runGit } from '#base/shell/git.ts';
 import { lockError } from '#base/shell/git-errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { checkoutsOn } from './checkouts.ts';
 import { downloadLfsObjects } from './lfs.ts';
 import { localChanges } from './local-changes.ts';

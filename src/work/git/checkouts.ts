@@ -3,8 +3,8 @@ import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { ifMissing, orElse, SwarmError } from '#base/errors/errors.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
-import { shellWord } from '#base/shell/processes.ts';
 import { foldersAround } from '#base/state/state-layout.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { readIfPresent } from './git-hooks.ts';
 import { gitAt, gitFolder, type RunPlace } from './place.ts';
 

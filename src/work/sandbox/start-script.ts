@@ -1,5 +1,5 @@
 /** The script that runs first inside the sandbox. It restores the command's environment and executes the command. */
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { CARRIER, SANDBOX_VARIABLE } from './launch.ts';
 import { isLoopback } from './registries.ts';
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { layOutSwarm } from '../../security/trust/state-repository.ts';
 import { watchProcess } from '../../support/process/command.ts';
 import { eventually, MAIN, ok, openProject } from '../../support/process/harness.ts';

@@ -1,6 +1,6 @@
 /** Detects the commands of Go modules and workspaces. */
 import { posix } from 'node:path';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import {
   type Ecosystem,
   type Findings,

@@ -1,7 +1,7 @@
 /** Detects the commands of Maven projects, with or without the wrapper. */
 import { posix } from 'node:path';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { type Ecosystem, type Findings, found, manifestPath, none, notInstalled, type Site } from './ecosystem.ts';
 
 export const maven: Ecosystem = { language: 'JVM', manifests: ['pom.xml'], detect };

@@ -1,6 +1,6 @@
 /** Installs a Python project into `.venv` in the worktree, with pip or Poetry. */
 import { posix } from 'node:path';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { type Table, tableAt } from '#base/values/table.ts';
 import { type Finding, found, manifestPath, type Site } from './ecosystem.ts';
 

@@ -1,7 +1,7 @@
 /** Detects the commands of Python projects that uv, Poetry or pip installs. */
 import { posix } from 'node:path';
 import { upwardsFrom } from '#base/shell/parent-directories.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { stringsIn, type Table, tableAt } from '#base/values/table.ts';
 import {
   type Ecosystem,

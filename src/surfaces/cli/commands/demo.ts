@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { type DemoEvent, runDemo } from '#runs/demo/demo.ts';
 import { copySample } from '#runs/demo/sample.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';

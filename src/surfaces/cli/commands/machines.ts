@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { plain } from '#base/shell/plain-text.ts';
-import { shellWord } from '#base/shell/processes.ts';
 import { durationText } from '#base/values/duration.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { InviteOptions } from '#runs/machines/invite.ts';
 import type { Joined, JoinOptions } from '#runs/machines/join.ts';
 import { agentsByMachine, TRUST_NOTICE } from '#views/machines.ts';

@@ -1,7 +1,7 @@
 /** The dialogue of `config --init`: show the project file, and try, edit or discard it. */
 import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { shortPath } from '#runs/config/agent-files.ts';
 import { allowProjectFile, type ProjectFile } from '#runs/config/project-file.ts';
 import {

@@ -2,7 +2,7 @@
 
 import { isConflictReason } from '#base/errors/reasons.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { DemoEvent, DemoResult } from '#runs/demo/demo.ts';
 import { NO_LEADERSHIP, observeLeader } from '#runs/read/leadership.ts';

@@ -1,7 +1,7 @@
 /** The output of `review`. */
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { oneLine } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { type Choice, choicesOf, type Decision, HELD_BACK } from '#consensus/tasks/task/decision.ts';

@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { shellWord } from '#base/shell/processes.ts';
 import { present } from '#base/values/present.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentSession, SavedState } from '#consensus/tasks/task/task.ts';
 import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 

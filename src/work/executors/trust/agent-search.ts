@@ -2,7 +2,7 @@
 import { homedir } from 'node:os';
 import { basename } from 'node:path';
 import { ifBadInput } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { type AgentPlace, RELEASED_AGENTS, standardPlaces } from '#definitions/agents/places.ts';

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
 import { trustFolder } from '#base/state/user-folder.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { type AgentUse, type Fate, fatesOf, GUARD, withoutKeys } from '#definitions/agents/key-fates.ts';

@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
 import { locateProject } from '#base/state/state-layout.ts';
 import { trustFolder } from '#base/state/user-folder.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { fatesOf } from '#definitions/agents/key-fates.ts';

@@ -1,7 +1,7 @@
 /** The agents that tasks may name on this machine. */
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';

@@ -1,7 +1,7 @@
 /** Whether a file of the project or the user may take the role of a worker. */
 
 import { hasCode } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import {

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isWithin } from '#base/shell/files.ts';
-import { shellWord } from '#base/shell/processes.ts';
 import { foldersAround } from '#base/state/state-layout.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { SandboxMode, SandboxSpec } from '#consensus/tasks/task/sandbox.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';

@@ -1,6 +1,6 @@
 /** Makes package managers copy files from their caches. An edit of a linked file would reach every checkout. */
 import { join } from 'node:path';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { installedPath, readSettings } from '../../sandbox/paths.ts';
 import { replaceFile } from '../shared-state/store.ts';

@@ -5,7 +5,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ifCode, orElse } from '#base/errors/errors.ts';
 import { cp, isWithin, rename, rm, symlink } from '#base/shell/files.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { canonical, entriesIn, readSettings } from '../../sandbox/paths.ts';
 import { isDependencyPath } from '../files/dependency-folders.ts';

@@ -1,7 +1,7 @@
 /** The local result branch of a clone, while other clones merge into the remote's. */
 
 import { externalError } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { operationOn } from '../../git/operation.ts';
 import { gitAt, isInAny, isMergedInto, type RunPlace, resultBranch } from '../../git/place.ts';
 import { readRefs, updateRefs } from '../../git/refs.ts';

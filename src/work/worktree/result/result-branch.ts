@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { externalError, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { MergeDecision } from '#consensus/tasks/queue/queue-record.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { moveForward } from '../../git/branches.ts';

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { orElse } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { gitAt, gitFolder, gitIn, isAncestor, type Worktree } from '../../git/place.ts';
 import { ifUnreadable } from './snapshot.ts';
 import { type Finding, readText } from './store.ts';

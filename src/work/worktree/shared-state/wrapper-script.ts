@@ -1,4 +1,4 @@
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { SANDBOX_VARIABLE } from '../../sandbox/launch.ts';
 
 export interface WrapperPaths {

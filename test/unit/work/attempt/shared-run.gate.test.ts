@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { whenAborted } from '#base/time/service-retry.ts';
+import { whenAborted } from '#base/time/abortable-wait.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 

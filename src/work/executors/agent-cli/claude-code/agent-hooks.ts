@@ -1,5 +1,5 @@
 /** The hooks of an agent file, as Claude Code gets them for a task. Source: https://code.claude.com/docs/en/hooks */
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { type ClientLaunch, clientHooks, type HookGroup, PERMISSION_EVENTS } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { type ScriptPlace, scriptWithCheckoutScripts, withCheckoutScripts } from './checkout-scripts.ts';

@@ -4,7 +4,7 @@
  */
 import { isAbsolute, join } from 'node:path';
 import type { Word } from 'unbash';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { ClientLaunch } from '#definitions/agents/client-keys.ts';
 import { nodesOf, wordsOf } from '../../script-syntax.ts';
 import { checkoutOf } from '../../trust/sandbox-trust.ts';

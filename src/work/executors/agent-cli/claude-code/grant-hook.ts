@@ -5,7 +5,7 @@
  */
 
 import { sha256Of } from '#base/shell/digest.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { Settings } from './parent-settings.ts';
 
 export interface HookRules {

@@ -1,5 +1,5 @@
 /** Expresses a sandbox policy in the settings of Claude Code. Source: https://code.claude.com/docs/en/sandboxing */
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { hiddenPaths, type SandboxPolicy } from '../../../sandbox/policy.ts';
 import { temporaryVariables } from '../../../sandbox/variables.ts';
 import { grantedCommands } from '../../denials.ts';

@@ -2,7 +2,7 @@
 import { existsSync, lstatSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isWithin } from '#base/shell/files.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, realPathOf } from '../settings-files.ts';

@@ -8,7 +8,7 @@
  */
 import { join } from 'node:path';
 import { mkdir, writeFile } from '#base/shell/files.ts';
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { installedPath } from '../../../sandbox/paths.ts';
 import type { Environment } from '../client.ts';
 

@@ -1,5 +1,5 @@
 /** The script that Gemini CLI and OpenCode start in place of their shell under `sandbox: auto`. */
-import { shellWord } from '#base/shell/processes.ts';
+import { shellWord } from '#base/values/shell-word.ts';
 import { WORK_VARIABLE } from '../../port.ts';
 import type { Launch, ShellRules } from '../client.ts';
 

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 import { schemaText } from '#definitions/task-file/json-schema.ts';
+import { refreshSchemaCopy, withSchemaComment } from '#integrations/editors/schema-comment.ts';
 import { importToFile } from '#integrations/import/import-work.ts';
 import { markdownSource } from '#integrations/import/sources.ts';
-import { refreshSchemaCopy, withSchemaComment } from '#swarm/data-dir/schema-comment.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const PLAN = 'tasks: [{ id: a, run: b }]\n';

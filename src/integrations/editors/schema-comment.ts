@@ -5,9 +5,9 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { isSystemError, orElse, SwarmError } from '#base/errors/errors.ts';
 import { foldersAround } from '#base/state/state-layout.ts';
 import { SCHEMA_NAME, schemaText } from '#definitions/task-file/json-schema.ts';
-import { realPathOf } from './discovery.ts';
-import { writeWhole } from './files.ts';
-import { type ProjectFolder, prepareStateFolder } from './state-folder.ts';
+import { realPathOf } from '#swarm/data-dir/discovery.ts';
+import { writeWhole } from '#swarm/data-dir/files.ts';
+import { type ProjectFolder, prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 
 /** Both forms that yaml-language-server reads. */
 const COMMENT = /^#[ \t]+(?:yaml-language-server[ \t]*:.*?\$schema=|\$schema:[ \t]*)(\S+).*$/m;
