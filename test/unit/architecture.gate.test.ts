@@ -43,7 +43,7 @@ describe('one way to a run', () => {
   });
 
   test('keeps the internals of Project and Run from surfaces', () => {
-    expect(violations(importing('src/runs/a.ts', 'src/runs/read/catalog.ts'))).toEqual([]);
+    expect(violations(importing('src/runs/act/a.ts', 'src/runs/read/catalog.ts'))).toEqual([]);
     expect(violations(importing('src/surfaces/mcp/a.ts', 'src/runs/read/catalog.ts'))).toEqual([
       expect.stringContaining('internal to Project and Run'),
     ]);
@@ -65,10 +65,10 @@ describe('one way to a run', () => {
       'send it through Run',
     ],
     ['src/surfaces/board/a.ts', 'run.execute(commandFor(id, decision, by));', 'use decideTask'],
-    ['src/runs/a.ts', 'sendDecisions(client, review);', 'use decideTask'],
-    ['src/runs/a.ts', 'planResume(run);', 'use Run.apply'],
-    ['src/runs/a.ts', 'detach.startUnattended(planned);', 'use Run.apply'],
-    ['src/runs/a.ts', 'new ClusterClient({ folder, onNotice });', 'follow the log through'],
+    ['src/runs/act/a.ts', 'sendDecisions(client, review);', 'use decideTask'],
+    ['src/runs/act/a.ts', 'planResume(run);', 'use Run.apply'],
+    ['src/runs/act/a.ts', 'detach.startUnattended(planned);', 'use Run.apply'],
+    ['src/runs/act/a.ts', 'new ClusterClient({ folder, onNotice });', 'follow the log through'],
   ])('rejects in %s: %s', (path, text, remedy) => {
     expect(violations(alone(path, text))).toEqual([expect.stringContaining(remedy)]);
   });
@@ -145,6 +145,18 @@ describe('layers', () => {
       told: 'swarm/members is not below swarm/health',
     },
     {
+      why: 'the host from the landing',
+      from: 'src/runs/land/a.ts',
+      target: 'src/runs/host/b.ts',
+      told: 'runs/host is not below runs/land',
+    },
+    {
+      why: 'a higher part of the worktree',
+      from: 'src/work/worktree/open/a.ts',
+      target: 'src/work/worktree/commit/b.ts',
+      told: 'work/worktree/commit is not below work/worktree/open',
+    },
+    {
       why: 'the attempt from the merge queue',
       from: 'src/work/merge-queue/a.ts',
       target: 'src/work/attempt/b.ts',
@@ -197,11 +209,11 @@ describe('layers', () => {
   });
 
   test.each([
-    { name: '../work/git/b.ts', target: 'src/work/git/b.ts', told: 'write it as #work/git/b.ts' },
-    { name: '#runs/b.ts', target: 'src/runs/b.ts', told: 'write it as a relative path' },
+    { name: '../../work/git/b.ts', target: 'src/work/git/b.ts', told: 'write it as #work/git/b.ts' },
+    { name: '#runs/act/b.ts', target: 'src/runs/act/b.ts', told: 'write it as a relative path' },
   ])('refuse $name in src/runs', ({ name, target, told }) => {
-    const files = new Map([...alone('src/runs/a.ts', `import '${name}';`), ...alone(target, '')]);
-    expect(violations(files)).toEqual([`src/runs/a.ts:1: imports ${target}: ${told}`]);
+    const files = new Map([...alone('src/runs/act/a.ts', `import '${name}';`), ...alone(target, '')]);
+    expect(violations(files)).toEqual([`src/runs/act/a.ts:1: imports ${target}: ${told}`]);
   });
 
   test('refuse an import of a missing file', () => {
@@ -215,7 +227,7 @@ describe('layers', () => {
       'src/engine/a.ts: in no layer; move it into a directory of LAYERS',
     ]);
     expect(violations(alone('src/swarm/engine/a.ts', ''))).toEqual([
-      'src/swarm/engine/a.ts: in no layer; move it into a directory of SWARM_LAYERS',
+      'src/swarm/engine/a.ts: in no layer; move it into a directory of INNER_LAYERS',
     ]);
   });
 
@@ -227,13 +239,13 @@ describe('layers', () => {
 });
 
 describe('surfaces', () => {
-  test.each(['base/shell/git', 'base/shell/program', 'work/git/branches', 'work/worktree/a', 'work/checks/a'])(
+  test.each(['base/shell/git', 'base/shell/program', 'work/git/branches', 'work/worktree/open/a', 'work/checks/a'])(
     'may not import %s',
     (name) => {
       expect(violations(importing('src/surfaces/cli/a.ts', `src/${name}.ts`))).toEqual([
         `src/surfaces/cli/a.ts:1: #${name}.ts: domain logic in a surface; move it to a service`,
       ]);
-      expect(violations(importing('src/runs/a.ts', `src/${name}.ts`))).toEqual([]);
+      expect(violations(importing('src/runs/act/a.ts', `src/${name}.ts`))).toEqual([]);
     },
   );
 
@@ -243,7 +255,7 @@ describe('surfaces', () => {
     ]);
   });
 
-  test.each(['runs/lifecycle', 'integrations/import/a', 'work/worktree/cleanup/clean-up'])(
+  test.each(['runs/host/lifecycle', 'integrations/import/a', 'work/worktree/cleanup/clean-up'])(
     'may call the service %s',
     (name) => {
       expect(violations(importing('src/surfaces/board/a.ts', `src/${name}.ts`))).toEqual([]);
@@ -253,8 +265,8 @@ describe('surfaces', () => {
 
 describe('services', () => {
   test.each([
-    { path: 'src/runs/a.ts', text: "import 'commander';", name: 'commander' },
-    { path: 'src/runs/a.ts', text: 'process.cwd();', name: 'process.cwd' },
+    { path: 'src/runs/act/a.ts', text: "import 'commander';", name: 'commander' },
+    { path: 'src/runs/act/a.ts', text: 'process.cwd();', name: 'process.cwd' },
     { path: 'src/integrations/a.ts', text: "process.on('SIGINT', f);", name: 'process.on' },
     { path: 'src/integrations/a.ts', text: "await import('@clack/prompts');", name: '@clack/prompts' },
     { path: 'src/swarm/server/a.ts', text: "process.stderr.write('');", name: 'process.stderr' },

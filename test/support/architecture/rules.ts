@@ -31,16 +31,50 @@ const LAYERS: readonly (readonly string[])[] = [
   ['surfaces/api', 'surfaces/cli', 'surfaces/mcp', 'surfaces/board', 'surfaces/claude-code'],
 ];
 
-/** The layers inside `src/swarm/`, with the same rule. */
-const SWARM_LAYERS: readonly (readonly string[])[] = [
-  ['brief.ts'],
-  ['port.ts', 'data-dir'],
-  ['client'],
-  ['server'],
-  ['telemetry', 'members', 'health'],
-  ['hosting'],
-  ['recovery'],
-];
+/** The layers inside the largest directories, with the same rule. */
+const INNER_LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  swarm: [
+    ['brief.ts'],
+    ['port.ts', 'data-dir'],
+    ['client'],
+    ['server'],
+    ['telemetry', 'members', 'health'],
+    ['hosting'],
+    ['recovery'],
+  ],
+  runs: [
+    ['record'],
+    ['config'],
+    ['read'],
+    ['result'],
+    ['submit'],
+    ['prepare'],
+    ['planning', 'land'],
+    ['host'],
+    ['project'],
+    ['inspect'],
+    ['act'],
+    ['follow', 'init'],
+    ['machines', 'delegate', 'import', 'demo'],
+  ],
+  'work/worktree': [
+    ['record'],
+    ['files'],
+    ['shared-state'],
+    ['isolation'],
+    ['checkout'],
+    ['setup'],
+    ['spares'],
+    ['open'],
+    ['steps'],
+    ['conflicts'],
+    ['commit'],
+    ['result'],
+    ['diff'],
+    ['cleanup'],
+    ['planning-checkout.ts'],
+  ],
+};
 
 /** The folder that connects ports to their adapters. */
 const COMPOSE = 'compose';
@@ -61,7 +95,7 @@ const FRONT_DOOR = /^src\/surfaces\/(mcp|board|claude-code)\/main\.ts$/;
 /** What domain logic is made of. A surface that needs it calls a service instead. */
 const RUNS_PROGRAMS = /^src\/base\/shell\/(bash|git|parent-shell|program)\.ts$/;
 const WORKS_ON_REPOSITORY = ['work/git', 'work/worktree', 'work/checks', 'work/merge-queue'];
-const WORKTREE_SERVICES = /^src\/work\/worktree\/(open\/check|cleanup\/clean-up|diff\/task-(diff|work))\.ts$/;
+const WORKTREE_SERVICES = /^src\/work\/worktree\/(checkout\/check|cleanup\/clean-up|diff\/task-(diff|work))\.ts$/;
 
 /** Packages that parse a request or render a response. Only surfaces import them. */
 const SURFACE_PACKAGES =
@@ -190,7 +224,7 @@ function placeViolations({ path }: Source): readonly string[] {
   if (layerOf(path) === undefined && path !== INDEX) {
     found.push(`${path}: in no layer; move it into a directory of LAYERS`);
   }
-  if (swarmPartOf(path)?.layer === -1) found.push(`${path}: in no layer; move it into a directory of SWARM_LAYERS`);
+  if (innerPartOf(path)?.layer === -1) found.push(`${path}: in no layer; move it into a directory of INNER_LAYERS`);
   return found;
 }
 
@@ -226,21 +260,24 @@ function forbidden(from: string, target: string): string | undefined {
   if (target === INDEX) return 'the public surface is for people outside';
   return (
     forbiddenBetweenSiblings(from, target) ??
-    forbiddenInsideSwarm(from, target) ??
+    forbiddenInsideFolder(from, target) ??
     forbiddenBetweenFolders(from, target)
   );
 }
 
-function forbiddenInsideSwarm(from: string, target: string): string | undefined {
-  const [here, there] = [from, target].map(swarmPartOf);
-  if (here === undefined || there === undefined || here.name === there.name) return undefined;
-  return there.layer < here.layer ? undefined : `swarm/${there.name} is not below swarm/${here.name}`;
+function forbiddenInsideFolder(from: string, target: string): string | undefined {
+  const [here, there] = [from, target].map(innerPartOf);
+  if (here === undefined || there === undefined || here.folder !== there.folder) return undefined;
+  if (here.name === there.name || there.layer < here.layer) return undefined;
+  return `${there.folder}/${there.name} is not below ${here.folder}/${here.name}`;
 }
 
-/** Undefined outside `src/swarm/`. The layer is -1 for a name that `SWARM_LAYERS` lacks. */
-function swarmPartOf(path: string): { readonly name: string; readonly layer: number } | undefined {
-  const name = /^src\/swarm\/([^/]+)/.exec(path)?.[1];
-  return name === undefined ? undefined : { name, layer: SWARM_LAYERS.findIndex((names) => names.includes(name)) };
+/** The part of a folder of `INNER_LAYERS` that contains `path`. The layer is -1 for a part that the table lacks. */
+function innerPartOf(path: string): { folder: string; name: string; layer: number } | undefined {
+  const [folder, layers] = Object.entries(INNER_LAYERS).find(([one]) => path.startsWith(`src/${one}/`)) ?? [];
+  if (folder === undefined || layers === undefined) return undefined;
+  const [name = ''] = path.slice(`src/${folder}/`.length).split('/');
+  return { folder, name, layer: layers.findIndex((names) => names.includes(name)) };
 }
 
 function forbiddenBetweenSiblings(from: string, target: string): string | undefined {
