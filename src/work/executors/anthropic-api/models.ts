@@ -8,6 +8,8 @@ type Environment = Readonly<Record<string, string | undefined>>;
 export interface TurnUsage extends Omit<Usage, 'turns' | 'costMicros' | 'unpricedTokens'> {
   /** The request was restricted to the United States, which costs more. */
   readonly isUsOnly: boolean;
+  /** The part of `cacheWriteTokens` that is cached for an hour, as by Claude Code with a subscription. Default 0. */
+  readonly hourCacheWriteTokens?: number;
 }
 
 /**
@@ -49,7 +51,7 @@ export function thinksAdaptively(model: string): boolean {
 
 /** Cost of a request in micro-dollars, rounded up; undefined when the price is unknown. */
 export function costOf(model: string, usage: TurnUsage): number | undefined {
-  const { inputTokens, outputTokens, cacheReadTokens, cacheWriteTokens, isUsOnly } = usage;
+  const { inputTokens, outputTokens, cacheReadTokens, cacheWriteTokens, hourCacheWriteTokens = 0, isUsOnly } = usage;
   const found = findModel(model);
   if (found === undefined) return undefined;
   const isLong = inputTokens + cacheReadTokens + cacheWriteTokens > LONG_PROMPT_TOKENS;
@@ -58,7 +60,8 @@ export function costOf(model: string, usage: TurnUsage): number | undefined {
     inputTokens * rates.input +
     outputTokens * rates.output +
     cacheReadTokens * rates.cacheRead +
-    cacheWriteTokens * rates.cacheWrite;
+    (cacheWriteTokens - hourCacheWriteTokens) * rates.cacheWrite +
+    hourCacheWriteTokens * rates.input * HOUR_CACHE_FACTOR;
   // Avoids rounding up because of floating-point error in decimal prices.
   return Math.ceil(Number((micros * (isUsOnly ? US_ONLY_FACTOR : 1)).toFixed(6)));
 }
@@ -93,7 +96,7 @@ export function addTurn(
 interface Rates {
   readonly input: number;
   readonly output: number;
-  /** Price for cache entries with a five-minute TTL, the only kind used here. */
+  /** Price for cache entries with a five-minute TTL, the only kind that this executor writes. */
   readonly cacheWrite: number;
   readonly cacheRead: number;
 }
@@ -111,6 +114,9 @@ const LONG_PROMPT_TOKENS = 100_000;
 /** Price factor for inference in the United States. */
 const US_ONLY_FACTOR = 1.1;
 
+/** Price of a cache entry with a one-hour TTL, as a multiple of the input price. */
+const HOUR_CACHE_FACTOR = 2;
+
 const OPUS: KnownModel = { rates: { input: 4, output: 20, cacheWrite: 5, cacheRead: 0.2 }, thinking: 'adaptive' };
 const SONNET: KnownModel = { rates: { input: 2, output: 10, cacheWrite: 2.5, cacheRead: 0.1 }, thinking: 'adaptive' };
 const OLD_OPUS: KnownModel = {
@@ -121,13 +127,18 @@ const OLD_SONNET: KnownModel = {
   rates: { input: 3, output: 15, cacheWrite: 3.75, cacheRead: 0.3 },
   thinking: 'adaptive',
 };
-const OLD_FABLE: Rates = { input: 10, output: 50, cacheWrite: 12.5, cacheRead: 1 };
+const FABLE_5_2: KnownModel = { rates: { input: 8, output: 40, cacheWrite: 10, cacheRead: 0.2 }, thinking: 'adaptive' };
+const FABLE_5: KnownModel = { rates: { input: 10, output: 50, cacheWrite: 12.5, cacheRead: 1 }, thinking: 'adaptive' };
+const FABLE_5_1: KnownModel = { ...FABLE_5, rates: { ...FABLE_5.rates, cacheRead: 0.25 } };
 
 /** The models with known prices, keyed by model id without the date suffix. */
 const MODELS: ReadonlyMap<string, KnownModel> = new Map<string, KnownModel>([
-  ['claude-fable-5-2', { rates: { input: 8, output: 40, cacheWrite: 10, cacheRead: 0.2 }, thinking: 'adaptive' }],
-  ['claude-fable-5-1', { rates: { ...OLD_FABLE, cacheRead: 0.25 }, thinking: 'adaptive' }],
-  ['claude-fable-5', { rates: OLD_FABLE, thinking: 'adaptive' }],
+  ['claude-fable-5-2', FABLE_5_2],
+  ['claude-fable-5-1', FABLE_5_1],
+  ['claude-fable-5', FABLE_5],
+  ['claude-mythos-5-2', FABLE_5_2],
+  ['claude-mythos-5-1', FABLE_5_1],
+  ['claude-mythos-5', FABLE_5],
   ['claude-opus-5-6', OPUS],
   ['claude-opus-5-5', OPUS],
   ['claude-opus-5', OLD_OPUS],

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { addUsage, furthest, microsOf, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
 import { reportText } from '../../agent-result.ts';
-import { costOf } from '../../anthropic-api/models.ts';
+import { costOf, type TurnUsage } from '../../anthropic-api/models.ts';
 import { callLine } from '../../call-line.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 
@@ -60,6 +60,11 @@ const tokensSchema = z
   )
   .catch(NO_TOKENS);
 
+const hourCacheWrites = z
+  .object({ cache_creation: z.object({ ephemeral_1h_input_tokens: count }) })
+  .transform((usage) => usage.cache_creation.ephemeral_1h_input_tokens)
+  .catch(0);
+
 const block = z.object({
   type: textSchema,
   id: textSchema,
@@ -91,7 +96,7 @@ const assistant = z
       id: textSchema,
       model: maybeText,
       content: z.array(block).catch([]),
-      usage: tokensSchema,
+      usage: z.unknown().optional(),
       stop_reason: maybeText,
     }),
     parent_tool_use_id: maybeText,
@@ -109,7 +114,8 @@ const assistant = z
     isSubagent: parent_tool_use_id !== undefined,
     texts: message.content.filter(({ type }) => type === 'text').map(({ text }) => text),
     calls: message.content.filter(({ type }) => type === 'tool_use'),
-    tokens: message.usage,
+    tokens: tokensSchema.parse(message.usage),
+    hourCacheWriteTokens: hourCacheWrites.parse(message.usage),
     stopReason: message.stop_reason,
     error,
   }));
@@ -420,7 +426,7 @@ export class Transcript {
     return [...texts.map((text) => text.trim()), ...event.calls.map(progressOf)].map((line) => `${line}\n`).join('');
   }
 
-  #estimate(model: string | undefined, tokens: TokenCount): void {
+  #estimate(model: string | undefined, tokens: Omit<TurnUsage, 'isUsOnly'>): void {
     this.estimatedMicros += costOf(model?.replace(/\[1m\]$/i, '') ?? '', { ...tokens, isUsOnly: false }) ?? 0;
   }
 
@@ -428,9 +434,9 @@ export class Transcript {
    * Counts the tokens of a message. Every part reports the usage of the whole message so far, so it replaces the count
    * of the previous part.
    */
-  #count({ messageId, model, tokens }: AssistantEvent): void {
+  #count({ hourCacheWriteTokens, messageId, model, tokens }: AssistantEvent): void {
     // The output tokens are left out, because a message reports only their count at the start of the response.
-    if (!this.#requests.has(messageId)) this.#estimate(model, { ...tokens, outputTokens: 0 });
+    if (!this.#requests.has(messageId)) this.#estimate(model, { ...tokens, hourCacheWriteTokens, outputTokens: 0 });
     const earlier = this.#requests.get(messageId) ?? NO_TOKENS;
     this.#tokens = sum(this.#tokens, tokens, earlier);
     this.#requests.delete(messageId);

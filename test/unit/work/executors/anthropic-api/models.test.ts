@@ -91,6 +91,13 @@ describe('the cost of a request', () => {
       usage: { cacheWriteTokens: 1e6 },
       micros: 2_500_000,
     },
+    {
+      why: 'of cache writes, of which some last an hour',
+      model: 'claude-sonnet-5-5',
+      usage: { cacheWriteTokens: 3e6, hourCacheWriteTokens: 1e6 },
+      micros: 9_000_000,
+    },
+    { why: 'of Mythos, like Fable', model: 'claude-mythos-5-2', usage: { outputTokens: 1e6 }, micros: 40_000_000 },
     { why: 'rounded up', model: 'claude-haiku-5-5', usage: { inputTokens: 1 }, micros: 1 },
     {
       why: 'not rounded up by binary fractions',

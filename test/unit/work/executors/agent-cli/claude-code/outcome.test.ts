@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { ProgramResult } from '#base/shell/program.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import { readEvent, Transcript } from '#work/executors/agent-cli/claude-code/events.ts';
 import type { ClientCall } from '#work/executors/agent-cli/client.ts';
 import { verdictOf } from '#work/executors/agent-cli/outcome.ts';
 import { line, type Step } from '../../../../../support/executors/agent-cli/claude-code/stand-in.ts';
@@ -309,4 +310,15 @@ describe('how the client ended', () => {
     const { reason } = verdict([apiError('x'.repeat(10_000))]) as { reason: string };
     expect(reason).toHaveLength('claude: '.length + 500);
   });
+});
+
+test.each([
+  { why: 'five minutes by default', kinds: undefined, micros: 2_500 },
+  { why: 'an hour where the message says so', kinds: { ephemeral_1h_input_tokens: 1_000 }, micros: 4_000 },
+])('the estimated cost prices cache writes for $why', ({ kinds, micros }) => {
+  const usage = { cache_creation_input_tokens: 1_000, cache_creation: kinds };
+  const event = readEvent(JSON.stringify({ type: 'assistant', message: { model: 'claude-sonnet-5-6', usage } }));
+  const transcript = new Transcript();
+  if (event !== undefined) transcript.add(event);
+  expect(transcript.estimatedMicros).toBe(micros);
 });
