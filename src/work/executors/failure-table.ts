@@ -87,7 +87,7 @@ const RULES: readonly Rule[] = [
   {
     failure: FAILED.API_KEY,
     wording:
-      /please run \/login|not logged in|oauth token|could not be refreshed|invalid auth method|set an auth method|sign in again/i,
+      /please run \/login|not logged in|oauth token|could not be refreshed|invalid auth method|set an auth method|sign in again|no longer supported for Gemini Code Assist/i,
   },
   {
     failure: FAILED.RATE_LIMITED,

@@ -19,6 +19,7 @@ test.each<FailureReport & { readonly code: string | undefined }>([
   { code: 'BAD_REQUEST', status: 400, text: 'tools.0: unknown field rate_limit; timeout is not an integer' },
   { code: 'CONTEXT_FULL', status: 413, types: ['invalid_request'] },
   { code: 'BILLING', status: 402 },
+  { code: 'API_KEY', text: 'This client is no longer supported for Gemini Code Assist for individuals.' },
   { code: 'MODEL_TIMEOUT', status: 504 },
   // Causes that share a status with others.
   { code: 'BILLING', status: 429, text: `${QUOTA} {"error":{"type":"insufficient_quota"}}` },

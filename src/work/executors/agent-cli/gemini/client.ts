@@ -43,7 +43,7 @@ export const gemini: AgentClient = {
   variable: 'RAFT_MANAGER_GEMINI',
   variables: GEMINI_VARIABLES,
   configDirVariable: 'GEMINI_CLI_HOME',
-  login: `run "gemini" and log in, or set GEMINI_API_KEY ${AND_RESTART}`,
+  login: `run "gemini" and log in with a Code Assist Standard or Enterprise account, or set GEMINI_API_KEY ${AND_RESTART}`,
   reports: 'tokens',
   validate: (execution) => unsupportedRuleError(execution, 'Gemini CLI'),
   command: async (call) => {
