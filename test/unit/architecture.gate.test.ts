@@ -175,6 +175,12 @@ describe('layers', () => {
       told: 'consensus/node sees consensus/storage through its port; src/compose wires the adapter',
     },
     {
+      why: 'the adapter of a forge from a run',
+      from: 'src/runs/land/a.ts',
+      target: 'src/integrations/github/b.ts',
+      told: 'github is seen through its ports; src/integrations/forges.ts selects the adapter',
+    },
+    {
       why: 'the wiring from below the surfaces',
       from: 'src/swarm/server/a.ts',
       target: 'src/compose/instance.ts',

@@ -2,9 +2,9 @@
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { Answer, Author, Comment, OwnReply, Reply, Thread } from '../forge.ts';
+import { markdownText, replyText } from '../pull-request/text.ts';
 import { asksNothing } from '../remarks.ts';
 import type { CommentNode, DismissalNode, ThreadNode } from './queries.ts';
-import { markdownText, replyText } from './text.ts';
 
 /** A comment or review as GitHub returns it, with the state of the review or review comment. */
 export interface Posted extends CommentNode {

@@ -1,19 +1,23 @@
 import { reworded, SwarmError } from '#base/errors/errors.ts';
-import { counted } from '#base/values/text.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { commitOf, gitAt, headRef, isAncestor, isMergedInto, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { findRepository, type Repository } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';
+import { bodyOf, titleOf } from '../pull-request/description.ts';
+import type { Addition, Opener, PullRequest, PullRequestPlan, PullRequestWork } from '../pull-request/port.ts';
+import { publish } from '../pull-request/push.ts';
+import { baseRemoteOf, HOSTED, overridingRepository, pushRemoteOf } from '../pull-request/remotes.ts';
 import { type OpenPullRequest, PullRequests } from './api.ts';
-import { bodyOf, type Work } from './description.ts';
-import { publish } from './push.ts';
-import { baseRemoteOf, HOSTED, overridingRepository } from './remotes.ts';
-import { titleText } from './text.ts';
 
-/** The remote and base branch of a pull request, determined when the run starts. */
-export type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
+/** The `Opener` for GitHub and Enterprise Server. */
+export function gitHubOpener(gh: Tool, repository: string): Opener {
+  return {
+    plan: (into) => planPullRequest(gh, repository, into),
+    login: () => currentLogin(gh),
+    open: (work) => openPullRequest(gh, work),
+    add: (addition) => addToPullRequest(gh, addition),
+  };
+}
 
 /**
  * Finds the remote and the base branch. Changes nothing.
@@ -34,19 +38,6 @@ export async function planPullRequest(gh: Tool, repository: string, into?: strin
   throw new SwarmError('BAD_INPUT', `--pr requires branch ${into} on ${name}; ${remedy}`);
 }
 
-/** `origin`, or else the first remote. @throws SwarmError BAD_INPUT if there is none. */
-export async function pushRemoteOf(repository: string): Promise<string> {
-  const remotes = (await gitAt({ repository }, ['remote'])).stdout.split('\n').filter((name) => name !== '');
-  const remote = remotes.includes('origin') ? 'origin' : remotes[0];
-  if (remote === undefined) {
-    throw new SwarmError(
-      'BAD_INPUT',
-      '--pr requires a GitHub remote; run "gh repo create" or "git remote add origin URL"',
-    );
-  }
-  return remote;
-}
-
 async function findGithubRepository(gh: Tool): Promise<Repository> {
   try {
     return await findRepository(gh, overridingRepository());
@@ -58,29 +49,13 @@ async function findGithubRepository(gh: Tool): Promise<Repository> {
 }
 
 /** The account with which `gh` would open a pull request, as `USER@HOST`. @throws SwarmError as `runGh` */
-export async function currentLogin(gh: Tool): Promise<string> {
+async function currentLogin(gh: Tool): Promise<string> {
   const { host } = await findRepository(gh, overridingRepository());
   return `${await runGh(gh, ['api', 'user', `--hostname=${host}`, '--jq=.login'])}@${host}`;
 }
 
 async function defaultBranch(gh: Tool, path: string): Promise<string> {
   return runGh(gh, ['repo', 'view', path, '--json=defaultBranchRef', '--jq=.defaultBranchRef.name']);
-}
-
-export interface PullRequest {
-  readonly url: string;
-  readonly change: 'opened' | 'updated';
-}
-
-export interface PullRequestWork extends Work {
-  readonly place: RunPlace;
-  readonly plan: PullRequestPlan;
-  /** False skips the user's pre-push hook. */
-  readonly prePush?: boolean | undefined;
-  /** The pull request has been followed, so it may have the result and further commits. */
-  readonly isFollowed?: boolean;
-  /** Aborts that hook and the push. */
-  readonly signal?: AbortSignal;
 }
 
 /**
@@ -119,21 +94,8 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
   }
 }
 
-export interface Addition extends Pick<PullRequestWork, 'place' | 'prePush' | 'signal'> {
-  readonly remote: string;
-  readonly branch: string;
-  /** The tip of `branch` in the remote. `commit` contains it, unless the branch has the same changes already. */
-  readonly tip: string;
-  readonly commit: string;
-  /** Replaces the generated part of the description. Default: it stays as it is. */
-  readonly work?: Work | undefined;
-}
-
 /** Pushes further commits to an open pull request. @throws as `openPullRequest` */
-export async function addToPullRequest(
-  gh: Tool,
-  { branch, place, tip, work, ...push }: Addition,
-): Promise<PullRequest> {
+async function addToPullRequest(gh: Tool, { branch, place, tip, work, ...push }: Addition): Promise<PullRequest> {
   try {
     const repository = await findGithubRepository(gh);
     const fork = await forkOwner(gh, { place, remote: push.remote, repository });
@@ -186,17 +148,4 @@ async function forkOwner(
   // The URL of a repository that was transferred, or whose owner was renamed, redirects.
   const { owner } = await findRepository(gh, `${repository.host}/${named}/${name}`);
   return owner === repository.owner ? undefined : owner;
-}
-
-/** Maximum length of a title, in UTF-16 code units before escaping. GitHub's limit is 256 characters. */
-const MAX_TITLE_CHARS = 72;
-
-export function titleOf(tasks: readonly TaskJson[], goal?: Work['goal']): string {
-  const title = titleText(goal?.title ?? '', MAX_TITLE_CHARS);
-  if (title !== '') return title;
-  const [first, ...others] = tasks.filter(({ merged, revertedBy }) => merged && revertedBy === undefined);
-  const rest = others.length === 0 ? '' : `, and ${counted(others.length, 'more task')}`;
-  const textOf = (text = ''): string => titleText(text, MAX_TITLE_CHARS - rest.length);
-  // GitHub rejects a blank title.
-  return `${textOf(first?.title) || textOf(first?.id) || 'Work'}${rest}`;
 }

@@ -10,10 +10,9 @@ import { MAX_INCIDENTS } from '#consensus/tasks/run/incidents.ts';
 import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Forge } from '#integrations/forge.ts';
-import { openGitHub } from '#integrations/github/forge.ts';
-import { pushRemoteOf } from '#integrations/github/pull-request.ts';
-import { toolNamed } from '#integrations/import/tool.ts';
+import { forgeFor } from '#integrations/forges.ts';
 import { openNotifier } from '#integrations/notifications/notify.ts';
+import { pushRemoteOf } from '#integrations/pull-request/remotes.ts';
 import { hasLiveNode } from '#swarm/data-dir/discovery.ts';
 import { hostLogOf, removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';
@@ -178,8 +177,8 @@ async function recordStart(run: NamedRun, options: FollowOptions, host: FollowHo
     throw new SwarmError('STALE_VERSION', 'another process follows the pull request');
   }
   const earlier = journalOf(record);
-  const gh = toolNamed('gh', repository, { onRetry: context.warn, signal });
-  const forge = host.forge ?? (await openGitHub(gh, { url, id: earlier?.pullRequestId }));
+  const retry = { onRetry: context.warn, signal };
+  const forge = host.forge ?? (await forgeFor(repository, { url, id: earlier?.pullRequestId }, retry));
   const pull = await forge.read();
   const isMember = record.sharing !== undefined && hasLiveNode(run.folder);
   const journal = {

@@ -5,7 +5,7 @@ import { machineName } from '#base/shell/machine-name.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { toolNamed } from '#integrations/import/tool.ts';
+import { openerFor } from '#integrations/forges.ts';
 import type { Refusal } from '../land/landing-blocker.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { thenFollow } from '../read/following.ts';
@@ -39,8 +39,7 @@ export function noPullRequestText({ follow }: RunSettings): string {
 /** The current login of `gh`. Undefined for a run without a pull request. @throws SwarmError as `runGh` */
 async function loginIn({ worktrees }: RunSettings): Promise<string | undefined> {
   if (worktrees?.pullRequest === undefined) return undefined;
-  const { currentLogin } = await import('#integrations/github/pull-request.ts');
-  return currentLogin(toolNamed('gh', worktrees.repository));
+  return (await openerFor(worktrees)).login();
 }
 
 /**

@@ -3,8 +3,8 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import type { Addition, PullRequest, PullRequestPlan } from '#integrations/github/pull-request.ts';
-import { type Tool, toolNamed } from '#integrations/import/tool.ts';
+import { openerFor } from '#integrations/forges.ts';
+import type { Addition, Opener, PullRequest, PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { resultBranch } from '#work/git/place.ts';
 import type { LogEntry } from '#work/worktree/record/task-start.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
@@ -63,8 +63,7 @@ async function open(steps: LandingSteps, plan: PullRequestPlan, ending: Ending):
     prePush,
     signal,
   };
-  const { openPullRequest } = await import('#integrations/github/pull-request.ts');
-  return publish(steps, (gh) => openPullRequest(gh, work));
+  return publish(steps, (opener) => opener.open(work));
 }
 
 async function add(steps: LandingSteps, plan: PullRequestPlan): Promise<Proposal> {
@@ -78,8 +77,7 @@ async function add(steps: LandingSteps, plan: PullRequestPlan): Promise<Proposal
     return undefined;
   });
   const refused = await refusal(steps, 'update the pull request', failure);
-  const { addToPullRequest } = await import('#integrations/github/pull-request.ts');
-  return refused ?? publish(steps, (gh) => addToPullRequest(gh, addition as Addition));
+  return refused ?? publish(steps, (opener) => opener.add(addition as Addition));
 }
 
 /**
@@ -110,11 +108,11 @@ async function refusal(
   return { lines: [error, ...advice], record: { error }, ...rest };
 }
 
-async function publish(steps: LandingSteps, push: (gh: Tool) => Promise<PullRequest>): Promise<Proposal> {
+async function publish(steps: LandingSteps, push: (opener: Opener) => Promise<PullRequest>): Promise<Proposal> {
   const { onEvent, signal, worktrees } = steps.options;
-  const gh = toolNamed('gh', worktrees.repository, { onRetry: (text) => onEvent({ type: 'warning', text }), signal });
+  const opener = await openerFor(worktrees, { onRetry: (text) => onEvent({ type: 'warning', text }), signal });
   try {
-    const { change, url } = await waitOutOutage(() => push(gh), hostWaitOptions(steps.options));
+    const { change, url } = await waitOutOutage(() => push(opener), hostWaitOptions(steps.options));
     return { pullRequest: url, lines: [`${change} pull request ${url}`], record: { pullRequest: url } };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;

@@ -3,7 +3,7 @@
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import { baseRemoteOf } from '#integrations/github/remotes.ts';
+import { baseRemoteOf } from '#integrations/pull-request/remotes.ts';
 import type { BaseApproval, RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { switchCommand, tipOf } from '#work/git/branches.ts';
 import { commitOf, isAncestor, type RunPlace, resultBranch } from '#work/git/place.ts';

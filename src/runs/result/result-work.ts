@@ -7,7 +7,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, qualifiedId, renameTask } from '#consensus/tasks/task/task-id.ts';
-import type { Work } from '#integrations/github/description.ts';
+import type { Work } from '#integrations/pull-request/description.ts';
 import type { Authorship } from '#work/worktree/result/base-commits.ts';
 import { Catalog, type RunEntry } from '../read/catalog.ts';
 import { mergedSpecs, type RunStore } from '../read/run-store.ts';

@@ -11,7 +11,7 @@ import {
   WORKTREE_KEYS,
   writeKeys,
 } from '#definitions/task-file/fields.ts';
-import { toolNamed } from '#integrations/import/tool.ts';
+import { openerFor } from '#integrations/forges.ts';
 import { realPathOf } from '#swarm/data-dir/discovery.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
@@ -148,8 +148,7 @@ export async function findPullRequestTarget(
   repository: string,
   into: string | undefined,
 ): Promise<NonNullable<RunWorktrees['pullRequest']>> {
-  const { planPullRequest } = await import('#integrations/github/pull-request.ts');
-  return planPullRequest(toolNamed('gh', repository), repository, into);
+  return (await openerFor({ repository })).plan(into);
 }
 
 /** Names a run after its file and the time: `plan-1223-1405` for `plan.yaml` on 23 December at 14:05. */

@@ -123,6 +123,10 @@ const COMPLETION = 'src/surfaces/cli/completion.ts';
 /** Siblings must not import each other. */
 const SIBLING = /^src\/siblings\/([^/]+)\//;
 
+/** The adapters of a forge, and the one file outside their folder that may import them. */
+const FORGE_ADAPTER = /^src\/integrations\/(github|gitlab)\//;
+const FORGES = 'src/integrations/forges.ts';
+
 const MAX_FILES_IN_DIRECTORY = 50;
 
 /** Folders whose code must be deterministic, so that replicas agree and a seed can be replayed. */
@@ -260,9 +264,16 @@ function forbidden(from: string, target: string): string | undefined {
   if (target === INDEX) return 'the public surface is for people outside';
   return (
     forbiddenBetweenSiblings(from, target) ??
+    forbiddenForge(from, target) ??
     forbiddenInsideFolder(from, target) ??
     forbiddenBetweenFolders(from, target)
   );
+}
+
+function forbiddenForge(from: string, target: string): string | undefined {
+  const [here, there] = [from, target].map((path) => FORGE_ADAPTER.exec(path)?.[1]);
+  if (there === undefined || here === there || from === FORGES) return undefined;
+  return `${there} is seen through its ports; ${FORGES} selects the adapter`;
 }
 
 function forbiddenInsideFolder(from: string, target: string): string | undefined {

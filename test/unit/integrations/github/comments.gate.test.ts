@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { fromMarkdown } from 'mdast-util-from-markdown';
 import { expect, test } from 'vitest';
 import { replyBody } from '#integrations/github/comments.ts';
-import { replyText } from '#integrations/github/text.ts';
+import { replyText } from '#integrations/pull-request/text.ts';
 import { comment } from '../../../support/forge/readings.ts';
 
 test('a reply outside a thread quotes its comment, and keeps code spans', () => {

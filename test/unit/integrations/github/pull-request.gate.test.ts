@@ -1,8 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { openPullRequest, planPullRequest, titleOf } from '#integrations/github/pull-request.ts';
-import { baseRemoteOf } from '#integrations/github/remotes.ts';
+import { openPullRequest, planPullRequest } from '#integrations/github/pull-request.ts';
 import type { Tool } from '#integrations/import/tool.ts';
+import { titleOf } from '#integrations/pull-request/description.ts';
+import { baseRemoteOf } from '#integrations/pull-request/remotes.ts';
 import { fetchBase } from '#runs/result/landing-base.ts';
 import { BAD_GATEWAY, GitHub, rejected } from '../../../support/github.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';

@@ -1,7 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { PullRequestPlan } from '#integrations/github/pull-request.ts';
+import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { reviewBase } from '#runs/result/landing-base.ts';
 import { GH_SCRIPT } from '../../../support/github.ts';
 import { addRemote } from '../../../support/worktree/queue.ts';

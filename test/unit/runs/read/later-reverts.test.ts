@@ -3,7 +3,7 @@ import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bodyOf } from '#integrations/github/description.ts';
+import { bodyOf } from '#integrations/pull-request/description.ts';
 import { laterRevertsAmong } from '#runs/read/later-reverts.ts';
 import { agendaLines } from '#surfaces/cli/view/agenda.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';

@@ -1,13 +1,15 @@
 /** The description of a pull request, in which the words of users, agents and tests stay text. */
+
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_CRITERIA } from '#base/limits/tasks.ts';
+import { counted } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
 import { type EvidenceLine, evidenceLines, namesText, REVERTED, verifyText } from '#views/evidence-text.ts';
 import { goalHeadline, goalSections, goalTitle } from '#views/goal-report.ts';
 import { keyIn } from '../import/source.ts';
-import { markdownCode, markdownText } from './text.ts';
+import { markdownCode, markdownText, titleText } from './text.ts';
 
 export interface Work {
   readonly goal?: GoalJson | undefined;
@@ -187,4 +189,17 @@ function detailsOf(task: TaskJson): readonly string[] {
 
 function lineText({ isCode, label, text }: EvidenceLine): string {
   return `**${label}** ${isCode ? markdownCode(text) : markdownText(text)}`;
+}
+
+/** Maximum length of a title, in UTF-16 code units before escaping. GitHub's limit is 256 characters. */
+const MAX_TITLE_CHARS = 72;
+
+export function titleOf(tasks: readonly TaskJson[], goal?: Work['goal']): string {
+  const title = titleText(goal?.title ?? '', MAX_TITLE_CHARS);
+  if (title !== '') return title;
+  const [first, ...others] = tasks.filter(({ merged, revertedBy }) => merged && revertedBy === undefined);
+  const rest = others.length === 0 ? '' : `, and ${counted(others.length, 'more task')}`;
+  const textOf = (text = ''): string => titleText(text, MAX_TITLE_CHARS - rest.length);
+  // GitHub rejects a blank title.
+  return `${textOf(first?.title) || textOf(first?.id) || 'Work'}${rest}`;
 }

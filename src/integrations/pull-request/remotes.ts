@@ -1,7 +1,8 @@
 /** Finds the git remote of the repository that `gh` opens pull requests in. It needs neither `gh` nor the network. */
 
+import { SwarmError } from '#base/errors/errors.ts';
 import { lastValue } from '#base/shell/git-settings.ts';
-import { type RunPlace, settingsAt } from '#work/git/place.ts';
+import { gitAt, type RunPlace, settingsAt } from '#work/git/place.ts';
 
 /** The `OWNER/NAME` that ends a URL or an scp-like address. The host is ignored, because it may be an SSH alias. */
 export const HOSTED = /^(?!file:)[^/]+:(?:\/\/[^/]+\/(?:.*\/)?|\/)?([\w-]+)\/([\w.-]+?)(?:\.git)?\/?$/;
@@ -54,4 +55,17 @@ function mayShareHost(...urls: readonly [string, string]): boolean {
   const [a, b] = urls.map((url) => /^(?:\w+:\/\/)?(?:[^/@]*@)?([^/:]+)[:/]/.exec(HOSTED.test(url) ? url : '')?.[1]);
   if (a === undefined || b === undefined) return a === b;
   return !a.includes('.') || !b.includes('.') || a.includes(b) || b.includes(a);
+}
+
+/** `origin`, or else the first remote. @throws SwarmError BAD_INPUT if there is none. */
+export async function pushRemoteOf(repository: string): Promise<string> {
+  const remotes = (await gitAt({ repository }, ['remote'])).stdout.split('\n').filter((name) => name !== '');
+  const remote = remotes.includes('origin') ? 'origin' : remotes[0];
+  if (remote === undefined) {
+    throw new SwarmError(
+      'BAD_INPUT',
+      '--pr requires a GitHub remote; run "gh repo create" or "git remote add origin URL"',
+    );
+  }
+  return remote;
 }

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { plain } from '#base/shell/plain-text.ts';
-import { bodyOf } from '#integrations/github/description.ts';
-import { markdownCode, markdownText, titleText } from '#integrations/github/text.ts';
+import { bodyOf } from '#integrations/pull-request/description.ts';
+import { markdownCode, markdownText, titleText } from '#integrations/pull-request/text.ts';
 import { markupText, nodesOf } from '../../../support/markdown.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 import { mergedTask, taskSaying } from '../../../support/tasks/evidence.ts';

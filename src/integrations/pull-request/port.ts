@@ -1,0 +1,45 @@
+/** The port through which a run opens its pull request. `../forges.ts` selects the adapter. */
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import type { RunPlace } from '#work/git/place.ts';
+import type { Work } from './description.ts';
+
+/** The remote and base branch of a pull request, determined when the run starts. */
+export type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
+
+export interface PullRequest {
+  readonly url: string;
+  readonly change: 'opened' | 'updated';
+}
+
+export interface PullRequestWork extends Work {
+  readonly place: RunPlace;
+  readonly plan: PullRequestPlan;
+  /** False skips the user's pre-push hook. */
+  readonly prePush?: boolean | undefined;
+  /** The pull request has been followed, so it may have the result and further commits. */
+  readonly isFollowed?: boolean;
+  /** Aborts that hook and the push. */
+  readonly signal?: AbortSignal;
+}
+
+export interface Addition extends Pick<PullRequestWork, 'place' | 'prePush' | 'signal'> {
+  readonly remote: string;
+  readonly branch: string;
+  /** The tip of `branch` in the remote. `commit` contains it, unless the branch has the same changes already. */
+  readonly tip: string;
+  readonly commit: string;
+  /** Replaces the generated part of the description. Default: it stays as it is. */
+  readonly work?: Work | undefined;
+}
+
+/** The pull requests of one repository on its forge. A method that fails throws a SwarmError. */
+export interface Opener {
+  /** Checks that a pull request against `into`, or else the default branch, can be opened. Changes nothing. */
+  plan(into: string | undefined): Promise<PullRequestPlan>;
+  /** The account that would be the author of a pull request, as `USER@HOST`. */
+  login(): Promise<string>;
+  /** Pushes the result, and opens its pull request or updates the open one. It can be repeated after any failure. */
+  open(work: PullRequestWork): Promise<PullRequest>;
+  /** Pushes further commits to a pull request that has been followed. */
+  add(addition: Addition): Promise<PullRequest>;
+}
