@@ -11,7 +11,7 @@ type CheckKeys = Fields<CheckKey>;
 export type CheckSpec = Pick<WorktreeSpec, CheckKey>;
 
 /** The part of its worktree that a task chooses. `directory` may also be `TOP_DIRECTORY`. */
-export type WorktreeSteps = Pick<WorktreeSpec, keyof Fields<StepKey> | CheckKey>;
+export type TaskWorktreeKeys = Pick<WorktreeSpec, keyof Fields<StepKey> | CheckKey>;
 
 export const WAIVER_KEYS = CHECK_KEYS.filter((name) => KEYS[name].type === WAIVER);
 
@@ -39,7 +39,7 @@ function keepsReviewer(review: true | ReviewSpec): boolean {
   return review === true || Object.keys(review).join() === 'when';
 }
 
-export function worktreeStepsOf(keys: Fields<StepKey | CheckKey>): WorktreeSteps {
+export function worktreeStepsOf(keys: Fields<StepKey | CheckKey>): TaskWorktreeKeys {
   return { ...pickFields(STEP_KEYS, keys), ...checkSpecOf(keys) };
 }
 

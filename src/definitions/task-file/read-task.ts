@@ -4,7 +4,7 @@ import { MAX_ENV_VARIABLES, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { YamlEntries, YamlValue } from '../agents/yaml.ts';
-import { overlay, type WorktreeSteps, worktreeStepsOf } from './checks.ts';
+import { overlay, type TaskWorktreeKeys, worktreeStepsOf } from './checks.ts';
 import {
   type CheckKey,
   type Fields,
@@ -31,7 +31,7 @@ export interface PlacedTask {
   readonly dependsOn: readonly Placed[];
   readonly requires: readonly Placed[];
   /** The steps and checks of the task's worktree. Absent if the task has no worktree of its own. */
-  readonly steps?: WorktreeSteps;
+  readonly steps?: TaskWorktreeKeys;
 }
 
 /** A task whose worktree, if `steps` asks for one, has no branch yet. */

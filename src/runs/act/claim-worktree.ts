@@ -14,7 +14,7 @@ import type { Swarm } from '#swarm/port.ts';
 import { savedCommentsUpTo } from '#work/attempt/claim/claim-steps.ts';
 import { type Claimant, type ClaimLog, RemoteLease } from '#work/attempt/claim/remote-lease.ts';
 import {
-  type Attempt,
+  type ActiveAttempt,
   beginAttempt,
   type OpenedAttempt,
   openAttempt,
@@ -53,7 +53,7 @@ export interface WorktreeClaim {
 export async function withClaimAttempt<T>(
   context: ClaimContext,
   claimed: WorktreeClaim,
-  use: (attempt: Attempt) => Promise<T>,
+  use: (attempt: ActiveAttempt) => Promise<T>,
 ): Promise<T> {
   const { claim, spec, task } = claimed;
   const lease = new RemoteLease(claimLogOf(context.swarm), claim, task, context);

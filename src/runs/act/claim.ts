@@ -18,12 +18,12 @@ import { isHeld } from '#work/attempt/claim/remote-lease.ts';
 import { followUpOf } from '#work/attempt/comments.ts';
 import { joinedMessage } from '#work/attempt/delivery/worktree-feedback.ts';
 import { driveAttempt } from '#work/attempt/driver.ts';
-import type { Attempt } from '#work/attempt/open-attempt.ts';
+import type { ActiveAttempt } from '#work/attempt/open-attempt.ts';
 import {
   type AttemptOutcome,
-  type Completed,
+  type CompletedAttempt,
   completeCommand,
-  type Failed,
+  type FailedAttempt,
   failCommand,
 } from '#work/attempt/outcome.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
@@ -118,7 +118,7 @@ export async function claimedTask(swarm: ClaimSwarm, { fence, taskId }: TaskFenc
  */
 async function tryToComplete(
   context: ClaimContext,
-  attempt: Attempt,
+  attempt: ActiveAttempt,
   result: ClaimResult,
 ): Promise<SwarmError | undefined> {
   const { claim } = attempt.lease;
@@ -147,7 +147,7 @@ export function workOnClaim(
   context: ClaimContext,
   claimed: WorktreeClaim,
   round: (opened: OpenedClaim, signal: AbortSignal) => Promise<Omit<ExecutionResult, 'hold'>>,
-): Promise<Completed | (Failed & NewState)> {
+): Promise<CompletedAttempt | (FailedAttempt & NewState)> {
   const { claim, task } = claimed;
   return withClaimAttempt(context, claimed, async (attempt) => {
     let { followUp: comments } = followUpOf(task);
@@ -183,13 +183,17 @@ export async function worktreeHint(swarm: ClaimSwarm, own: readonly string[]): P
   return `${task.id} is ready, but runs in a worktree; claim it by its id, or with the capability ${WORKTREE_WORK}`;
 }
 
-function openedClaimOf({ spec, worktree }: Attempt, followUp: string | undefined): OpenedClaim {
+function openedClaimOf({ spec, worktree }: ActiveAttempt, followUp: string | undefined): OpenedClaim {
   const cwd = spec.directory === undefined ? undefined : enterDirectory(worktree, spec.directory);
   return { worktree: { path: worktree.path, verify: spec.verify, ...present({ cwd }) }, ...present({ followUp }) };
 }
 
 /** Records the completion, and then removes the worktree if its work was merged. */
-async function finish(context: ClaimContext, { lease, worktree }: Attempt, outcome: Completed): Promise<void> {
+async function finish(
+  context: ClaimContext,
+  { lease, worktree }: ActiveAttempt,
+  outcome: CompletedAttempt,
+): Promise<void> {
   await record(context, lease.claim, outcome);
   if (outcome.work?.merged !== true) return;
   const kept = await tolerate(
@@ -199,11 +203,15 @@ async function finish(context: ClaimContext, { lease, worktree }: Attempt, outco
   if (kept !== undefined) context.onOutput?.(`${kept}\n`);
 }
 
-async function record({ swarm }: ClaimContext, claim: TaskFence, outcome: Completed): Promise<void> {
+async function record({ swarm }: ClaimContext, claim: TaskFence, outcome: CompletedAttempt): Promise<void> {
   await execute(swarm, completeCommand(claim, await compatible(swarm, outcome)));
 }
 
-async function fail<T extends Failed>({ swarm }: ClaimContext, claim: TaskFence, outcome: T): Promise<T & NewState> {
+async function fail<T extends FailedAttempt>(
+  { swarm }: ClaimContext,
+  claim: TaskFence,
+  outcome: T,
+): Promise<T & NewState> {
   const reason = clip(outcome.reason, MAX_LINE_CHARS);
   const { state } = await execute(swarm, failCommand(claim, await compatible(swarm, { ...outcome, reason })));
   return { ...outcome, state };

@@ -3,7 +3,7 @@ import { ifMissing, messageOf, orElse, SwarmError } from '#base/errors/errors.ts
 import { MAX_BLOB_BYTES } from '#base/limits/tasks.ts';
 import { rmSync, writeFileSync } from '#base/shell/files.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import type { Transcript } from '#work/attempt/port.ts';
+import type { TranscriptSink } from '#work/attempt/port.ts';
 import type { RecordedAttempt } from '#work/attempt/worker/attempt-options.ts';
 import type { TaskHistory } from '#work/executors/history.ts';
 import type { Execution, ExecutionResult, Executor } from '#work/executors/port.ts';
@@ -18,7 +18,7 @@ interface HistoryOptions {
 }
 
 /** Records one attempt on this machine: its transcript, and its conversation for follow-up tasks. */
-export class AttemptHistory implements TaskHistory, Transcript {
+export class AttemptHistory implements TaskHistory, TranscriptSink {
   readonly #options: HistoryOptions;
   readonly #record: TaskRecord;
   readonly #name: string;

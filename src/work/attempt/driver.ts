@@ -9,7 +9,7 @@ import { despiteFullDisk, despiteOutages } from './delivery/outages.ts';
 import { recordConcerns } from './delivery/worktree-ending.ts';
 import { endSetupDaemons, noteSharedState, WorktreeSteps } from './delivery/worktree-steps.ts';
 import { runToEnd } from './loop.ts';
-import type { Attempt } from './open-attempt.ts';
+import type { ActiveAttempt } from './open-attempt.ts';
 import type { AttemptOutcome } from './outcome.ts';
 import { RevertRounds } from './revert-rounds.ts';
 
@@ -27,7 +27,7 @@ interface Agent {
   run(message: string | undefined): Promise<ExecutionResult>;
 }
 
-export function driveAttempt(attempt: Attempt, agent: Agent): Promise<AttemptOutcome> {
+export function driveAttempt(attempt: ActiveAttempt, agent: Agent): Promise<AttemptOutcome> {
   const { reverts } = attempt.spec;
   const revert = reverts === undefined ? undefined : new RevertRounds(reverts, attempt);
   const isRequested = async (commit: string) => (await revert?.isUnedited(commit)) === true;
@@ -47,12 +47,12 @@ export function driveAttempt(attempt: Attempt, agent: Agent): Promise<AttemptOut
  * Copies the concerns of the previous attempt into the worktree's record. The record on this machine may lack them, and
  * a goal check must examine them.
  */
-async function restoreConcerns(attempt: Attempt, { last }: Agent): Promise<void> {
+async function restoreConcerns(attempt: ActiveAttempt, { last }: Agent): Promise<void> {
   if (last?.result?.concerns !== undefined) await despiteOutages(attempt, () => recordConcerns(attempt.worktree, last));
 }
 
 /** Runs the agent, repairs shared git state afterwards, and adds a note if the user's checkout has changed meanwhile. */
-async function runGuarded(attempt: Attempt, run: () => Promise<ExecutionResult>): Promise<ExecutionResult> {
+async function runGuarded(attempt: ActiveAttempt, run: () => Promise<ExecutionResult>): Promise<ExecutionResult> {
   const { confinement, lease, worktree } = attempt;
   const readChanges = await watchCheckout(worktree.place.repository);
   const result = await guardSharedState(

@@ -3,12 +3,15 @@
 import type { ExecutionResult } from '../executors/port.ts';
 import { next } from './machine/next.ts';
 import { resume } from './machine/resume.ts';
-import type { Facts, Step, Transition } from './machine/state.ts';
+import type { AttemptFacts, AttemptStep, Transition } from './machine/state.ts';
 import { type AttemptOutcome, outcomeOfRound } from './outcome.ts';
-import type { Done, Effect, Steps } from './steps.ts';
+import type { AttemptEffect, AttemptSteps, EffectResult } from './steps.ts';
 
 /** Executes steps until it is the agent's turn, or the attempt has ended. */
-export async function advance(steps: Steps, from: Transition): Promise<Transition<Exclude<Step, Effect>>> {
+export async function advance(
+  steps: AttemptSteps,
+  from: Transition,
+): Promise<Transition<Exclude<AttemptStep, AttemptEffect>>> {
   let { state, step } = from;
   while (step.kind !== 'runAgent' && step.kind !== 'end') ({ state, step } = next(state, await execute(steps, step)));
   return { state, step };
@@ -16,8 +19,8 @@ export async function advance(steps: Steps, from: Transition): Promise<Transitio
 
 /** Runs a whole attempt. `runAgent` gets the feedback on the work so far. */
 export async function runToEnd(
-  facts: Facts,
-  steps: Steps,
+  facts: AttemptFacts,
+  steps: AttemptSteps,
   runAgent: (message: string | undefined) => Promise<ExecutionResult>,
 ): Promise<AttemptOutcome> {
   let { state, step } = await advance(steps, resume(facts));
@@ -30,7 +33,7 @@ export async function runToEnd(
   return step.outcome;
 }
 
-async function execute(steps: Steps, effect: Effect): Promise<Done> {
+async function execute(steps: AttemptSteps, effect: AttemptEffect): Promise<EffectResult> {
   // The compiler cannot see that the method and its argument belong to the same kind.
-  return { ...effect, value: await steps[effect.kind](effect as never) } as Done;
+  return { ...effect, value: await steps[effect.kind](effect as never) } as EffectResult;
 }

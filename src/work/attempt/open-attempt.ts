@@ -53,7 +53,7 @@ export interface OpenedAttempt {
 }
 
 /** An attempt whose work has begun. */
-export interface Attempt
+export interface ActiveAttempt
   extends Omit<OpenedAttempt, 'task'>,
     Pick<AttemptHost, 'confinement'>,
     Pick<TaskLease, 'signal'> {
@@ -104,7 +104,7 @@ export async function openAttempt(lease: TaskLease, host: AttemptHost, task: Wor
  * Begins the work of an opened attempt. Reads the host's variables and budget, which may have changed during a pre
  * hook, and adds the reviewer.
  */
-export function beginAttempt(opened: OpenedAttempt): Attempt {
+export function beginAttempt(opened: OpenedAttempt): ActiveAttempt {
   const { host, lease, task, worktree } = opened;
   const { confinement, transcript } = host;
   const attempt = {
@@ -187,7 +187,7 @@ function mergerOf(lease: TaskLease, host: AttemptHost, task: WorktreeTask, timel
   });
 }
 
-function reviewerOf(attempt: Omit<Attempt, 'reviewer'>, task: WorktreeTask): Reviewer {
+function reviewerOf(attempt: Omit<ActiveAttempt, 'reviewer'>, task: WorktreeTask): Reviewer {
   const { environment, host, lease, spec, worktree } = attempt;
   const log = lease.queueLog(spec.run);
   const show = (reason: string | undefined) => showDelay(lease, log, { phase: 'review', reason });

@@ -14,12 +14,12 @@ import { keptMessage } from '#definitions/agents/long-message.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 
 /** The attempt's work is done, and merged if it has a worktree. */
-export interface Completed extends Partial<AttemptResult>, Pick<CompleteCommand, 'commentsUpTo'> {
+export interface CompletedAttempt extends Partial<AttemptResult>, Pick<CompleteCommand, 'commentsUpTo'> {
   readonly kind: 'completed';
 }
 
 /** The attempt has failed. `next` says what happens to the task, and `reason` is for the user. */
-export interface Failed extends Partial<AttemptResult>, Pick<FailCommand, 'isDeclined' | 'next' | 'reason'> {
+export interface FailedAttempt extends Partial<AttemptResult>, Pick<FailCommand, 'isDeclined' | 'next' | 'reason'> {
   readonly kind: 'failed';
   readonly code?: string;
 }
@@ -41,7 +41,7 @@ interface Lost extends Partial<AttemptResult> {
  * How an attempt of a worker or a claimant ends. The step that ends it decides the kind, and each caller adds what it
  * knows of the result: the commit, the agent's output, the hooks.
  */
-export type AttemptOutcome = Completed | Failed | HandedBack | Lost;
+export type AttemptOutcome = CompletedAttempt | FailedAttempt | HandedBack | Lost;
 
 /** Why work cannot be merged as it is. */
 export interface CheckFailure {
@@ -52,7 +52,7 @@ export interface CheckFailure {
 }
 
 /** The outcome that leaves the decision to a user. */
-export function parked({ code, reason, work }: CheckFailure): Failed & CheckFailure {
+export function parked({ code, reason, work }: CheckFailure): FailedAttempt & CheckFailure {
   return { kind: 'failed', next: 'park', code, reason, ...present({ work }) };
 }
 
@@ -81,11 +81,11 @@ export function outcomeOfRound(round: ExecutionResult): AttemptOutcome {
  * The log command that records a completed attempt. It has all fields of the outcome, so the caller must leave out
  * those that the level of its log does not have.
  */
-export function completeCommand(claim: TaskFence, { kind: _kind, ...report }: Completed): CompleteCommand {
+export function completeCommand(claim: TaskFence, { kind: _kind, ...report }: CompletedAttempt): CompleteCommand {
   return { kind: 'complete', ...claim, output: '', hooks: [], ...report };
 }
 
 /** The log command that records a failed attempt. Like `completeCommand`, it has all fields of the outcome. */
-export function failCommand(claim: TaskFence, { kind: _kind, ...report }: Failed): FailCommand {
+export function failCommand(claim: TaskFence, { kind: _kind, ...report }: FailedAttempt): FailCommand {
   return { kind: 'fail', ...claim, output: '', hooks: [], ...report };
 }

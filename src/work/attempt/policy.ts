@@ -4,20 +4,20 @@ import type { Millis } from '#base/values/ids.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { failsAlike } from '../checks/failure-signature.ts';
-import { type CheckFailure, type Completed, type Failed, parked } from './outcome.ts';
+import { type CheckFailure, type CompletedAttempt, type FailedAttempt, parked } from './outcome.ts';
 
 /** A verdict that ends the attempt. */
-export type Ending = Completed | (Failed & CheckFailure);
+export type FinalVerdict = CompletedAttempt | (FailedAttempt & CheckFailure);
 
 /** The result of checking one round of work: the outcome of the attempt, or the reason for another round. */
-export type Verdict =
-  | Ending
+export type RoundVerdict =
+  | FinalVerdict
   /** A user commented before the work was merged. No `message`: the comments are from before this attempt. */
   | { readonly kind: 'commented'; readonly message: string | undefined }
-  | Retry;
+  | RetryVerdict;
 
-/** A verdict that asks for another round, because the agent can fix the failure after the step `feedback`. */
-export interface Retry extends CheckFailure {
+/** A verdict that asks for another round, because the agent can fix the failure after the step `beginRevision`. */
+export interface RetryVerdict extends CheckFailure {
   readonly kind: 'retry';
   /**
    * The kind of failure. `combination`: the work fails together with work that was merged after it started. `base`: the
@@ -39,7 +39,7 @@ export function subjectOfRejection({
   code,
   hasOtherWork,
   isBaseRed,
-}: Rejection & { readonly hasOtherWork: boolean }): Retry['about'] {
+}: Rejection & { readonly hasOtherWork: boolean }): RetryVerdict['about'] {
   if (code === 'MERGE_CONFLICT') return 'conflict';
   if (code === 'BASE_FAILING') return 'base';
   return hasOtherWork && isBaseRed === undefined ? 'combination' : 'check';
@@ -49,13 +49,13 @@ export function subjectOfRejection({
  * Whether the same files on `head` would fail again. The checks have repeated the failure once to rule out a flaky test.
  * On a failing base, the outcome also depends on the other work in the queue.
  */
-export function isConclusive({ code, rejection }: Retry, head: string): boolean {
+export function isConclusive({ code, rejection }: RetryVerdict, head: string): boolean {
   if (code !== 'VERIFY_FAILED' && code !== 'SETUP_FAILED') return false;
   return rejection === undefined || (rejection.head === head && !rejection.isBaseRed && !rejection.isUnchecked);
 }
 
 /** The verdict on work that must pass the gate again. It reaches an agent only if an attempt has ended meanwhile. */
-export function uncheckedVerdict(rejection: Rejection, work: WorktreeResult): Retry {
+export function uncheckedVerdict(rejection: Rejection, work: WorktreeResult): RetryVerdict {
   const message =
     'The previous attempt ended before the work in this worktree was merged, and that work may be incomplete or fail tests. Finish it, including any earlier feedback, and report your result.';
   return {
@@ -73,7 +73,7 @@ export function uncheckedVerdict(rejection: Rejection, work: WorktreeResult): Re
  * The verdict for a claimant that decides itself how often to revise. Completing the same commit again says that the
  * base's failure is not this task's to fix. `earlier`: the verdict on what it submitted before.
  */
-export function claimantVerdict(verdict: Verdict, earlier: Verdict | undefined): Verdict {
+export function claimantVerdict(verdict: RoundVerdict, earlier: RoundVerdict | undefined): RoundVerdict {
   if (verdict.kind !== 'retry' || verdict.about !== 'base') return verdict;
   const isRepeated =
     earlier?.kind === 'retry' && earlier.about === 'base' && earlier.work?.commit === verdict.work?.commit;
@@ -88,21 +88,21 @@ const MAX_CONFLICTS = 20;
 const MAX_FIXES = 3;
 
 /** How often the work was revised in one attempt. */
-export interface Revisions {
+export interface RevisionCounts {
   readonly conflicts: number;
   readonly fixes: number;
   /** The latest failure that the base shares. */
   readonly shared?: Rejection;
 }
 
-export const NO_REVISIONS: Revisions = { conflicts: 0, fixes: 0 };
+export const NO_REVISIONS: RevisionCounts = { conflicts: 0, fixes: 0 };
 
 /** Counts the revision that a verdict asks for. Undefined if none is left for this kind of failure. */
 export function countRevision(
-  before: Revisions,
-  { about, rejection }: Retry,
+  before: RevisionCounts,
+  { about, rejection }: RetryVerdict,
   worker: 'agent' | 'command',
-): Revisions | undefined {
+): RevisionCounts | undefined {
   const { conflicts, fixes, shared } = before;
   const fix = (limit: number) => (fixes < limit ? { ...before, fixes: fixes + 1 } : undefined);
   // `holdBack` and the reviewer have their own limits, which span attempts.

@@ -58,7 +58,7 @@ export interface AttemptHost extends Pick<ReviewedWorker, 'executor' | 'model'> 
   /** Whether the task's agent has a `post` hook that may run here. */
   readonly hasPostHook?: boolean;
   readonly trace?: AttemptTrace | undefined;
-  readonly transcript?: Transcript | undefined;
+  readonly transcript?: TranscriptSink | undefined;
   /** Present in a claimant's process, which holds the merge queue itself and whose caller waits for an answer. */
   readonly claimant?: { onOutput(text: string): void };
   /** The variables that describe the holder and the swarm, such as `AGENT_ID`. */
@@ -91,7 +91,7 @@ export interface AttemptTrace {
 }
 
 /** The record of one attempt on this machine. A failure to write it does not affect the attempt. */
-export interface Transcript {
+export interface TranscriptSink {
   record(entry: WorkEntry | { readonly type: 'check' | 'feedback'; readonly text: string }): void;
   /** Calls an executor, and records its work. */
   execute(executor: Pick<Executor, 'execute'>, execution: Execution): Promise<ExecutionResult>;

@@ -14,16 +14,16 @@ import { ownStart } from '../worktree/record/task-start.ts';
 import { previewRevert, revertCommit } from '../worktree/result/revert.ts';
 import { followUpOf } from './comments.ts';
 import { conflictLines } from './delivery/worktree-feedback.ts';
-import type { Attempt } from './open-attempt.ts';
+import type { ActiveAttempt } from './open-attempt.ts';
 
 /** The result of the round, or what the agent must be told; undefined for its prompt alone. */
 type Round = { readonly result: ExecutionResult } | { readonly message: string | undefined };
 
 export class RevertRounds {
   readonly #commit: string;
-  readonly #attempt: Attempt;
+  readonly #attempt: ActiveAttempt;
 
-  constructor(commit: string, attempt: Attempt) {
+  constructor(commit: string, attempt: ActiveAttempt) {
     this.#commit = commit;
     this.#attempt = attempt;
   }

@@ -12,18 +12,18 @@ import type { MergeVerdict } from '../merge-queue/merger.ts';
 import type { Conflict } from '../worktree/commit/catch-up.ts';
 import type { CommitOutcome } from '../worktree/commit/commit.ts';
 import type { LockFailure } from '../worktree/conflicts/lock-files.ts';
-import type { Ending, Retry, Verdict } from './policy.ts';
+import type { FinalVerdict, RetryVerdict, RoundVerdict } from './policy.ts';
 import type { ReviewOrder, ReviewOutcome } from './reviewer/port.ts';
 
 /** What an agent or a command has reported at the end of a round of work. */
-export interface Round extends Partial<ExecutionResult> {
+export interface RoundReport extends Partial<ExecutionResult> {
   readonly output: string;
   /** The summary of this round alone, if that of `result` covers earlier rounds too. */
   readonly ownSummary?: string;
 }
 
 /** The change of a task: the difference between `start` and `commit`. */
-export interface Change {
+export interface CommittedChange {
   readonly start: string;
   readonly commit: string;
   /** Why content of the commit is held back. */
@@ -33,7 +33,7 @@ export interface Change {
 }
 
 /** What the checks have found in a change. */
-export interface Findings extends Pick<ReviewOrder, 'checked'> {
+export interface GateFindings extends Pick<ReviewOrder, 'checked'> {
   readonly holds: readonly Hold[];
   /** The output of the commands behind the holds. */
   readonly details: string;
@@ -53,7 +53,7 @@ export interface Findings extends Pick<ReviewOrder, 'checked'> {
 }
 
 /** All that a failure of `verify` depends on and that can change during an attempt. */
-export interface Fingerprint {
+export interface WorkFingerprint {
   /** The git tree at the tip of the task's branch. */
   readonly tree: string;
   readonly head: string;
@@ -68,84 +68,90 @@ export interface Fingerprint {
  * The steps that the state machine of an attempt can ask for. A step waits out outages by itself. Any other error ends
  * the attempt, and the process may die during any step.
  */
-export interface Steps {
+export interface AttemptSteps {
   /** Returns why the commit that a user has approved cannot be delivered from this machine. */
-  locateApproval(): Promise<string | undefined>;
+  checkApprovedCommit(): Promise<string | undefined>;
   /** Brings a new or replanned worktree up to date. `missing`: why the task's directory cannot be used. */
-  open(): Promise<{ readonly conflicts: readonly Conflict[]; readonly missing: string | undefined }>;
+  updateWorktree(): Promise<{ readonly conflicts: readonly Conflict[]; readonly missing: string | undefined }>;
   /** Runs `setup` if the worktree needs it. `advice` is `reason` with a remedy for the user. */
-  prepare(order: {
+  runSetup(order: {
     readonly isFresh?: boolean;
     readonly showsFailure?: boolean;
   }): Promise<(Failure & { readonly advice: string }) | undefined>;
 
   /** Stores the agent's result before anything is committed. `isDeclared`: the agent stands behind its changes. */
-  recordRound(order: { readonly round: Round }): Promise<{ result: AgentResult | undefined; isDeclared: boolean }>;
+  recordRound(order: {
+    readonly round: RoundReport;
+  }): Promise<{ result: AgentResult | undefined; isDeclared: boolean }>;
   /** Commits the files of the worktree. `lockFailure`: a lock file could not be regenerated first. */
-  commit(order: { readonly round: Round }): Promise<CommitOutcome | { readonly lockFailure: LockFailure }>;
+  commit(order: { readonly round: RoundReport }): Promise<CommitOutcome | { readonly lockFailure: LockFailure }>;
   /** Returns the paths that the agent has created and git ignores, and names them in a note. */
   listIgnored(): Promise<readonly string[]>;
   /** Returns the request that verifies a task without changes; undefined if the user has asked for that outcome. */
-  emptyRequest(): Promise<RequestedWork | undefined>;
+  noChangeRequest(): Promise<RequestedWork | undefined>;
 
   /** Looks for content that must not land, and squashes history that had some. `warning`: the agent must be told. */
   screen(order: {
     readonly tip: string;
-    readonly round: Round;
-  }): Promise<Omit<Change, 'work'> & { readonly warning?: Pick<Retry, 'message' | 'onTold' | 'reason'> }>;
+    readonly round: RoundReport;
+  }): Promise<
+    Omit<CommittedChange, 'work'> & { readonly warning?: Pick<RetryVerdict, 'message' | 'onTold' | 'reason'> }
+  >;
   /** Describes the change, and pushes it if there is a `remote`. */
-  publish(order: Omit<Change, 'work'> & { readonly remote: string | undefined }): Promise<Change>;
+  publish(order: Omit<CommittedChange, 'work'> & { readonly remote: string | undefined }): Promise<CommittedChange>;
   /** Returns the fingerprint of the change; undefined while a comment waits for the agent. */
-  fingerprint(order: { readonly change: Change }): Promise<Fingerprint | undefined>;
+  fingerprint(order: { readonly change: CommittedChange }): Promise<WorkFingerprint | undefined>;
   /** Runs the checks. `mayDefer`: the merge queue may run the earlier tests. `review`: the outcome, if it is known. */
-  inspect(order: { change: Change; mayDefer: boolean; review?: ReviewOutcome }): Promise<Findings>;
-  review(order: { change: Change; findings: Findings; round: Round }): Promise<ReviewOutcome>;
+  inspect(order: { change: CommittedChange; mayDefer: boolean; review?: ReviewOutcome }): Promise<GateFindings>;
+  review(order: { change: CommittedChange; findings: GateFindings; round: RoundReport }): Promise<ReviewOutcome>;
   /** Forgets lost tests before `verdict` parks the task: a retry counts them again, as the cause may be gone. */
-  forgetLoss(order: { readonly verdict: Verdict }): Promise<void>;
+  forgetLostTests(order: { readonly verdict: RoundVerdict }): Promise<void>;
 
   /** Releases the agent and waits for reserved files. Returns what keeps the work out of the queue, or else its `onto`. */
-  clear(order: {
+  prepareSubmission(order: {
     readonly requested: RequestedWork;
     readonly work: WorktreeResult;
   }): Promise<{ readonly reserved: HeldPaths } | { readonly comments: string } | Pick<RequestedWork, 'onto'>>;
   /** Submits the work, and waits until the merge queue has merged or rejected it. */
-  enqueue(order: { requested: RequestedWork; round: Round; work: WorktreeResult }): Promise<MergeVerdict>;
+  enqueue(order: { requested: RequestedWork; round: RoundReport; work: WorktreeResult }): Promise<MergeVerdict>;
   /** Shows the verdict on work that was submitted before this process began, as `enqueue` shows its own. */
-  recall(order: { readonly verdict: MergeVerdict }): Promise<MergeVerdict>;
+  showEarlierVerdict(order: { readonly verdict: MergeVerdict }): Promise<MergeVerdict>;
   /** Saves the ignored files of finished work, and adds the archive to it. */
   archive(order: { readonly work: WorktreeResult }): Promise<WorktreeResult>;
 
   /** Returns whether rejected work was tried together with work that its worktree lacks. */
-  compare(order: { readonly rejection: Rejection; readonly work: WorktreeResult }): Promise<boolean>;
+  findOtherWork(order: { readonly rejection: Rejection; readonly work: WorktreeResult }): Promise<boolean>;
   /** Stores that the files of `commit` lose tests. `wasAsked`: the agent has been told about such a loss before. */
-  recordLoss(order: {
+  recordLostTests(order: {
     readonly commit: string;
     readonly rejection: Rejection;
     readonly work: WorktreeResult;
   }): Promise<{ readonly wasAsked: boolean; onTold(): Promise<void> }>;
   /** Waits until the merge queue lets the attempt continue after this rejection. */
-  awaitTurn(order: { readonly rejection: Rejection }): Promise<void>;
+  awaitQueueTurn(order: { readonly rejection: Rejection }): Promise<void>;
   takeComments(): Promise<string | undefined>;
   /** Merges the head into the worktree. Returns false if that leaves `conflict` to the agent. */
-  catchUp(order: { readonly conflict: Retry }): Promise<boolean>;
+  catchUp(order: { readonly conflict: RetryVerdict }): Promise<boolean>;
   /**
    * Shows `notice`, waits for a free agent, brings the worktree up to date, and stores that a revision begins. There is
    * no `fingerprint` after a conflict, or if the same files may pass.
    */
-  feedback(order: {
-    readonly cause: Exclude<Verdict, Ending>;
+  beginRevision(order: {
+    readonly cause: Exclude<RoundVerdict, FinalVerdict>;
     readonly notice?: string;
-  }): Promise<{ readonly message: string | undefined; readonly fingerprint?: Fingerprint | undefined }>;
+  }): Promise<{ readonly message: string | undefined; readonly fingerprint?: WorkFingerprint | undefined }>;
   /** Shows `notice`, waits for free capacity, and discards a command's work so that it can run on the merged files. */
-  beginAgain(order: { readonly notice: string }): Promise<void>;
+  discardWork(order: { readonly notice: string }): Promise<void>;
 }
 
-type OrderOf<K extends keyof Steps> = Steps[K] extends (order: infer Order) => unknown ? Order : never;
+type OrderOf<K extends keyof AttemptSteps> = AttemptSteps[K] extends (order: infer Order) => unknown ? Order : never;
 
-/** The call of one method of `Steps`, as data. */
-export type Effect<K extends keyof Steps = keyof Steps> = { [P in K]: { readonly kind: P } & OrderOf<P> }[K];
+/** The call of one method of `AttemptSteps`, as data. */
+export type AttemptEffect<K extends keyof AttemptSteps = keyof AttemptSteps> = {
+  [P in K]: { readonly kind: P } & OrderOf<P>;
+}[K];
 
 /** An effect that has happened, with the value that it returned. */
-export type Done<K extends keyof Steps = keyof Steps> = {
-  [P in K]: Effect<P> & { readonly value: Awaited<ReturnType<Steps[P]>> };
+export type EffectResult<K extends keyof AttemptSteps = keyof AttemptSteps> = {
+  [P in K]: AttemptEffect<P> & { readonly value: Awaited<ReturnType<AttemptSteps[P]>> };
 }[K];

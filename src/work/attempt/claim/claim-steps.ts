@@ -16,10 +16,10 @@ import { setUpWorktree } from '../delivery/worktree-setup.ts';
 import { endSetupDaemons, WorktreeSteps } from '../delivery/worktree-steps.ts';
 import { advance } from '../loop.ts';
 import { resume } from '../machine/resume.ts';
-import type { AgentStep, AttemptState, Entry } from '../machine/state.ts';
-import type { Attempt } from '../open-attempt.ts';
-import type { CheckFailure, Completed, Failed } from '../outcome.ts';
-import type { Retry } from '../policy.ts';
+import type { AgentStep, AttemptEntry, AttemptState } from '../machine/state.ts';
+import type { ActiveAttempt } from '../open-attempt.ts';
+import type { CheckFailure, CompletedAttempt, FailedAttempt } from '../outcome.ts';
+import type { RetryVerdict } from '../policy.ts';
 import { withMarkers } from './markers.ts';
 
 /** What a claimant reports at the end of its work. */
@@ -28,7 +28,7 @@ export type ClaimResult = Pick<AttemptResult, 'exitCode' | 'output' | 'usage'>;
 /** The wait for reserved files: none. A claimant is told immediately, and decides whether to wait. */
 const RESERVED_TIMEOUT_MS: Millis = 0;
 
-async function enter(attempt: Attempt, entry: Entry): ReturnType<typeof advance> {
+async function enter(attempt: ActiveAttempt, entry: AttemptEntry): ReturnType<typeof advance> {
   return advance(new WorktreeSteps(attempt, RESERVED_TIMEOUT_MS), resume(await readFacts(attempt, entry)));
 }
 
@@ -37,8 +37,8 @@ async function enter(attempt: Attempt, entry: Entry): ReturnType<typeof advance>
  * be repaired, and what became of earlier work.
  */
 export async function startClaim(
-  attempt: Attempt,
-): Promise<(Failed & CheckFailure) | { readonly kind: 'ready'; readonly message?: string }> {
+  attempt: ActiveAttempt,
+): Promise<(FailedAttempt & CheckFailure) | { readonly kind: 'ready'; readonly message?: string }> {
   const { state, step } = await enter(attempt, { kind: 'open-claim' });
   if (step.kind === 'end') {
     invariant(step.outcome.kind === 'failed', 'a claim is not completed by opening it');
@@ -48,7 +48,10 @@ export async function startClaim(
   return { kind: 'ready', ...present({ message: await firstFollowUp(attempt, step.message) }) };
 }
 
-async function firstFollowUp({ task, worktree }: Attempt, feedback: string | undefined): Promise<string | undefined> {
+async function firstFollowUp(
+  { task, worktree }: ActiveAttempt,
+  feedback: string | undefined,
+): Promise<string | undefined> {
   const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
   const isApproved = tip !== undefined && tip === task.approvedCommit && !(await isUnfinished(worktree));
   const isMissing = task.approvedCommit !== undefined && !(await commitOf(worktree.place, task.approvedCommit));
@@ -65,9 +68,9 @@ async function firstFollowUp({ task, worktree }: Attempt, feedback: string | und
 
 /** Delivers the work in the worktree. Returns the outcome of the attempt, or what the claimant must do first. */
 export async function submitClaim(
-  attempt: Attempt,
+  attempt: ActiveAttempt,
   report: ClaimResult,
-): Promise<Completed | (Failed & CheckFailure) | Pick<Retry, 'code' | 'kind' | 'message'>> {
+): Promise<CompletedAttempt | (FailedAttempt & CheckFailure) | Pick<RetryVerdict, 'code' | 'kind' | 'message'>> {
   const { state, step } = await enter(attempt, { kind: 'complete-claim', report });
   if (step.kind === 'end') {
     if (step.outcome.kind === 'failed') await endSetupDaemons(attempt);
@@ -81,7 +84,7 @@ export async function submitClaim(
   return { kind: 'retry', ...requestOf(step) };
 }
 
-function requestOf({ cause, message = '' }: AgentStep): Pick<Retry, 'code' | 'message'> {
+function requestOf({ cause, message = '' }: AgentStep): Pick<RetryVerdict, 'code' | 'message'> {
   invariant(cause !== undefined, 'a claimant revises its work only after a verdict');
   if (cause.kind === 'retry') return { code: cause.code, message: withMarkers(message) };
   if (cause.kind === 'failed') {
@@ -91,14 +94,14 @@ function requestOf({ cause, message = '' }: AgentStep): Pick<Retry, 'code' | 'me
 }
 
 /** Stores what later processes of this claim need. */
-async function save({ lease, worktree }: Attempt, { missingProgram }: AttemptState): Promise<void> {
+async function save({ lease, worktree }: ActiveAttempt, { missingProgram }: AttemptState): Promise<void> {
   const claim = { fence: lease.claim.fence, commentsUpTo: lease.commentsUpTo, missingProgram };
   await changeRecord(worktree.record, { claim });
   await watchClaim(worktree);
 }
 
 /** The log index up to which earlier processes of this claim have received comments. */
-export async function savedCommentsUpTo({ lease, worktree }: Attempt): Promise<number> {
+export async function savedCommentsUpTo({ lease, worktree }: ActiveAttempt): Promise<number> {
   const { fence } = lease.claim;
   const saved = (await readRecord(worktree.record))?.claim;
   return saved?.fence === fence ? saved.commentsUpTo : fence;

@@ -27,7 +27,7 @@ import { checkCleanUnlessOutage } from '../../merge-queue/setup-outage.ts';
 import { makeClean } from '../../worktree/open/clean-checkout.ts';
 import { openCheckout } from '../../worktree/open/merge-checkout.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../../worktree/record/record.ts';
-import type { Attempt } from '../open-attempt.ts';
+import type { ActiveAttempt } from '../open-attempt.ts';
 
 export type EarlierTestsCheck =
   /** The result of the check. `finding`: one line, if the work must be held. `output`: the failing assertions. */
@@ -40,12 +40,12 @@ export type EarlierTestsCheck =
   | { readonly addedTests: readonly string[] };
 
 type Options = Pick<
-  Attempt,
+  ActiveAttempt,
   'confinement' | 'environment' | 'report' | 'setupKey' | 'signal' | 'spec' | 'timeline' | 'worktree'
 > & {
-  readonly host: Pick<Attempt['host'], 'machines' | 'verifyJobs'>;
-  readonly lease: Pick<Attempt['lease'], 'level'>;
-  readonly merger: Pick<Attempt['merger'], 'patiently' | 'showWait'>;
+  readonly host: Pick<ActiveAttempt['host'], 'machines' | 'verifyJobs'>;
+  readonly lease: Pick<ActiveAttempt['lease'], 'level'>;
+  readonly merger: Pick<ActiveAttempt['merger'], 'patiently' | 'showWait'>;
 };
 
 type Judged = Exclude<Judgement<Failure>, { readonly kind: 'own-failure' }>;

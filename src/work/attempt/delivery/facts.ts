@@ -5,15 +5,19 @@ import { commitOf, gitIn } from '../../git/place.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { readRecord } from '../../worktree/record/record.ts';
 import { hasMergeOf } from '../../worktree/record/task-start.ts';
-import type { Entry, Facts } from '../machine/state.ts';
-import type { Attempt } from '../open-attempt.ts';
+import type { AttemptEntry, AttemptFacts } from '../machine/state.ts';
+import type { ActiveAttempt } from '../open-attempt.ts';
 import { describeWork } from './worktree-steps.ts';
 
 /**
  * Reads the facts from which an attempt starts. `submitted` is the commit that the previous attempt submitted, unless a
  * user has commented since.
  */
-export async function readFacts(attempt: Attempt, entry: Entry, submitted?: string): Promise<Facts> {
+export async function readFacts(
+  attempt: ActiveAttempt,
+  entry: AttemptEntry,
+  submitted?: string,
+): Promise<AttemptFacts> {
   const { signal, spec, task, worktree } = attempt;
   const { branch, isNew, place } = worktree;
   const known = { entry, task, spec, branch, isNew, record: (await readRecord(worktree.record)) ?? {} };
@@ -32,7 +36,7 @@ export async function readFacts(attempt: Attempt, entry: Entry, submitted?: stri
  * The merge queue's verdict on work that was submitted before. Rejected work that was lost with another machine cannot
  * be revised here, so its verdict does not count.
  */
-async function earlierVerdict({ merger, spec, worktree }: Attempt): Promise<MergeVerdict | undefined> {
+async function earlierVerdict({ merger, spec, worktree }: ActiveAttempt): Promise<MergeVerdict | undefined> {
   const verdict = await merger.earlierVerdict(worktree.place);
   const rejected = verdict?.kind === 'rejected' && spec.remote !== undefined ? verdict.work.commit : undefined;
   return rejected === undefined || (await commitOf(worktree.place, rejected)) !== undefined ? verdict : undefined;

@@ -4,8 +4,8 @@ import { present } from '#base/values/present.ts';
 import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
 import { PLAIN_REVERT_LEVEL } from '#consensus/tasks/task/review.ts';
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';
-import type { Attempt } from '../open-attempt.ts';
-import type { Effect, Findings } from '../steps.ts';
+import type { ActiveAttempt } from '../open-attempt.ts';
+import type { AttemptEffect, GateFindings } from '../steps.ts';
 import { checkEarlierTests } from './earlier-tests.ts';
 import { holdOf } from './holds.ts';
 import { lostTestsOf } from './lost-tests.ts';
@@ -14,7 +14,10 @@ import { lostTestsOf } from './lost-tests.ts';
  * Checks a change for lost tests, weakened checks and failing earlier tests. Kinds of holds with a single finding come
  * first, so that truncating the list drops no kind.
  */
-export async function runChecks(attempt: Attempt, { change, mayDefer }: Effect<'inspect'>): Promise<Findings> {
+export async function runChecks(
+  attempt: ActiveAttempt,
+  { change, mayDefer }: AttemptEffect<'inspect'>,
+): Promise<GateFindings> {
   const { lease, spec, task, worktree } = attempt;
   const { commit, start } = change;
   if (await attempt.isRequested?.(commit)) {

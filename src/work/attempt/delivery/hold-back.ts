@@ -11,7 +11,7 @@ import { screenCommit } from '../../checks/held/screen.ts';
 import { commitOf } from '../../git/place.ts';
 import { MAX_FEEDBACK_CHARS } from '../../merge-queue/output.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
-import type { Attempt } from '../open-attempt.ts';
+import type { ActiveAttempt } from '../open-attempt.ts';
 
 interface Screening {
   /** The commit to deliver. Its history may have been squashed. */
@@ -36,7 +36,7 @@ const REMEDIES: Readonly<Partial<Record<Finding['rule'], string>>> = {
 };
 
 /** Decides whether `commit`, the tip of the task's branch, may be pushed and submitted. */
-export async function holdBack(attempt: Attempt, work: Record<'commit' | 'start', string>): Promise<Screening> {
+export async function holdBack(attempt: ActiveAttempt, work: Record<'commit' | 'start', string>): Promise<Screening> {
   const { lease, report, signal, spec, task, worktree } = attempt;
   const { base, maxFileBytes, remote } = spec;
   const { approvedCommit } = task;
@@ -61,7 +61,7 @@ export async function holdBack(attempt: Attempt, work: Record<'commit' | 'start'
  * Why the approved commit cannot be delivered: it was held back on another machine. Returned once on each machine, so
  * that a retry can start again if that machine is gone.
  */
-export async function missingApproval(attempt: Attempt): Promise<string | undefined> {
+export async function missingApproval(attempt: ActiveAttempt): Promise<string | undefined> {
   const { spec, task, worktree } = attempt;
   const { approvedCommit: commit } = task;
   if (commit === undefined || spec.remote === undefined || (await commitOf(worktree.place, commit))) return undefined;
@@ -73,13 +73,13 @@ export async function missingApproval(attempt: Attempt): Promise<string | undefi
 }
 
 /** Whether the agent may be warned: none of `subjects` was in an earlier warning, and the limit is not reached. */
-async function isFirstWarning({ worktree }: Attempt, subjects: readonly string[]): Promise<boolean> {
+async function isFirstWarning({ worktree }: ActiveAttempt, subjects: readonly string[]): Promise<boolean> {
   const warnings = (await readRecord(worktree.record))?.warnings ?? [];
   const earlier = new Set(warnings.flat());
   return warnings.length < MAX_WARNINGS && !subjects.some((subject) => earlier.has(subject));
 }
 
-async function recordWarning({ worktree }: Attempt, subjects: readonly string[]): Promise<void> {
+async function recordWarning({ worktree }: ActiveAttempt, subjects: readonly string[]): Promise<void> {
   const warnings = (await readRecord(worktree.record))?.warnings ?? [];
   await changeRecord(worktree.record, { warnings: [...warnings, [...new Set(subjects)]] });
 }

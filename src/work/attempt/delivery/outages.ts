@@ -5,10 +5,10 @@ import { outageOfError } from '#base/errors/outage.ts';
 import { fullDiskError } from '#base/shell/full-disk.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { requireSpace } from '../../worktree/steps/outages.ts';
-import type { Attempt } from '../open-attempt.ts';
+import type { ActiveAttempt } from '../open-attempt.ts';
 import type { AttemptHost } from '../port.ts';
 
-type Waiter = Pick<Attempt, 'merger' | 'signal' | 'worktree'>;
+type Waiter = Pick<ActiveAttempt, 'merger' | 'signal' | 'worktree'>;
 
 /**
  * Runs `step` when the disk has free space, and waits out outages as `Merger.patiently` does. An error about a lock or

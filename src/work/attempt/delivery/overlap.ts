@@ -6,12 +6,15 @@ import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-c
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { Objects } from '../../git/objects.ts';
 import { isMergedInto, type RunPlace } from '../../git/place.ts';
-import type { Attempt } from '../open-attempt.ts';
+import type { ActiveAttempt } from '../open-attempt.ts';
 
 type Range = Pick<RequestedWork, 'commit' | 'start'>;
 
 /** The paths that the work changes, as the `files` of a merge request. Absent if the log's level lacks that field. */
-export async function requestedFiles({ lease, worktree }: Attempt, work: Range): Promise<Pick<RequestedWork, 'files'>> {
+export async function requestedFiles(
+  { lease, worktree }: ActiveAttempt,
+  work: Range,
+): Promise<Pick<RequestedWork, 'files'>> {
   if (work.commit === work.start || (await lease.level()) < UNATTENDED_LEVEL) return {};
   const paths = await pathsIn(worktree.place, work);
   return { files: paths.slice(0, MAX_REQUEST_FILES).map((path) => clip(path, MAX_LINE_CHARS)) };
@@ -21,7 +24,7 @@ export async function requestedFiles({ lease, worktree }: Attempt, work: Range):
  * The commit on which rejected work is revised: `head`, unless that has changed the same files since the rejection. It may
  * then conflict, which is left for the queue to find, so that the repair gets a turn.
  */
-export async function headForRevision(attempt: Attempt, rejection: Rejection, head: string): Promise<string> {
+export async function headForRevision(attempt: ActiveAttempt, rejection: Rejection, head: string): Promise<string> {
   if (rejection.code === 'MERGE_CONFLICT' || rejection.head === head) return head;
   const { place } = attempt.worktree;
   const files = new Set(await attempt.merger.submittedFiles());

@@ -6,7 +6,7 @@ import { firstLine, outputTail } from '../../merge-queue/output.ts';
 import type { Conflict } from '../../worktree/commit/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../worktree/conflicts/conflict-text.ts';
 import { lockFilesLast } from '../../worktree/conflicts/lock-tools.ts';
-import type { Retry } from '../policy.ts';
+import type { RetryVerdict } from '../policy.ts';
 
 // Messages for agents and users about work in a worktree that cannot be merged yet.
 
@@ -160,7 +160,7 @@ export function refusedCommit(refusal: {
   readonly reason: string;
   readonly advice?: string;
   readonly output?: string;
-}): Retry {
+}): RetryVerdict {
   const { reason, advice = reason, output = '' } = refusal;
   const quoted = output === '' ? '' : `\n${outputText({ output })}`;
   const message = `Your changes could not be committed:\n${withEscapes(outputTail(advice))}${quoted}`;

@@ -9,7 +9,7 @@ import type { CheckOutcome } from '../../merge-queue/port.ts';
 import { ruleOutOutage } from '../../merge-queue/setup-outage.ts';
 import { uncommittedWork } from '../../worktree/files/provenance.ts';
 import { removeAll } from '../../worktree/files/remove-all.ts';
-import type { Attempt } from '../open-attempt.ts';
+import type { ActiveAttempt } from '../open-attempt.ts';
 import { despiteOutages, untilOthersMayTry } from './outages.ts';
 
 /** Whether a worktree has been used. A `fresh` one was just checked out, and has neither conflicts nor an agent's files. */
@@ -19,7 +19,7 @@ export type WorktreeState = 'fresh' | 'used';
  * Runs `setup` if the worktree needs it, waits out outages, and returns any other failure. Watchers see the output of
  * `setup` only after such a failure.
  */
-export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Promise<Failure | undefined> {
+export async function setUpWorktree(attempt: ActiveAttempt, state: WorktreeState): Promise<Failure | undefined> {
   const { confinement, environment, host, lease, measure, report, setupKey, signal, spec, worktree } = attempt;
   const { directory, setup } = spec;
   if (setup === undefined) return undefined;
@@ -71,7 +71,7 @@ export async function setUpWorktree(attempt: Attempt, state: WorktreeState): Pro
 }
 
 /** The commit that the worktree has checked out. Undefined if a pre hook has added files, which a clean checkout lacks. */
-async function cleanCommitOf({ host, worktree }: Attempt): Promise<string | undefined> {
+async function cleanCommitOf({ host, worktree }: ActiveAttempt): Promise<string | undefined> {
   if (host.hooks.length > 0 && (await uncommittedWork(worktree)).length > 0) return undefined;
   return (await gitIn(worktree, ['rev-parse', 'HEAD'])).stdout.trim();
 }

@@ -32,10 +32,10 @@ import { guardCommit, takeSharedStateNotes } from '../../worktree/shared-state/g
 import { requireSpace } from '../../worktree/steps/outages.ts';
 import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
 import { followUpOf } from '../comments.ts';
-import type { Attempt } from '../open-attempt.ts';
+import type { ActiveAttempt } from '../open-attempt.ts';
 import { reportOfRound } from '../outcome.ts';
 import { keepAgentMs } from '../policy.ts';
-import type { Change, Effect, Round, Steps } from '../steps.ts';
+import type { AttemptEffect, AttemptSteps, CommittedChange, RoundReport } from '../steps.ts';
 import { runChecks } from './findings.ts';
 import { holdBack, missingApproval } from './hold-back.ts';
 import { forgetLostTests, markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
@@ -47,9 +47,9 @@ import { emptyRequest, recordConcerns, recordResult, resultWith } from './worktr
 import { conflictText, ignoredNote, joinedMessage, setupText } from './worktree-feedback.ts';
 import { setUpWorktree } from './worktree-setup.ts';
 
-/** The steps of an attempt, on a real worktree. `Steps` documents them. */
-export class WorktreeSteps implements Steps {
-  readonly #attempt: Attempt;
+/** The steps of an attempt, on a real worktree. `AttemptSteps` documents them. */
+export class WorktreeSteps implements AttemptSteps {
+  readonly #attempt: ActiveAttempt;
   readonly #reservedTimeoutMs: Millis;
   /** What was corrected after the agent's git commands. The next feedback begins with it. */
   #correction: string | undefined;
@@ -58,16 +58,16 @@ export class WorktreeSteps implements Steps {
   #longestRoundMs: Millis = 0;
 
   /** `reservedTimeoutMs`: how long to wait for files that another agent has reserved. */
-  constructor(attempt: Attempt, reservedTimeoutMs: Millis) {
+  constructor(attempt: ActiveAttempt, reservedTimeoutMs: Millis) {
     this.#attempt = attempt;
     this.#reservedTimeoutMs = reservedTimeoutMs;
   }
 
-  locateApproval() {
+  checkApprovedCommit() {
     return missingApproval(this.#attempt);
   }
 
-  async open() {
+  async updateWorktree() {
     const { spec, task, worktree } = this.#attempt;
     await applyDecisions(worktree, followUpOf(task).followUp ?? '');
     const { head } = worktree.place;
@@ -99,7 +99,7 @@ export class WorktreeSteps implements Steps {
     return (await this.#mergeHead()) ?? [];
   }
 
-  async prepare({ isFresh, showsFailure }: Effect<'prepare'>) {
+  async runSetup({ isFresh, showsFailure }: AttemptEffect<'runSetup'>) {
     const { environment, host, merger, report } = this.#attempt;
     const failure = await setUpWorktree(this.#attempt, isFresh ? 'fresh' : 'used');
     await merger.report('working');
@@ -108,7 +108,7 @@ export class WorktreeSteps implements Steps {
     return { ...failure, advice: withVariableAdvice(failure, { user: host.environment, check: environment }).reason };
   }
 
-  async recordRound({ round }: Effect<'recordRound'>) {
+  async recordRound({ round }: AttemptEffect<'recordRound'>) {
     const { lease, task, worktree } = this.#attempt;
     const result = task.prompt === undefined ? undefined : await this.#resultOf(round);
     const reported = { ...round, ...present({ result }) };
@@ -121,14 +121,14 @@ export class WorktreeSteps implements Steps {
    * The agent's result, with the concerns of all rounds if the log can take them, because the reviewer and the queue
    * record that result.
    */
-  async #resultOf(round: Round): Promise<AgentResult | undefined> {
+  async #resultOf(round: RoundReport): Promise<AgentResult | undefined> {
     const { lease, worktree } = this.#attempt;
     const result = resultWith(round, await despiteOutages(this.#attempt, () => recordConcerns(worktree, round)));
     if (result?.concerns === undefined) return result;
     return resultAt(Math.max(RUN_LEVEL, await lease.level()), { result }).result;
   }
 
-  async commit({ round }: Effect<'commit'>) {
+  async commit({ round }: AttemptEffect<'commit'>) {
     await this.#beginChecks(round);
     await this.#refresh();
     const outcome = await despiteOutages(this.#attempt, () => this.#commitFiles(round));
@@ -138,7 +138,7 @@ export class WorktreeSteps implements Steps {
     return outcome;
   }
 
-  async #beginChecks({ durationMs = 0, usage }: Round): Promise<void> {
+  async #beginChecks({ durationMs = 0, usage }: RoundReport): Promise<void> {
     const { capacity, reviewer, worktree } = this.#attempt;
     this.#longestRoundMs = Math.max(this.#longestRoundMs, durationMs);
     await capacity.beginChecks(usage);
@@ -147,7 +147,7 @@ export class WorktreeSteps implements Steps {
     capacity.releaseAfter(keepAgentMs(reviewer === undefined ? 'commit' : 'review', this.#longestRoundMs));
   }
 
-  async #commitFiles({ commitMessage, output }: Round): ReturnType<Steps['commit']> {
+  async #commitFiles({ commitMessage, output }: RoundReport): ReturnType<AttemptSteps['commit']> {
     const { confinement, environment, lease, report: onOutput, signal, task, worktree } = this.#attempt;
     let lockFailure: LockFailure | undefined;
     const beforeStaging = async (): Promise<string | undefined> => {
@@ -186,12 +186,12 @@ export class WorktreeSteps implements Steps {
     await lease.note(text);
   }
 
-  async emptyRequest() {
+  async noChangeRequest() {
     const { isRequested, spec, worktree } = this.#attempt;
     return (await isRequested?.('HEAD')) ? undefined : emptyRequest(worktree, spec);
   }
 
-  async screen({ round, tip }: Effect<'screen'>) {
+  async screen({ round, tip }: AttemptEffect<'screen'>) {
     const { worktree } = this.#attempt;
     await this.#beginChecks(round);
     const start = await ownStart(worktree, tip);
@@ -200,7 +200,7 @@ export class WorktreeSteps implements Steps {
     return { start, commit: screened.commit, held: screened.reason, ...present({ warning: screened.warning }) };
   }
 
-  async publish({ commit, held, remote, start }: Effect<'publish'>) {
+  async publish({ commit, held, remote, start }: AttemptEffect<'publish'>) {
     const { capacity, merger, reviewer, signal, worktree } = this.#attempt;
     if (reviewer === undefined) await capacity.release();
     const work = await describeWork(worktree, { start, commit });
@@ -216,24 +216,26 @@ export class WorktreeSteps implements Steps {
     return { tree, head, commentsUpTo: lease.commentsUpTo };
   }
 
-  async inspect(order: Effect<'inspect'>) {
+  async inspect(order: AttemptEffect<'inspect'>) {
     const { lease, spec } = this.#attempt;
     const findings = await runChecks(this.#attempt, order);
     return { ...findings, reviews: spec.review && (await lease.task()).evidence?.reviews };
   }
 
-  review({ change: { commit, start }, findings: { checked, details, holds }, round }: Effect<'review'>) {
+  review({ change: { commit, start }, findings: { checked, details, holds }, round }: AttemptEffect<'review'>) {
     const { reviewer } = this.#attempt;
     invariant(reviewer !== undefined, 'only a task with a reviewer is reviewed');
     const { output, result, usage } = round;
     return reviewer.review({ start, commit, checked, holds, details, output, result, usage });
   }
 
-  forgetLoss() {
+  forgetLostTests() {
     return forgetLostTests(this.#attempt.worktree);
   }
 
-  async clear({ requested: { commit } }: Effect<'clear'>): ReturnType<Steps['clear']> {
+  async prepareSubmission({
+    requested: { commit },
+  }: AttemptEffect<'prepareSubmission'>): ReturnType<AttemptSteps['prepareSubmission']> {
     const { capacity, lease, signal, spec, worktree } = this.#attempt;
     await capacity.release();
     const files = () => changedPaths(worktree, commit);
@@ -246,7 +248,7 @@ export class WorktreeSteps implements Steps {
     return !hasResultBase && (await isMergedInto(place, base, commit)) ? { onto: base } : {};
   }
 
-  async enqueue({ requested, round, work }: Effect<'enqueue'>) {
+  async enqueue({ requested, round, work }: AttemptEffect<'enqueue'>) {
     const { capacity, host, lease, measure, merger, reviewer, spec, worktree } = this.#attempt;
     const files = await requestedFiles(this.#attempt, requested);
     const request = { ...requested, ...files, ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }) };
@@ -259,10 +261,10 @@ export class WorktreeSteps implements Steps {
     const errorOf = (verdict: MergeVerdict) => ({
       error: verdict.kind === 'merged' ? undefined : verdict.rejection.reason,
     });
-    return this.recall({ verdict: await measure('merge', merge, errorOf) });
+    return this.showEarlierVerdict({ verdict: await measure('merge', merge, errorOf) });
   }
 
-  async recall({ verdict }: { readonly verdict: MergeVerdict }) {
+  async showEarlierVerdict({ verdict }: { readonly verdict: MergeVerdict }) {
     const { host, spec } = this.#attempt;
     if (verdict.kind === 'rejected' && verdict.rejection.isUnchecked) return verdict;
     const { code, output } = verdict.kind === 'merged' ? { ...verdict, code: undefined } : verdict.rejection;
@@ -275,24 +277,27 @@ export class WorktreeSteps implements Steps {
     return verdict;
   }
 
-  archive({ work }: Effect<'archive'>) {
+  archive({ work }: AttemptEffect<'archive'>) {
     return withArchive(work, this.#attempt);
   }
 
-  async compare({ rejection: { code, head, ignored = [] }, work: { commit = head } }: Effect<'compare'>) {
+  async findOtherWork({
+    rejection: { code, head, ignored = [] },
+    work: { commit = head },
+  }: AttemptEffect<'findOtherWork'>) {
     await this.#refresh();
     // Ignored files cannot be the cause if the base fails alike.
     if (code !== 'BASE_FAILING') await this.#noteIgnored(ignored);
     return !(await isMergedInto(this.#attempt.worktree.place, head, commit));
   }
 
-  async recordLoss({ commit, rejection }: Effect<'recordLoss'>) {
+  async recordLostTests({ commit, rejection }: AttemptEffect<'recordLostTests'>) {
     const { worktree } = this.#attempt;
     await recordLostTests(worktree, commit, rejection);
     return { wasAsked: await wasAskedAboutLoss(worktree), onTold: () => markAskedAboutLoss(worktree) };
   }
 
-  awaitTurn() {
+  awaitQueueTurn() {
     return this.#attempt.merger.untilResumed(this.#attempt.worktree.place);
   }
 
@@ -304,11 +309,11 @@ export class WorktreeSteps implements Steps {
     return (await this.#mergeHead())?.length === 0;
   }
 
-  async feedback({ cause, notice }: Effect<'feedback'>) {
+  async beginRevision({ cause, notice }: AttemptEffect<'beginRevision'>) {
     const { capacity, report, spec, worktree } = this.#attempt;
     const rejection = cause.kind === 'retry' ? cause.rejection : undefined;
     if (notice !== undefined) report(notice);
-    if (rejection) await this.awaitTurn();
+    if (rejection) await this.awaitQueueTurn();
     await capacity.acquire('round');
     const conflicts = (rejection && (await this.#mergeHead(rejection))) || [];
     const failure = await setUpWorktree(this.#attempt, 'used');
@@ -324,10 +329,10 @@ export class WorktreeSteps implements Steps {
     return (await hidesTestOutput(worktree.place, fingerprint.head, spec)) ? { message } : { message, fingerprint };
   }
 
-  async beginAgain({ notice }: Effect<'beginAgain'>) {
+  async discardWork({ notice }: AttemptEffect<'discardWork'>) {
     const { capacity, report, signal, spec, worktree } = this.#attempt;
     report(notice);
-    await this.awaitTurn();
+    await this.awaitQueueTurn();
     await capacity.acquire('round');
     const head = await this.#refresh();
     await endSetupDaemons(this.#attempt);
@@ -369,19 +374,19 @@ export class WorktreeSteps implements Steps {
 
 export async function describeWork(
   { branch, place }: TaskWorktree,
-  change: Pick<Change, 'commit' | 'start'>,
+  change: Pick<CommittedChange, 'commit' | 'start'>,
 ): Promise<WorktreeResult> {
   const diffstat = await readDiffstat(place, change);
   return { branch, commit: change.commit, merged: false, verified: false, ...present({ diffstat }) };
 }
 
 /** Ends the processes that `setup` has left running in the worktree. The next `setup` starts them again. */
-export async function endSetupDaemons({ spec, worktree }: Attempt): Promise<void> {
+export async function endSetupDaemons({ spec, worktree }: ActiveAttempt): Promise<void> {
   if (spec.setup !== undefined) await endDaemons(worktree);
 }
 
 /** Adds a note about changes to the git state that all worktrees share, unless another task of the run has one. */
-export async function noteSharedState({ lease, signal, worktree }: Attempt): Promise<void> {
+export async function noteSharedState({ lease, signal, worktree }: ActiveAttempt): Promise<void> {
   const texts = signal.aborted ? [] : await takeSharedStateNotes(worktree.place);
   // The run's report has these texts too, so a task whose lease has ended loses nothing.
   if (texts.length > 0) await lease.note(clip(texts.join('\n'), MAX_NOTE_CHARS)).catch(ifCode('STALE_FENCE'));

@@ -80,7 +80,7 @@ export type AnsweredTask = { readonly id: string } & {
   readonly [Name in KeyOf<'planner'>]?: Written<Name>[Name] | null;
 };
 
-export type Answer = ({ readonly tasks: readonly AnsweredTask[] } | { readonly errors: readonly string[] }) & {
+export type PlannerAnswer = ({ readonly tasks: readonly AnsweredTask[] } | { readonly errors: readonly string[] }) & {
   /** The message of a planner that gave no tasks. */
   readonly said?: string;
 };
@@ -88,7 +88,7 @@ export type Answer = ({ readonly tasks: readonly AnsweredTask[] } | { readonly e
 export const TOO_LONG = `the answer has more than ${MAX_ANSWER_CHARS} characters; use fewer tasks or shorter prompts`;
 
 /** The tasks in the structured output, or else in the last JSON object of the message that has the key `tasks`. */
-export function readAnswer({ output, structured }: Pick<ExecutionResult, 'output' | 'structured'>): Answer {
+export function readAnswer({ output, structured }: Pick<ExecutionResult, 'output' | 'structured'>): PlannerAnswer {
   const found = structured === undefined ? findAnswer(output, 'tasks') : { value: structured };
   if (!('value' in found) && isTruncated(output)) return { errors: [TOO_LONG] };
   if ('error' in found) return { errors: [found.error], said: output };

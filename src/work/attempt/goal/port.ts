@@ -4,7 +4,7 @@ import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { WorkEntry } from '../../executors/history.ts';
 import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
-import type { Completed, Failed } from '../outcome.ts';
+import type { CompletedAttempt, FailedAttempt } from '../outcome.ts';
 
 export interface RoleSetting {
   readonly goal: RunGoal;
@@ -35,5 +35,5 @@ export interface RoleQuestion {
    */
   read(
     answer: ExecutionResult & { readonly modified?: readonly string[] },
-  ): Completed | Failed | { readonly errors: readonly string[]; readonly fallback?: Failed };
+  ): CompletedAttempt | FailedAttempt | { readonly errors: readonly string[]; readonly fallback?: FailedAttempt };
 }

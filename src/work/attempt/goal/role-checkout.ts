@@ -19,7 +19,7 @@ import { fetchCommits } from '../../worktree/result/result-branch.ts';
 import { requireSpace } from '../../worktree/steps/outages.ts';
 import { untilOthersMayTry } from '../delivery/outages.ts';
 import { attemptEnvironment, checkedTaskOf, locateClone, type OpenedAttempt } from '../open-attempt.ts';
-import type { Failed } from '../outcome.ts';
+import type { FailedAttempt } from '../outcome.ts';
 import { showDelay } from '../show-delay.ts';
 
 interface Request extends Pick<OpenedAttempt, 'host' | 'lease' | 'task'> {
@@ -68,7 +68,7 @@ export class RoleCheckout {
   }
 
   /** Discards all changes and processes, and for a tester runs `setup`. Waits out outages, and returns any other failure. */
-  async prepare(): Promise<Failed | undefined> {
+  async prepare(): Promise<FailedAttempt | undefined> {
     const outageOf = this.#prepared === undefined ? untilOthersMayTry(this.#request.host) : undefined;
     const failed = await patiently(this.#request, () => this.#setUp(), outageOf);
     if (failed !== undefined) return failed;
@@ -96,7 +96,7 @@ export class RoleCheckout {
     this.restored = await resetReviewCheckout(this.worktree, request);
   }
 
-  async #setUp(): Promise<Failed | undefined> {
+  async #setUp(): Promise<FailedAttempt | undefined> {
     const { commit, host, lease, task } = this.#request;
     const { directory, setup } = task.worktree;
     await this.#reset();

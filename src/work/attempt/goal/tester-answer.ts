@@ -12,7 +12,7 @@ import {
   type GoalCheck,
 } from '#consensus/tasks/goal/goal.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
-import { type Completed, type Failed, parked } from '../outcome.ts';
+import { type CompletedAttempt, type FailedAttempt, parked } from '../outcome.ts';
 import { markedValues, NO_VERDICT_IN_END } from '../reviewer/verdict.ts';
 import type { RoleQuestion } from './port.ts';
 
@@ -161,7 +161,7 @@ export function defectText({ evidence, summary }: Defect): string {
   return `${summary}\nEvidence: ${evidence}`;
 }
 
-function outcomeOf(check: GoalCheck): Completed | Failed {
+function outcomeOf(check: GoalCheck): CompletedAttempt | FailedAttempt {
   const { criteria, defects = [], uncovered } = check;
   const open = criteria.filter(({ status }) => status !== 'met').map(({ id, status }) => `${id} is ${status}`);
   const count = `${criteria.length - open.length} of ${criteria.length} criteria met`;

@@ -7,14 +7,14 @@ import { exemptsPlainRevert, isReviewRequired } from '#consensus/tasks/task/revi
 import { acceptedKinds, holdOf, holdReason, testsAllowance } from '../delivery/holds.ts';
 import { rejectionText } from '../delivery/worktree-feedback.ts';
 import { parked } from '../outcome.ts';
-import type { Verdict } from '../policy.ts';
+import type { RoundVerdict } from '../policy.ts';
 import type { ReviewOutcome } from '../reviewer/port.ts';
-import type { Change, Findings } from '../steps.ts';
-import type { AttemptState, Pass } from './state.ts';
+import type { CommittedChange, GateFindings } from '../steps.ts';
+import type { AttemptState, GatePass } from './state.ts';
 
-export interface Inspected {
-  readonly change: Change;
-  readonly findings: Findings;
+export interface InspectedChange {
+  readonly change: CommittedChange;
+  readonly findings: GateFindings;
   /** The outcome of the review. Absent until the reviewer has been asked. */
   readonly review?: ReviewOutcome | undefined;
 }
@@ -30,8 +30,8 @@ export function approvalOf({ facts: { task }, phase }: AttemptState): string | u
  */
 export function decideGate(
   state: AttemptState,
-  { change, findings, review }: Inspected,
-): Pass | Verdict | { readonly kind: 'needs-review' } | { readonly kind: 'needs-earlier-tests' } {
+  { change, findings, review }: InspectedChange,
+): GatePass | RoundVerdict | { readonly kind: 'needs-review' } | { readonly kind: 'needs-earlier-tests' } {
   const { spec, task } = state.facts;
   const { addedTests, earlierTests, failure, holds, isRequested, machineFault, reviews } = findings;
   const { held } = change;
@@ -41,14 +41,14 @@ export function decideGate(
   const work = { ...change.work, checks: {} };
   const checksWith = (all: readonly Hold[]): Checks =>
     present({ holds: all.length === 0 ? undefined : all.slice(0, MAX_EVIDENCE_ITEMS), earlierTests });
-  const askUser = (...added: readonly Hold[]): Verdict => {
+  const askUser = (...added: readonly Hold[]): RoundVerdict => {
     const pending = [...added, ...holds.filter(({ kind }) => !accepted.has(kind))];
     const lacksReviewer = spec.review === undefined && held === undefined;
     const said = state.result?.testChanges ?? (state.round.ownSummary || state.result?.summary);
     const reason = holdReason(pending, { said, lacksReviewer });
     return parked({ code: 'NEEDS_APPROVAL', reason, work: { ...work, checks: checksWith([...added, ...holds]) } });
   };
-  const pass = (reviewed: string | undefined): Pass => {
+  const pass = (reviewed: string | undefined): GatePass => {
     const kinds = new Set([...accepted, ...holds.map(({ kind }) => kind)]);
     const allowance = isRequested ? { tests: 'may-lose' as const } : testsAllowance(kinds, earlierTests);
     return { kind: 'pass', checks: checksWith(holds), request: { ...allowance, ...present({ addedTests, reviewed }) } };

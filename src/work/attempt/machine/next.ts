@@ -30,12 +30,12 @@ import {
   unchangedText,
 } from '../delivery/worktree-feedback.ts';
 import { parked } from '../outcome.ts';
-import { isConclusive, type Retry, subjectOfRejection, uncheckedVerdict, type Verdict } from '../policy.ts';
-import type { Change, Done } from '../steps.ts';
+import { isConclusive, type RetryVerdict, type RoundVerdict, subjectOfRejection, uncheckedVerdict } from '../policy.ts';
+import type { CommittedChange, EffectResult } from '../steps.ts';
 import { conclude, end, reported } from './conclude.ts';
-import { approvalOf, decideGate, type Inspected } from './gate.ts';
-import { recall } from './resume.ts';
-import type { AttemptEvent, AttemptState, Committing, Pass, Submitting, Transition } from './state.ts';
+import { approvalOf, decideGate, type InspectedChange } from './gate.ts';
+import { examineEarlier } from './resume.ts';
+import type { AttemptEvent, AttemptState, CommitPhase, GatePass, SubmitPhase, Transition } from './state.ts';
 
 /** The most conflicts in a row that are resolved without the agent, such as those in lock files. */
 const MAX_AUTOMATIC_MERGES = 20;
@@ -43,13 +43,13 @@ const MAX_AUTOMATIC_MERGES = 20;
 /** The transition after `event`, which is the step that `state` came with and the value that the step returned. */
 export function next(state: AttemptState, event: AttemptEvent): Transition {
   switch (event.kind) {
-    case 'locateApproval':
-      if (event.value === undefined) return { state, step: { kind: 'open' } };
+    case 'checkApprovedCommit':
+      if (event.value === undefined) return { state, step: { kind: 'updateWorktree' } };
       return conclude(state, parked({ code: 'NEEDS_APPROVAL', reason: event.value }));
-    case 'open':
-      return onOpened(state, event);
-    case 'prepare':
-      return onPrepared(state, event);
+    case 'updateWorktree':
+      return onUpdated(state, event);
+    case 'runSetup':
+      return onSetUp(state, event);
     case 'runAgent':
       return { state: { ...state, round: event.value }, step: { kind: 'recordRound', round: event.value } };
     case 'recordRound':
@@ -58,7 +58,7 @@ export function next(state: AttemptState, event: AttemptEvent): Transition {
       return onCommitted(state, event);
     case 'listIgnored':
       return conclude(state, { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...noChanges(event.value) });
-    case 'emptyRequest':
+    case 'noChangeRequest':
       return event.value === undefined ? completeUnchanged(state) : enqueue(state, event.value, noWork(state));
     case 'screen':
       return onScreened(state, event);
@@ -70,45 +70,45 @@ export function next(state: AttemptState, event: AttemptEvent): Transition {
       return atGate(state, { ...event, findings: event.value });
     case 'review':
       return atGate(state, { ...event, review: event.value });
-    case 'forgetLoss':
+    case 'forgetLostTests':
       return conclude(state, event.verdict);
-    case 'clear':
-      return onCleared(state, event);
+    case 'prepareSubmission':
+      return onPrepared(state, event);
     case 'enqueue':
-    case 'recall':
+    case 'showEarlierVerdict':
       return onMergeVerdict(state, event.value);
     case 'archive':
       return onVerdict(state, { kind: 'completed', work: event.value });
-    case 'compare':
-      return onCompared(state, event);
-    case 'recordLoss':
+    case 'findOtherWork':
+      return onOtherWork(state, event);
+    case 'recordLostTests':
       return onLossRecorded(state, event);
-    case 'awaitTurn':
+    case 'awaitQueueTurn':
       return event.rejection.isUnchecked ? resubmit(state, 'unchecked') : { state, step: { kind: 'takeComments' } };
     case 'takeComments':
       return onComments(state, event.value);
     case 'catchUp':
       return onCaughtUp(state, event);
-    case 'feedback':
-      return onFeedback(state, event);
-    case 'beginAgain':
+    case 'beginRevision':
+      return onRevision(state, event);
+    case 'discardWork':
       return { state, step: { kind: 'runAgent' } };
   }
 }
 
 // Before the first round
 
-function onOpened(state: AttemptState, { value: { conflicts, missing } }: Done<'open'>): Transition {
+function onUpdated(state: AttemptState, { value: { conflicts, missing } }: EffectResult<'updateWorktree'>): Transition {
   const { entry, isNew } = state.facts;
   if (missing !== undefined) {
     const last = entry.kind === 'run' && { output: state.round.output };
     return end(state, { kind: 'failed', next: 'final', code: 'BAD_INPUT', reason: missing, ...last });
   }
   const isFresh = isNew && conflicts.length === 0;
-  return { state: { ...state, phase: { kind: 'starting', conflicts } }, step: { kind: 'prepare', isFresh } };
+  return { state: { ...state, phase: { kind: 'starting', conflicts } }, step: { kind: 'runSetup', isFresh } };
 }
 
-function onPrepared(state: AttemptState, { value: failure }: Done<'prepare'>): Transition {
+function onSetUp(state: AttemptState, { value: failure }: EffectResult<'runSetup'>): Transition {
   const { facts, phase, round } = state;
   // The clean checkout decides whether `setup` works for existing work: here it may fail on files that a commit regenerates.
   if (phase.kind === 'resuming') {
@@ -133,23 +133,26 @@ function onPrepared(state: AttemptState, { value: failure }: Done<'prepare'>): T
  */
 function firstRound(state: AttemptState, message: string | undefined): Transition {
   return (
-    recall(state, message) ?? { state: { ...state, phase: { kind: 'working' } }, step: { kind: 'runAgent', message } }
+    examineEarlier(state, message) ?? {
+      state: { ...state, phase: { kind: 'working' } },
+      step: { kind: 'runAgent', message },
+    }
   );
 }
 
 /** Continues after the verdict on earlier work. `message` is what a claimant is told unless `verdict` asks for a revision. */
-function onRecalled(state: AttemptState, verdict: Verdict, message: string | undefined): Transition {
+function onEarlierVerdict(state: AttemptState, verdict: RoundVerdict, message: string | undefined): Transition {
   // Forming the verdict has taken these comments, so the log counts them as delivered.
   const comments = verdict.kind === 'commented' ? verdict.message : undefined;
   switch (state.facts.entry.kind) {
     case 'run':
-      return { state: { ...state, phase: { kind: 'resuming', verdict } }, step: { kind: 'prepare' } };
+      return { state: { ...state, phase: { kind: 'resuming', verdict } }, step: { kind: 'runSetup' } };
     case 'open-claim':
       return {
         state: { ...state, phase: { kind: 'working' } },
         step:
           verdict.kind === 'retry'
-            ? { kind: 'feedback', cause: verdict }
+            ? { kind: 'beginRevision', cause: verdict }
             : { kind: 'runAgent', message: joinedMessage(message, comments) },
       };
     case 'complete-claim':
@@ -164,7 +167,7 @@ function onRecalled(state: AttemptState, verdict: Verdict, message: string | und
  */
 function onComments(state: AttemptState, message: string | undefined): Transition {
   const mayDeliver = state.phase.kind === 'resuming' && message === undefined;
-  if (mayDeliver) return { state, step: { kind: 'prepare', showsFailure: true } };
+  if (mayDeliver) return { state, step: { kind: 'runSetup', showsFailure: true } };
   return onVerdict(state, { kind: 'commented', message });
 }
 
@@ -178,11 +181,11 @@ function onRecorded(state: AttemptState, isDeclared: boolean): Transition {
   return commit({ ...state, round }, { kind: 'committing', isDeclared, merges: 0 });
 }
 
-function commit(state: AttemptState, phase: Committing): Transition {
+function commit(state: AttemptState, phase: CommitPhase): Transition {
   return { state: { ...state, phase }, step: { kind: 'commit', round: state.round } };
 }
 
-function onCommitted(state: AttemptState, { value }: Done<'commit'>): Transition {
+function onCommitted(state: AttemptState, { value }: EffectResult<'commit'>): Transition {
   const { phase } = state;
   invariant(phase.kind === 'committing', 'a commit is made in its phase');
   if ('lockFailure' in value) return conclude(state, refusedCommit(value.lockFailure));
@@ -221,7 +224,7 @@ function withoutChange(before: AttemptState, leftover: string | undefined): Tran
   }
   if (task.prompt !== undefined && state.result?.status !== 'no-change')
     return { state, step: { kind: 'listIgnored' } };
-  return needsEmptyRequest(task, spec) ? { state, step: { kind: 'emptyRequest' } } : completeUnchanged(state);
+  return needsEmptyRequest(task, spec) ? { state, step: { kind: 'noChangeRequest' } } : completeUnchanged(state);
 }
 
 function completeUnchanged(state: AttemptState): Transition {
@@ -234,12 +237,12 @@ function noWork({ facts }: AttemptState): WorktreeResult {
 
 // From a commit through the gate to the merge queue
 
-function submission({ phase }: AttemptState): Submitting {
+function submission({ phase }: AttemptState): SubmitPhase {
   invariant(phase.kind === 'submitting', 'only a commit passes the gate');
   return phase;
 }
 
-function submit(state: AttemptState, phase: Submitting): Transition {
+function submit(state: AttemptState, phase: SubmitPhase): Transition {
   return {
     state: { ...state, phase, hasSubmitted: true },
     step: { kind: 'screen', tip: phase.tip, round: state.round },
@@ -250,14 +253,14 @@ function resubmit(state: AttemptState, repeats: 'unchecked' | 'loss'): Transitio
   return submit(state, { ...submission(state), pass: undefined, repeats });
 }
 
-function onScreened(state: AttemptState, { value: { warning, ...change } }: Done<'screen'>): Transition {
+function onScreened(state: AttemptState, { value: { warning, ...change } }: EffectResult<'screen'>): Transition {
   if (warning !== undefined)
     return conclude(state, { kind: 'retry', about: 'held', code: 'COMMIT_REFUSED', ...warning });
   const remote = change.held === undefined ? state.facts.spec.remote : undefined;
   return { state, step: { kind: 'publish', ...change, remote } };
 }
 
-function onPublished(state: AttemptState, change: Change): Transition {
+function onPublished(state: AttemptState, change: CommittedChange): Transition {
   const { pass } = submission(state);
   if (pass !== undefined && change.held === undefined) return onPassed(state, change, pass);
   const mayBeRepeated = state.failure !== undefined && change.held === undefined;
@@ -268,7 +271,7 @@ function onPublished(state: AttemptState, change: Change): Transition {
  * Inspects a change unless it is the same work that has failed before, which is not verified again. Its agent is told
  * so once, and then the planner or a user decides.
  */
-function onFingerprint(state: AttemptState, { change, value }: Done<'fingerprint'>): Transition {
+function onFingerprint(state: AttemptState, { change, value }: EffectResult<'fingerprint'>): Transition {
   const { failure } = state;
   const keys = ['tree', 'head', 'commentsUpTo'] as const;
   if (failure === undefined || keys.some((key) => value?.[key] !== failure.fingerprint[key])) {
@@ -281,13 +284,13 @@ function onFingerprint(state: AttemptState, { change, value }: Done<'fingerprint
   return conclude(state, { ...verdict, work, isRepeated: true, message: unchangedText(verdict.message) });
 }
 
-function inspect(state: AttemptState, change: Change): Transition {
+function inspect(state: AttemptState, change: CommittedChange): Transition {
   // A user who decides on a commit must see the result of its earlier tests.
   const mayDefer = state.mayDefer && (approvalOf(state) ?? change.held) === undefined;
   return { state, step: { kind: 'inspect', change, mayDefer } };
 }
 
-function atGate(state: AttemptState, inspected: Inspected): Transition {
+function atGate(state: AttemptState, inspected: InspectedChange): Transition {
   const { change, findings, review } = inspected;
   const decision = decideGate(state, inspected);
   switch (decision.kind) {
@@ -298,21 +301,21 @@ function atGate(state: AttemptState, inspected: Inspected): Transition {
     case 'needs-earlier-tests':
       return { state, step: { kind: 'inspect', change, mayDefer: false, ...present({ review }) } };
     case 'failed':
-      return { state, step: { kind: 'forgetLoss', verdict: decision } };
+      return { state, step: { kind: 'forgetLostTests', verdict: decision } };
     default:
       return conclude(state, decision);
   }
 }
 
-function onPassed(state: AttemptState, { work, ...change }: Change, pass: Pass): Transition {
+function onPassed(state: AttemptState, { work, ...change }: CommittedChange, pass: GatePass): Transition {
   const requested = { commit: change.commit, start: change.start, ...pass.request };
   return {
     state: { ...state, phase: { ...submission(state), pass } },
-    step: { kind: 'clear', requested, work: { ...work, checks: pass.checks } },
+    step: { kind: 'prepareSubmission', requested, work: { ...work, checks: pass.checks } },
   };
 }
 
-function onCleared(state: AttemptState, { requested, value, work }: Done<'clear'>): Transition {
+function onPrepared(state: AttemptState, { requested, value, work }: EffectResult<'prepareSubmission'>): Transition {
   if ('comments' in value) return conclude(state, { kind: 'commented', message: value.comments });
   if (!('reserved' in value)) return enqueue(state, { ...requested, ...value }, work);
   const reason = `the task changes files reserved by ${value.reserved.holder}: ${value.reserved.paths.join(', ')}`;
@@ -333,7 +336,7 @@ function onMergeVerdict(state: AttemptState, verdict: MergeVerdict): Transition 
     const strict = { ...state, mayDefer: false };
     const isFirst = state.phase.kind === 'submitting' && state.phase.repeats === undefined;
     // Without turns, all tasks of a returned batch would run their earlier tests at once.
-    if (isFirst) return { state: strict, step: { kind: 'awaitTurn', rejection } };
+    if (isFirst) return { state: strict, step: { kind: 'awaitQueueTurn', rejection } };
     return onVerdict(strict, uncheckedVerdict(rejection, work));
   }
   switch (rejection.code) {
@@ -341,16 +344,16 @@ function onMergeVerdict(state: AttemptState, verdict: MergeVerdict): Transition 
       return onVerdict(state, parked({ ...rejection, work }));
     case 'TESTS_LOST':
       if (work.commit === undefined) return onVerdict(state, parked({ ...rejection, work }));
-      return { state, step: { kind: 'recordLoss', commit: work.commit, rejection, work } };
+      return { state, step: { kind: 'recordLostTests', commit: work.commit, rejection, work } };
     case 'NEW_COMMENTS':
-      return { state, step: { kind: 'awaitTurn', rejection } };
+      return { state, step: { kind: 'awaitQueueTurn', rejection } };
     default:
-      return { state, step: { kind: 'compare', rejection, work } };
+      return { state, step: { kind: 'findOtherWork', rejection, work } };
   }
 }
 
 /** Asks the agent once to restore lost tests or to explain. If there is nothing to ask, the gate decides. */
-function onLossRecorded(state: AttemptState, { rejection, value, work }: Done<'recordLoss'>): Transition {
+function onLossRecorded(state: AttemptState, { rejection, value, work }: EffectResult<'recordLostTests'>): Transition {
   const { facts, phase, result } = state;
   const isExplained = facts.task.prompt === undefined || result?.testChanges !== undefined || value.wasAsked;
   if (isExplained && phase.kind === 'submitting' && phase.repeats !== 'loss') return resubmit(state, 'loss');
@@ -359,7 +362,10 @@ function onLossRecorded(state: AttemptState, { rejection, value, work }: Done<'r
   return onVerdict(state, { kind: 'retry', about: 'check', code, reason, rejection, work, ...feedback });
 }
 
-function onCompared(state: AttemptState, { rejection, value: hasOtherWork, work }: Done<'compare'>): Transition {
+function onOtherWork(
+  state: AttemptState,
+  { rejection, value: hasOtherWork, work }: EffectResult<'findOtherWork'>,
+): Transition {
   const { facts, phase, result } = state;
   const described = { ...rejection, hasOtherWork, ignored: rejection.ignored ?? [] };
   const about = subjectOfRejection(described);
@@ -367,20 +373,23 @@ function onCompared(state: AttemptState, { rejection, value: hasOtherWork, work 
     work.commit === undefined && about !== 'conflict'
       ? unverifiedNoChange(rejection, result)
       : { reason: rejectionReason(described), message: rejectionText(described) };
-  const verdict: Retry = { kind: 'retry', about, code: rejection.code, rejection, work, ...feedback };
+  const verdict: RetryVerdict = { kind: 'retry', about, code: rejection.code, rejection, work, ...feedback };
   const mayMerge =
     phase.kind === 'submitting' && phase.merges < MAX_AUTOMATIC_MERGES && facts.task.prompt !== undefined;
   if (about === 'conflict' && mayMerge) return { state, step: { kind: 'catchUp', conflict: verdict } };
   return onVerdict(state, verdict);
 }
 
-function onCaughtUp(state: AttemptState, { conflict, value: isResolved }: Done<'catchUp'>): Transition {
+function onCaughtUp(state: AttemptState, { conflict, value: isResolved }: EffectResult<'catchUp'>): Transition {
   if (!isResolved) return conclude(state, conflict);
   const { merges, pass } = submission(state);
   return commit(state, { kind: 'committing', isDeclared: true, merges: merges + 1, pass });
 }
 
-function onFeedback(state: AttemptState, { cause, value: { fingerprint, message } }: Done<'feedback'>): Transition {
+function onRevision(
+  state: AttemptState,
+  { cause, value: { fingerprint, message } }: EffectResult<'beginRevision'>,
+): Transition {
   // A retry or a resume verifies again, because the cause may be gone. A verdict that it recalls is therefore not kept.
   const isKept = cause.kind === 'retry' && fingerprint && state.hasSubmitted && isConclusive(cause, fingerprint.head);
   const failure = isKept ? { verdict: cause, fingerprint } : undefined;
@@ -388,6 +397,8 @@ function onFeedback(state: AttemptState, { cause, value: { fingerprint, message 
 }
 
 /** Routes a verdict that may be about earlier work. */
-function onVerdict(state: AttemptState, verdict: Verdict): Transition {
-  return state.phase.kind === 'recalling' ? onRecalled(state, verdict, state.phase.message) : conclude(state, verdict);
+function onVerdict(state: AttemptState, verdict: RoundVerdict): Transition {
+  return state.phase.kind === 'examining-earlier'
+    ? onEarlierVerdict(state, verdict, state.phase.message)
+    : conclude(state, verdict);
 }

@@ -4,28 +4,28 @@ import { present } from '#base/values/present.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
 import { resultIn } from '../delivery/worktree-ending.ts';
 import { NO_REVISIONS } from '../policy.ts';
-import type { Round } from '../steps.ts';
-import type { AttemptState, Facts, Transition } from './state.ts';
+import type { RoundReport } from '../steps.ts';
+import type { AttemptFacts, AttemptState, Transition } from './state.ts';
 
 /** The first state and step. No agent repeats work that is merged, approved, in review or submitted. */
-export function resume(facts: Facts): Transition {
+export function resume(facts: AttemptFacts): Transition {
   const { entry, merged, task, tip } = facts;
   const round = initialRound(facts);
   const state: AttemptState = { facts, round, phase: { kind: 'resuming' }, revisions: NO_REVISIONS, mayDefer: true };
   const starting: AttemptState = { ...state, phase: { kind: 'starting', conflicts: [] } };
-  if (entry.kind === 'open-claim') return { state: starting, step: { kind: 'open' } };
+  if (entry.kind === 'open-claim') return { state: starting, step: { kind: 'updateWorktree' } };
   if (entry.kind === 'complete-claim') {
     const continued = { ...state, missingProgram: facts.record.claim?.missingProgram };
-    return recall(continued) ?? { state: continued, step: { kind: 'takeComments' } };
+    return examineEarlier(continued) ?? { state: continued, step: { kind: 'takeComments' } };
   }
   if (tip !== undefined && merged !== undefined) {
     const step = { kind: 'enqueue', requested: { commit: tip, start: tip }, round, work: merged } as const;
     return { state: { ...state, phase: { kind: 'recovering' } }, step };
   }
   const finished = facts.earlier?.kind === 'merged' ? undefined : withFinishedWork(state);
-  if (finished !== undefined) return { state: finished, step: { kind: 'prepare' } };
-  const start = task.approvedCommit === undefined ? 'open' : 'locateApproval';
-  return recall(state) ?? { state: starting, step: { kind: start } };
+  if (finished !== undefined) return { state: finished, step: { kind: 'runSetup' } };
+  const start = task.approvedCommit === undefined ? 'updateWorktree' : 'checkApprovedCommit';
+  return examineEarlier(state) ?? { state: starting, step: { kind: start } };
 }
 
 /** The state in which the commit of the worktree is delivered without its agent; undefined if it needs the agent. */
@@ -46,12 +46,17 @@ function withFinishedWork(state: AttemptState): AttemptState | undefined {
 }
 
 /** Examines the verdict on earlier work; undefined if there is none. */
-export function recall(state: AttemptState, message?: string): Transition | undefined {
+export function examineEarlier(state: AttemptState, message?: string): Transition | undefined {
   const { earlier: verdict } = state.facts;
-  return verdict && { state: { ...state, phase: { kind: 'recalling', message } }, step: { kind: 'recall', verdict } };
+  return (
+    verdict && {
+      state: { ...state, phase: { kind: 'examining-earlier', message } },
+      step: { kind: 'showEarlierVerdict', verdict },
+    }
+  );
 }
 
-function initialRound({ entry }: Facts): Round {
+function initialRound({ entry }: AttemptFacts): RoundReport {
   if (entry.kind === 'complete-claim') return entry.report;
   const { denied, output = '', result } = (entry.kind === 'run' && entry.last) || {};
   return { exitCode: 0, output, ...present({ denied, result }) };

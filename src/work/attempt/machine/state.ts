@@ -9,20 +9,20 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import type { Conflict } from '../../worktree/commit/catch-up.ts';
 import type { WorktreeRecord } from '../../worktree/record/record.ts';
-import type { Completed } from '../outcome.ts';
-import type { Ending, Retry, Revisions, Verdict } from '../policy.ts';
-import type { Done, Effect, Fingerprint, Round } from '../steps.ts';
+import type { CompletedAttempt } from '../outcome.ts';
+import type { FinalVerdict, RetryVerdict, RevisionCounts, RoundVerdict } from '../policy.ts';
+import type { AttemptEffect, EffectResult, RoundReport, WorkFingerprint } from '../steps.ts';
 
 /** How the attempt is entered. A claimant works between two calls, each of which may run in a new process. */
-export type Entry =
+export type AttemptEntry =
   /** An attempt that runs until it ends. `last` is the report of the previous attempt, which is kept if no agent has to work. */
   | { readonly kind: 'run'; readonly last: Pick<ExecutionResult, 'denied' | 'output' | 'result'> | undefined }
   | { readonly kind: 'open-claim' }
   | { readonly kind: 'complete-claim'; readonly report: Pick<AttemptResult, 'exitCode' | 'output' | 'usage'> };
 
 /** What the log, the worktree's record and git show when the attempt is entered. */
-export interface Facts {
-  readonly entry: Entry;
+export interface AttemptFacts {
+  readonly entry: AttemptEntry;
   readonly task: Pick<TaskDetail, 'approvedCommit' | 'evidence' | 'id' | 'pendingReview'> &
     /** `prompt` is undefined for a command. */
     Readonly<Record<'prompt' | 'source', string | undefined>>;
@@ -42,25 +42,25 @@ export interface Facts {
 }
 
 /** What the merge queue needs to know about work that has passed the gate. */
-export interface Pass {
+export interface GatePass {
   readonly kind: 'pass';
   readonly checks: Checks;
   readonly request: Pick<RequestedWork, 'addedTests' | 'isPlainRevert' | 'obsoleteTests' | 'reviewed' | 'tests'>;
 }
 
 /** The work of a round is being committed, or is verified as it is because it has no commit. */
-export interface Committing {
+export interface CommitPhase {
   readonly kind: 'committing';
   /** Whether the agent stands behind its changes, if there are any. */
   readonly isDeclared: boolean;
   /** The number of conflicts of this round that were resolved without the agent. */
   readonly merges: number;
   /** The decision of the gate, while it applies. An automatic merge adds nothing that was not checked or approved. */
-  readonly pass?: Pass | undefined;
+  readonly pass?: GatePass | undefined;
 }
 
 /** The commit `tip` is on its way through the gate and the merge queue. */
-export interface Submitting extends Pick<Committing, 'merges' | 'pass'> {
+export interface SubmitPhase extends Pick<CommitPhase, 'merges' | 'pass'> {
   readonly kind: 'submitting';
   readonly tip: string;
   /** Why the commit goes through the gate again. Each cause counts once, in this order. */
@@ -70,34 +70,34 @@ export interface Submitting extends Pick<Committing, 'merges' | 'pass'> {
 type Phase =
   /** The worktree is made ready for its first round, which must resolve `conflicts`. */
   | { readonly kind: 'starting'; readonly conflicts: readonly Conflict[] }
-  /** `Facts.earlier` is being examined. `message`: for a claimant, unless that verdict has another one. */
-  | { readonly kind: 'recalling'; readonly message?: string | undefined }
+  /** `AttemptFacts.earlier` is being examined. `message`: for a claimant, unless that verdict has another one. */
+  | { readonly kind: 'examining-earlier'; readonly message?: string | undefined }
   /** The worktree is made ready to act on `verdict`, or without one to deliver the work that it has. */
-  | { readonly kind: 'resuming'; readonly verdict?: Verdict }
+  | { readonly kind: 'resuming'; readonly verdict?: RoundVerdict }
   /** The result has the work already, because an attempt below log level 6 ended between its merge and its record. */
   | { readonly kind: 'recovering' }
   /** The agent has its turn, or is about to. */
   | { readonly kind: 'working' }
-  | Committing
-  | Submitting;
+  | CommitPhase
+  | SubmitPhase;
 
 /** The state of an attempt between two steps. It is not stored: after a crash, `resume` derives a new one from the facts. */
 export interface AttemptState {
-  readonly facts: Facts;
+  readonly facts: AttemptFacts;
   readonly phase: Phase;
   /** The latest round. Before the first one, it stands for the previous attempt. */
-  readonly round: Round;
+  readonly round: RoundReport;
   /** The agent's result for the work that is being delivered. It replaces that of `round`. */
   readonly result?: AgentResult | undefined;
   /** The result of the latest round that had a commit. */
   readonly committedResult?: AgentResult | undefined;
   /** The verdict on what a claimant has submitted with its previous call. */
-  readonly earlier?: Verdict;
-  readonly revisions: Revisions;
+  readonly earlier?: RoundVerdict;
+  readonly revisions: RevisionCounts;
   /** Set once a commit has reached the gate since the attempt was entered. */
   readonly hasSubmitted?: true;
   /** The failure that the agent was last told about, and the files that it was left with. */
-  readonly failure?: { readonly verdict: Retry; readonly fingerprint: Fingerprint } | undefined;
+  readonly failure?: { readonly verdict: RetryVerdict; readonly fingerprint: WorkFingerprint } | undefined;
   /** Whether earlier tests may be left to the merge queue. False once the queue has returned such work. */
   readonly mayDefer: boolean;
   /** The line in which the latest git hook that refused a commit has reported a missing program. */
@@ -108,16 +108,16 @@ export interface AttemptState {
 export interface AgentStep {
   readonly kind: 'runAgent';
   readonly message?: string | undefined;
-  readonly cause?: Exclude<Verdict, Completed>;
+  readonly cause?: Exclude<RoundVerdict, CompletedAttempt>;
 }
 
-export type Step = Effect | AgentStep | { readonly kind: 'end'; readonly outcome: Ending };
+export type AttemptStep = AttemptEffect | AgentStep | { readonly kind: 'end'; readonly outcome: FinalVerdict };
 
 /** A step that has happened. A round in which the agent fails is no event: it ends the attempt, as an error does. */
-export type AttemptEvent = Done | (AgentStep & { readonly value: Round });
+export type AttemptEvent = EffectResult | (AgentStep & { readonly value: RoundReport });
 
 /** A state, and the step whose event advances it. */
-export interface Transition<S extends Step = Step> {
+export interface Transition<S extends AttemptStep = AttemptStep> {
   readonly state: AttemptState;
   readonly step: S;
 }

@@ -18,7 +18,7 @@ import type { Measure } from '../../merge-queue/measure.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 import { diffId, isRestackOf } from '../../worktree/diff/review-diff.ts';
 import type { AttemptCapacity } from '../capacity.ts';
-import type { AttemptOutcome, Failed } from '../outcome.ts';
+import type { AttemptOutcome, FailedAttempt } from '../outcome.ts';
 import { budgetOf, type CallSetting, callReviewer, newCallId, type ReviewCall } from './call.ts';
 import type { ConsultedAgent } from './consultation.ts';
 import { changesMessage, verdictLine, verdictText } from './messages.ts';
@@ -64,7 +64,7 @@ export interface TaskReviewerOptions extends Omit<CallSetting, 'fence'> {
 }
 
 /** Why there is no verdict. `isFinal`: another call would end alike. */
-interface NoVerdict extends Partial<Pick<Failed, 'code' | 'next'>> {
+interface NoVerdict extends Partial<Pick<FailedAttempt, 'code' | 'next'>> {
   readonly error: string;
   readonly isFinal?: boolean;
   /** What the reviewer has answered instead. It is for the user; the next call gets only `error`. */

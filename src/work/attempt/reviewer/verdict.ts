@@ -9,7 +9,7 @@ import { joinedConcerns } from '#definitions/agents/final-message.ts';
 import { MAX_VERDICT_CHARS, objectSchema } from '../../executors/agent-result.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 
-export type Verdict = Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdict'>;
+export type ReviewerVerdict = Pick<Review, 'comments' | 'concerns' | 'summary' | 'verdict'>;
 
 /** The JSON schema of a verdict, for structured output. */
 export const VERDICT_SCHEMA = objectSchema(
@@ -60,7 +60,7 @@ export function markerOf(id: string): string {
 export function readVerdict(
   { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
   id: string,
-): Verdict | { readonly error: string } {
+): ReviewerVerdict | { readonly error: string } {
   const marked = markedValues(output, id);
   if (marked.length > 1) return { error: 'its answer has several verdicts' };
   const given = [...(structured === undefined ? [] : [structured]), ...marked];
@@ -92,7 +92,7 @@ function parse(text: string): unknown {
   }
 }
 
-function validate(value: unknown): Verdict | { readonly error: string } {
+function validate(value: unknown): ReviewerVerdict | { readonly error: string } {
   if (value === undefined) return { error: 'its verdict is not one JSON object at the end of the answer' };
   const { data, error } = schema.safeParse(value);
   if (data === undefined) {

@@ -8,7 +8,7 @@ import { afterSpending, inNewConversation } from '../../executors/further-call.t
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { resultIn, resultWith } from '../delivery/worktree-ending.ts';
 import { joinedMessage } from '../delivery/worktree-feedback.ts';
-import type { Round } from '../steps.ts';
+import type { RoundReport } from '../steps.ts';
 import { joinedSummary } from '../summaries.ts';
 import type { LocalLease } from './local-lease.ts';
 
@@ -47,7 +47,7 @@ export class AgentRounds {
    * Sends `message` to the agent's session, and calls the executor again while new user comments arrive. The result has
    * the total usage of all calls.
    */
-  async run(message?: string): Promise<ExecutionResult & Round> {
+  async run(message?: string): Promise<ExecutionResult & RoundReport> {
     let result = this.#withSummaries(await this.#round(message));
     while (result.outcome === 'completed') {
       const comments = await this.#inputs.lease.takeComments();
@@ -64,7 +64,7 @@ export class AgentRounds {
    * Replaces the summary of a round with the summaries of all rounds so far. Dependent tasks and the reviewer need to
    * know the whole change, and not only its last correction.
    */
-  #withSummaries(end: ExecutionResult): ExecutionResult & Round {
+  #withSummaries(end: ExecutionResult): ExecutionResult & RoundReport {
     const { prompt, worktree } = this.#execution;
     if (end.outcome !== 'completed' || prompt === undefined) return end;
     const result = worktree === undefined ? end.result : resultIn(end);

@@ -10,7 +10,7 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Executor, SwarmTools } from '../../executors/port.ts';
 import type { FileTrust } from '../../executors/trust/file-trust.ts';
 import type { HookPolicy } from '../../executors/trust/hook-policy.ts';
-import type { AttemptHost, AttemptTrace, Transcript } from '../port.ts';
+import type { AttemptHost, AttemptTrace, TranscriptSink } from '../port.ts';
 import type { SpareSupply } from './spare-supply.ts';
 import type { TaskCheckpointOptions } from './task-checkpoint.ts';
 
@@ -33,7 +33,7 @@ export interface AttemptOptions
   /** The supply of spare checkouts. Absent if the instance makes none. */
   readonly spares?: SpareSupply;
   /** Opens the transcript of an attempt. Absent if no transcripts are written. */
-  openTranscript?(attempt: RecordedAttempt): Transcript;
+  openTranscript?(attempt: RecordedAttempt): TranscriptSink;
   /** Creates the trace of an attempt. Absent if no traces are sent. */
   readonly tracer?: { attemptOf(record: TaskRecord, fence: number): AttemptTrace } | undefined;
   readonly machine: TaskMachine;

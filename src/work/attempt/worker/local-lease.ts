@@ -14,7 +14,7 @@ import { MergeLock } from '../../merge-queue/merge-lock.ts';
 import type { QueueLog } from '../../merge-queue/port.ts';
 import type { LocalQueues } from '../../merge-queue/queue-log.ts';
 import { AttemptInbox } from '../comments.ts';
-import type { TaskLease, Transcript } from '../port.ts';
+import type { TaskLease, TranscriptSink } from '../port.ts';
 import { type OutputSource, ProgressFeed } from '../progress-feed.ts';
 import { AttemptDenials } from './attempt-denials.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
@@ -45,7 +45,11 @@ export class LocalLease implements TaskLease {
   readonly #queues: AssignedTask['queues'];
   readonly #feed: ProgressFeed;
 
-  constructor(options: AttemptOptions & InstanceServices, assigned: AssignedTask, transcript: Transcript | undefined) {
+  constructor(
+    options: AttemptOptions & InstanceServices,
+    assigned: AssignedTask,
+    transcript: TranscriptSink | undefined,
+  ) {
     const { instanceId: holder, machine } = options;
     const { changes, fence, queues, record, signal } = assigned;
     this.#options = options;

@@ -19,13 +19,13 @@ import { narrowed } from '../../executors/narrowing.ts';
 import { requireGuard, requireTrustedText, trustIn, usableAgent } from '../../executors/trust/file-trust.ts';
 import { decideHooks } from '../../executors/trust/hook-policy.ts';
 import { findNamedAgents, ownModelOf, searchFor } from '../../executors/trust/named-agents.ts';
-import type { Failed } from '../outcome.ts';
+import type { FailedAttempt } from '../outcome.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 
 type TaskAgent = Pick<AttemptOptions, 'agentModel' | 'definition' | 'hooks'>;
 
 /** The agent with the keys that apply to this task, or the end of the attempt if this worker cannot provide it. */
-export async function agentOfTask(spec: TaskSpec, worker: AttemptOptions): Promise<TaskAgent | Failed> {
+export async function agentOfTask(spec: TaskSpec, worker: AttemptOptions): Promise<TaskAgent | FailedAttempt> {
   // A planner or tester has a file of its own.
   if (spec.role !== undefined) return worker;
   try {

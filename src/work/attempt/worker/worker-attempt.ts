@@ -44,7 +44,7 @@ import { parkIfStopped } from '../delivery/stops.ts';
 import { driveAttempt } from '../driver.ts';
 import { runRole } from '../goal/role-attempt.ts';
 import { attemptEnvironment, beginAttempt, type OpenedAttempt, openAttempt } from '../open-attempt.ts';
-import type { AttemptOutcome, Failed } from '../outcome.ts';
+import type { AttemptOutcome, FailedAttempt } from '../outcome.ts';
 import type { AttemptHost } from '../port.ts';
 import { ReviewerUnavailable } from '../reviewer/task-reviewer.ts';
 import { showDelay } from '../show-delay.ts';
@@ -64,9 +64,9 @@ import { agentOfTask } from './task-agent.ts';
 import { TaskCheckpoint } from './task-checkpoint.ts';
 
 /** Runs one attempt from pre hook to post hook. Never throws. */
-export type AttemptRunner = (assigned: AssignedTask) => Promise<AttemptOutcome & Cleanup>;
+export type AttemptRunner = (assigned: AssignedTask) => Promise<AttemptOutcome & AttemptCleanup>;
 
-export interface Cleanup {
+export interface AttemptCleanup {
   /** Cleans up the worktree. Must be called when the completion is in the log, or cannot be recorded any more. */
   afterReport?(report: 'recorded' | 'lost'): Promise<void>;
 }
@@ -133,7 +133,7 @@ class WorkerAttempt {
     };
   }
 
-  async run(): Promise<AttemptOutcome & Cleanup> {
+  async run(): Promise<AttemptOutcome & AttemptCleanup> {
     // Whatever went wrong on this machine is a failed attempt, not a task that hangs until its lease ends.
     const outcome = await this.#runAndRelease().catch(
       (error: unknown) => this.#onFullDisk(error) ?? failed(messageOf(error)),
@@ -150,7 +150,7 @@ class WorkerAttempt {
    * Runs the attempt, and releases its worktree and sandbox. A worktree whose work is merged stays locked, and is
    * removed when the completion is recorded.
    */
-  async #runAndRelease(): Promise<AttemptOutcome & Cleanup> {
+  async #runAndRelease(): Promise<AttemptOutcome & AttemptCleanup> {
     let isMerged = false;
     try {
       const outcome = { ...(await this.#runWithHooks()), hooks: this.#hooks, ...this.#lease.denials.report };
@@ -253,7 +253,7 @@ class WorkerAttempt {
    * Why a helper cannot start the task, as a failure. Only a helper checks this, because a host has checked its own
    * machine before the run.
    */
-  async #refusalOfHelper(): Promise<Failed | undefined> {
+  async #refusalOfHelper(): Promise<FailedAttempt | undefined> {
     const { environment, instanceId, machine } = this.#options;
     const { runId = '', spec } = this.#record;
     const instance = machine.instances.get(instanceId);
@@ -458,7 +458,7 @@ class WorkerAttempt {
   }
 }
 
-function failed(reason: string, details: Partial<Failed> = {}): Failed {
+function failed(reason: string, details: Partial<FailedAttempt> = {}): FailedAttempt {
   return { kind: 'failed', reason, next: 'retry', ...details };
 }
 

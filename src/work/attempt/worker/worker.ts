@@ -36,9 +36,9 @@ import type { QueueKeeper } from '../../merge-queue/keeper.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 import { concernsQueues, LocalQueues } from '../../merge-queue/queue-log.ts';
 import { type HeldLease, LeaseRenewer } from '../lease-renewer.ts';
-import { type AttemptOutcome, type Completed, completeCommand, failCommand } from '../outcome.ts';
+import { type AttemptOutcome, type CompletedAttempt, completeCommand, failCommand } from '../outcome.ts';
 import type { SpareSupply } from './spare-supply.ts';
-import type { AttemptRunner, Cleanup } from './worker-attempt.ts';
+import type { AttemptCleanup, AttemptRunner } from './worker-attempt.ts';
 
 export interface WorkerOptions {
   readonly instanceId: string;
@@ -364,7 +364,7 @@ export class Worker {
     await this.#report(held, await runAttempt({ record, fence, signal, changes, queues: this.#queues }), signal);
   }
 
-  async #report(task: TaskFence, outcome: AttemptOutcome & Cleanup, signal: AbortSignal): Promise<void> {
+  async #report(task: TaskFence, outcome: AttemptOutcome & AttemptCleanup, signal: AbortSignal): Promise<void> {
     const { session } = this.#options;
     switch (outcome.kind) {
       case 'completed':
@@ -404,7 +404,7 @@ export class Worker {
 
   async #complete(
     task: TaskFence,
-    { afterReport, commentsUpTo, ...outcome }: Completed & Cleanup,
+    { afterReport, commentsUpTo, ...outcome }: CompletedAttempt & AttemptCleanup,
     signal: AbortSignal,
   ): Promise<void> {
     let report: 'recorded' | 'lost' = 'lost';

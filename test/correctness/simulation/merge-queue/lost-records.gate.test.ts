@@ -8,7 +8,7 @@ const SEEDS = 12;
 const REQUIRED_EVENTS = [
   'message after approval',
   'worktree lost',
-  ...['prepare', 'runAgent', 'recordRound', 'commit', 'inspect', 'clear', 'feedback'].map(
+  ...['runSetup', 'runAgent', 'recordRound', 'commit', 'inspect', 'prepareSubmission', 'beginRevision'].map(
     (step) => `record lost before ${step}`,
   ),
 ];

@@ -26,7 +26,9 @@ const REQUIRED_EVENTS = [
   'reserve ok',
   'approve ok',
   'record-review ok',
-  ...['prepare', 'runAgent', 'recordRound', 'commit', 'inspect', 'clear'].map((step) => `interrupted before ${step}`),
+  ...['runSetup', 'runAgent', 'recordRound', 'commit', 'inspect', 'prepareSubmission'].map(
+    (step) => `interrupted before ${step}`,
+  ),
   'foreign commit',
   'kill',
   'stop',

@@ -4,11 +4,11 @@ import { present } from '#base/values/present.ts';
 import type { Hold } from '#consensus/tasks/task/evidence.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
 import type { ReviewOutcome } from '#work/attempt/reviewer/port.ts';
-import type { Effect, Findings, Steps } from '#work/attempt/steps.ts';
+import type { AttemptEffect, AttemptSteps, GateFindings } from '#work/attempt/steps.ts';
 import { MAX_AGENT_MS } from './outage-steps.ts';
 import type { SimulatedLease } from './simulated-lease.ts';
 
-export class ModelSteps implements Steps {
+export class ModelSteps implements AttemptSteps {
   readonly #lease: SimulatedLease;
 
   constructor(lease: SimulatedLease) {
@@ -19,21 +19,21 @@ export class ModelSteps implements Steps {
     return this.#lease.setting.world;
   }
 
-  async locateApproval() {
+  async checkApprovedCommit() {
     return undefined;
   }
 
-  async open() {
+  async updateWorktree() {
     return { conflicts: [], missing: undefined };
   }
 
-  async prepare() {
+  async runSetup() {
     await this.#lease.outages.run('setup');
     await this.#lease.outages.merger.report('working');
     return undefined;
   }
 
-  async recordRound({ round: { result } }: Effect<'recordRound'>) {
+  async recordRound({ round: { result } }: AttemptEffect<'recordRound'>) {
     Object.assign(this.#lease.worktree, { isUnfinished: isStop(result), isRevising: false });
     return { result, isDeclared: !isStop(result) };
   }
@@ -57,11 +57,11 @@ export class ModelSteps implements Steps {
     return [];
   }
 
-  async emptyRequest(): Promise<undefined> {
+  async noChangeRequest(): Promise<undefined> {
     throw new Error('the model of the agent always has a change');
   }
 
-  async screen({ tip: commit }: Effect<'screen'>) {
+  async screen({ tip: commit }: AttemptEffect<'screen'>) {
     const { chance, plan } = this.#world;
     await this.#lease.capacity.beginChecks();
     const warning =
@@ -69,7 +69,7 @@ export class ModelSteps implements Steps {
     return { commit, start: this.#lease.worktree.start ?? commit, ...present({ warning }) };
   }
 
-  async publish({ commit, remote, start }: Effect<'publish'>) {
+  async publish({ commit, remote, start }: AttemptEffect<'publish'>) {
     const { capacity, claim, outages, spec } = this.#lease;
     if (spec.review === undefined) await capacity.release();
     if (remote !== undefined) await outages.run('git');
@@ -83,7 +83,7 @@ export class ModelSteps implements Steps {
     return { tree, head: await this.#lease.head(), commentsUpTo: inbox.upTo };
   }
 
-  async inspect({ change: { commit }, mayDefer }: Effect<'inspect'>): Promise<Findings> {
+  async inspect({ change: { commit }, mayDefer }: AttemptEffect<'inspect'>): Promise<GateFindings> {
     const { setting, signal } = this.#lease;
     if (this.#world.plan.hasChecks) await setting.host.step(MAX_AGENT_MS, signal);
     const { earlierTests, weakens } = this.#world.repository.changeOf(commit);
@@ -93,7 +93,7 @@ export class ModelSteps implements Steps {
     return { holds: kinds.flatMap((kind): Hold[] => (kind ? [{ kind, text: kind }] : [])), details: '' };
   }
 
-  async review({ change: { commit, start }, findings: { holds } }: Effect<'review'>): Promise<ReviewOutcome> {
+  async review({ change: { commit, start }, findings: { holds } }: AttemptEffect<'review'>): Promise<ReviewOutcome> {
     const lease = this.#lease;
     const { capacity, claim, inbox, log, setting, signal } = lease;
     const pending = { commit, output: '', commentsUpTo: inbox.upTo };
@@ -121,11 +121,11 @@ export class ModelSteps implements Steps {
       : { kind: 'changes', reason: 'a comment', message: 'rename it' };
   }
 
-  async forgetLoss() {
+  async forgetLostTests() {
     this.#lease.worktree.lostTests = undefined;
   }
 
-  async clear({ requested: { commit } }: Effect<'clear'>) {
+  async prepareSubmission({ requested: { commit } }: AttemptEffect<'prepareSubmission'>) {
     const { capacity, inbox, spec } = this.#lease;
     const { repository } = this.#world;
     await capacity.release();
@@ -135,7 +135,7 @@ export class ModelSteps implements Steps {
     return isBaseNew && repository.contains(commit, spec.base) ? { onto: spec.base } : {};
   }
 
-  async enqueue({ requested: given, work }: Effect<'enqueue'>) {
+  async enqueue({ requested: given, work }: AttemptEffect<'enqueue'>) {
     const lease = this.#lease;
     const { capacity, claim, inbox, log, signal } = lease;
     const { file = claim.taskId, waiver: tests } = this.#world.repository.changeOf(given.commit);
@@ -152,19 +152,19 @@ export class ModelSteps implements Steps {
     }
   }
 
-  async recall({ verdict }: Effect<'recall'>) {
+  async showEarlierVerdict({ verdict }: AttemptEffect<'showEarlierVerdict'>) {
     return verdict;
   }
 
-  async archive({ work }: Effect<'archive'>) {
+  async archive({ work }: AttemptEffect<'archive'>) {
     return work;
   }
 
-  async compare({ rejection: { head }, work: { commit = head } }: Effect<'compare'>) {
+  async findOtherWork({ rejection: { head }, work: { commit = head } }: AttemptEffect<'findOtherWork'>) {
     return !this.#world.repository.contains(commit, head);
   }
 
-  async recordLoss({ commit }: Effect<'recordLoss'>) {
+  async recordLostTests({ commit }: AttemptEffect<'recordLostTests'>) {
     const { worktree } = this.#lease;
     worktree.lostTests = commit;
     const onTold = async () => {
@@ -173,7 +173,7 @@ export class ModelSteps implements Steps {
     return { wasAsked: worktree.wasAskedAboutLoss === true, onTold };
   }
 
-  awaitTurn() {
+  awaitQueueTurn() {
     return this.#lease.outages.merger.untilResumed(undefined as never);
   }
 
@@ -192,9 +192,9 @@ export class ModelSteps implements Steps {
     return true;
   }
 
-  async feedback({ cause }: Effect<'feedback'>) {
+  async beginRevision({ cause }: AttemptEffect<'beginRevision'>) {
     const { capacity, outages } = this.#lease;
-    if (cause.kind === 'retry' && cause.rejection !== undefined) await this.awaitTurn();
+    if (cause.kind === 'retry' && cause.rejection !== undefined) await this.awaitQueueTurn();
     await capacity.acquire('round');
     await outages.run('git');
     await outages.run('setup');
@@ -202,7 +202,7 @@ export class ModelSteps implements Steps {
     return { message: cause.message, fingerprint: await this.fingerprint() };
   }
 
-  async beginAgain() {
+  async discardWork() {
     throw new Error('the work of an agent must not be discarded');
   }
 }

@@ -68,7 +68,7 @@ test.each<{ why: string; facts: GivenFacts; script: Script; reviews?: number; ho
   expect(outcome).toMatchObject(holds === undefined ? { kind: 'completed' } : { next: 'park', code: 'NEEDS_APPROVAL' });
   const parkedWith = outcome?.kind === 'failed' ? outcome.work?.checks?.holds : undefined;
   expect(parkedWith?.map(({ kind }) => kind).join(' ')).toBe(holds);
-  expect(all('forgetLoss')).toHaveLength(holds === undefined ? 0 : 1);
+  expect(all('forgetLostTests')).toHaveLength(holds === undefined ? 0 : 1);
 });
 
 test('held-back content is neither pushed nor reviewed', () => {

@@ -17,7 +17,7 @@ const COMMAND = { task: { prompt: undefined } };
 const UNCHANGED = { commit: [committed(undefined)] };
 const NO_CHANGE = { runAgent: [{ output: 'NO CHANGES: it works' }], ...UNCHANGED };
 const SETUP_FAILS = {
-  prepare: [{ code: 'SETUP_FAILED', reason: 'exit 7', advice: 'exit 7; fix', output: 'no' }],
+  runSetup: [{ code: 'SETUP_FAILED', reason: 'exit 7', advice: 'exit 7; fix', output: 'no' }],
 } as const;
 const LOST = rejected('TESTS_LOST');
 const MISSING_PROGRAM = { commit: [{ refused: 'the hook failed\nsh: eslint: not found' }] };
@@ -30,7 +30,7 @@ const onRedBase = (output: string) => rejected('BASE_FAILING', { output, isBaseR
 test.each<{ why: string; facts?: GivenFacts; script: Script; expected: object }>([
   {
     why: 'a missing directory fails for good',
-    script: { open: [{ conflicts: [], missing: 'no such directory' }] },
+    script: { updateWorktree: [{ conflicts: [], missing: 'no such directory' }] },
     expected: { rounds: 0, requests: 0, outcome: { next: 'final', code: 'BAD_INPUT' } },
   },
   {
@@ -46,7 +46,10 @@ test.each<{ why: string; facts?: GivenFacts; script: Script; expected: object }>
   },
   {
     why: 'or conflict markers',
-    script: { ...SETUP_FAILS, open: [{ conflicts: [{ file: 'a', theirs: '' } as Conflict], missing: undefined }] },
+    script: {
+      ...SETUP_FAILS,
+      updateWorktree: [{ conflicts: [{ file: 'a', theirs: '' } as Conflict], missing: undefined }],
+    },
     expected: { rounds: 1, requests: 1, outcome: COMPLETED },
   },
   {
@@ -88,7 +91,7 @@ test.each<{ why: string; facts?: GivenFacts; script: Script; expected: object }>
   {
     why: 'but runs once more if it fails together with other work',
     facts: COMMAND,
-    script: { enqueue: [rejected('VERIFY_FAILED')], compare: [true] },
+    script: { enqueue: [rejected('VERIFY_FAILED')], findOtherWork: [true] },
     expected: { rounds: 2, requests: 2, outcome: parked('VERIFY_FAILED') },
   },
   {
@@ -114,12 +117,12 @@ test.each<{ why: string; facts?: GivenFacts; script: Script; expected: object }>
   },
   {
     why: 'a comment reaches the agent before the queue',
-    script: { clear: [{ comments: 'shorter' }, {}] },
+    script: { prepareSubmission: [{ comments: 'shorter' }, {}] },
     expected: { rounds: 2, requests: 1, outcome: COMPLETED },
   },
   {
     why: 'reserved files park the task',
-    script: { clear: [{ reserved: { id: 'r', holder: 'ann', paths: ['a'], mode: 'exclusive' } }] },
+    script: { prepareSubmission: [{ reserved: { id: 'r', holder: 'ann', paths: ['a'], mode: 'exclusive' } }] },
     expected: { rounds: 1, requests: 0, outcome: parked('RESERVED') },
   },
   {
@@ -179,12 +182,12 @@ test('"no change" after feedback refers to that round only', () => {
     output: '',
     result: one,
   }));
-  expect(play({}, { runAgent, clear: [{ comments: 'sure?' }, {}] }).outcome?.result).toEqual(result);
+  expect(play({}, { runAgent, prepareSubmission: [{ comments: 'sure?' }, {}] }).outcome?.result).toEqual(result);
 });
 
 describe('the same files after a failure', () => {
   const SAME = { tree: 'tree', head: 'head', commentsUpTo: 0 };
-  const FAILS = { enqueue: [rejected('VERIFY_FAILED')], feedback: [{ message: 'fix it', fingerprint: SAME }] };
+  const FAILS = { enqueue: [rejected('VERIFY_FAILED')], beginRevision: [{ message: 'fix it', fingerprint: SAME }] };
   const failure = { code: 'VERIFY_FAILED', reason: 'it fails', output: '' } as const;
 
   test('are not verified again: the agent is told once, and the task parks with its latest commit', () => {
@@ -193,14 +196,14 @@ describe('the same files after a failure', () => {
       { ...FAILS, fingerprint: [SAME], commit: [committed(TIP), committed('reworded')] },
     );
     expect([all('runAgent').length, all('inspect').length, all('enqueue').length]).toEqual([3, 1, 1]);
-    expect(all('feedback')[1]?.cause.message).toMatch(/^Nothing has changed.*not ok/s);
+    expect(all('beginRevision')[1]?.cause.message).toMatch(/^Nothing has changed.*not ok/s);
     expect(outcome).toMatchObject({ ...parked('VERIFY_FAILED'), reason: 'it fails', work: { commit: 'reworded' } });
   });
 
   /** `checks`: how often the work is inspected. An attempt has four rounds at most. */
   test.each<{ why: string; facts?: GivenFacts; script: Script; checks: number }>([
     { why: 'nor after a failure at the gate', script: { inspect: [{ ...CLEAN, failure }] }, checks: 1 },
-    { why: 'nor after a failure together with other work', script: { compare: [true] }, checks: 1 },
+    { why: 'nor after a failure together with other work', script: { findOtherWork: [true] }, checks: 1 },
     { why: 'other files are', script: { fingerprint: [{ ...SAME, tree: 'other' }] }, checks: 4 },
     { why: 'so are these on a new head', script: { fingerprint: [{ ...SAME, head: 'later' }] }, checks: 4 },
     { why: 'or after a comment', script: { fingerprint: [{ ...SAME, commentsUpTo: 7 }] }, checks: 4 },
@@ -242,7 +245,7 @@ describe('a claimant', () => {
 
   test('keeps its task while files are reserved', () => {
     const reserved = { id: 'r', holder: 'ann', paths: ['a'], mode: 'exclusive' } as const;
-    const { last } = play({ entry: COMPLETE_CLAIM }, { clear: [{ reserved }] });
+    const { last } = play({ entry: COMPLETE_CLAIM }, { prepareSubmission: [{ reserved }] });
     expect(last).toMatchObject({ kind: 'runAgent', cause: { code: 'RESERVED' } });
   });
 });

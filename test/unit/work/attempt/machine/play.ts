@@ -3,19 +3,19 @@
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import { next } from '#work/attempt/machine/next.ts';
 import { resume } from '#work/attempt/machine/resume.ts';
-import type { AttemptEvent, Facts, Step } from '#work/attempt/machine/state.ts';
+import type { AttemptEvent, AttemptFacts, AttemptStep } from '#work/attempt/machine/state.ts';
 import type { MergeVerdict } from '#work/merge-queue/merger.ts';
 
 type Kind = AttemptEvent['kind'];
 type Value<K extends Kind> = Extract<AttemptEvent, { readonly kind: K }>['value'];
-type StepOf<K extends Kind> = Extract<Step, { readonly kind: K }>;
+type StepOf<K extends Kind> = Extract<AttemptStep, { readonly kind: K }>;
 
 /** The values of each kind of step in turn, of which the last one repeats. Other steps succeed. */
 export type Script = { readonly [K in Kind]?: readonly Value<K>[] };
 
-export type GivenFacts = Partial<Omit<Facts, 'spec' | 'task'>> & {
-  readonly spec?: Partial<Facts['spec']>;
-  readonly task?: Partial<Facts['task']>;
+export type GivenFacts = Partial<Omit<AttemptFacts, 'spec' | 'task'>> & {
+  readonly spec?: Partial<AttemptFacts['spec']>;
+  readonly task?: Partial<AttemptFacts['task']>;
 };
 
 export const TIP = 'tip';
@@ -40,7 +40,7 @@ const MAX_STEPS = 1_000;
 
 /** Plays until the attempt ends. A claimant's call also ends at the agent's turn. */
 export function play(given: GivenFacts, script: Script = {}) {
-  const facts: Facts = {
+  const facts: AttemptFacts = {
     entry: { kind: 'run', last: undefined },
     record: {},
     branch: WORK.branch,
@@ -49,7 +49,7 @@ export function play(given: GivenFacts, script: Script = {}) {
     spec: { run: 'r1', base: 'base', verify: 'test', ...given.spec },
     task: { id: 'a', prompt: 'work', source: undefined, ...given.task },
   };
-  const steps: Step[] = [];
+  const steps: AttemptStep[] = [];
   const all = <K extends Kind>(kind: K) => steps.filter((one): one is StepOf<K> => one.kind === kind);
   let { state, step } = resume(facts);
   while (step.kind !== 'end' && (step.kind !== 'runAgent' || facts.entry.kind === 'run')) {
@@ -62,9 +62,9 @@ export function play(given: GivenFacts, script: Script = {}) {
   return { all, outcome, state, last: step, kinds: steps.map(({ kind }) => kind).join(' ') };
 }
 
-function usualValue(step: Exclude<Step, { readonly kind: 'end' }>): unknown {
+function usualValue(step: Exclude<AttemptStep, { readonly kind: 'end' }>): unknown {
   switch (step.kind) {
-    case 'open':
+    case 'updateWorktree':
       return { conflicts: [], missing: undefined };
     case 'runAgent':
       return { output: 'DONE' };
@@ -74,7 +74,7 @@ function usualValue(step: Exclude<Step, { readonly kind: 'end' }>): unknown {
       return committed(TIP);
     case 'listIgnored':
       return [];
-    case 'emptyRequest':
+    case 'noChangeRequest':
       return { commit: 'head', start: 'head' };
     case 'screen':
       return { start: 'base', commit: step.tip };
@@ -82,20 +82,20 @@ function usualValue(step: Exclude<Step, { readonly kind: 'end' }>): unknown {
       return { ...step, work: { ...WORK, commit: step.commit } };
     case 'inspect':
       return CLEAN;
-    case 'clear':
+    case 'prepareSubmission':
       return {};
     case 'enqueue':
       return { ...MERGED, work: { ...step.work, merged: step.work.commit !== undefined } };
-    case 'recall':
+    case 'showEarlierVerdict':
       return step.verdict;
     case 'archive':
       return step.work;
-    case 'compare':
+    case 'findOtherWork':
     case 'catchUp':
       return false;
-    case 'recordLoss':
+    case 'recordLostTests':
       return { wasAsked: false, onTold: async () => undefined };
-    case 'feedback':
+    case 'beginRevision':
       return { message: step.cause.message };
     default:
       return undefined;

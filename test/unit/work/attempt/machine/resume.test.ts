@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { COMPLETE_CLAIM, type GivenFacts, MERGED, play, rejected, type Script, TIP, WORK } from './play.ts';
 
-const DELIVER = 'recordRound commit screen publish inspect clear enqueue archive';
-const START = `open prepare runAgent ${DELIVER}`;
-const REVISE = `prepare feedback runAgent ${DELIVER}`;
+const DELIVER = 'recordRound commit screen publish inspect prepareSubmission enqueue archive';
+const START = `updateWorktree runSetup runAgent ${DELIVER}`;
+const REVISE = `runSetup beginRevision runAgent ${DELIVER}`;
 
 const approved = { tip: TIP, task: { approvedCommit: TIP } };
 const pendingReview = { index: 1, commit: TIP, output: 'for the reviewer', commentsUpTo: 0 };
@@ -21,48 +21,48 @@ test.each<Row>([
   { why: 'a new worktree starts', facts: {}, kinds: START },
   { why: 'a commit that was never submitted needs its agent', facts: { tip: TIP }, kinds: START },
   { why: 'merged work is only recorded', facts: { ...approved, merged: WORK }, kinds: 'enqueue archive' },
-  { why: 'an approved commit needs no agent', facts: approved, kinds: `prepare ${DELIVER}` },
-  { why: 'also in a new worktree', facts: { ...approved, isNew: true }, kinds: `prepare ${DELIVER}` },
+  { why: 'an approved commit needs no agent', facts: approved, kinds: `runSetup ${DELIVER}` },
+  { why: 'also in a new worktree', facts: { ...approved, isNew: true }, kinds: `runSetup ${DELIVER}` },
   {
     why: 'an approval overrides an earlier rejection',
     facts: { ...approved, earlier: rejected('TESTS_LOST') },
-    kinds: `prepare ${DELIVER}`,
+    kinds: `runSetup ${DELIVER}`,
   },
   {
     why: 'an approval of another commit does not count',
     facts: { ...approved, tip: 'later' },
-    kinds: `locateApproval ${START}`,
+    kinds: `checkApprovedCommit ${START}`,
   },
   {
     why: 'nor does one after which the agent stopped',
     facts: { ...approved, entry: blocked },
-    kinds: `locateApproval ${START}`,
+    kinds: `checkApprovedCommit ${START}`,
   },
   {
     why: 'nor one with unfinished work',
     facts: { ...approved, record: { isUnfinished: true } },
-    kinds: `locateApproval ${START}`,
+    kinds: `checkApprovedCommit ${START}`,
   },
   {
     why: 'nor one whose revision was interrupted',
     facts: { ...approved, record: { isRevising: true }, earlier: rejected('VERIFY_FAILED') },
-    kinds: `recall compare ${REVISE}`,
+    kinds: `showEarlierVerdict findOtherWork ${REVISE}`,
   },
   {
     why: 'the output of a command is no stop',
     facts: { tip: TIP, task: { approvedCommit: TIP, prompt: undefined }, entry: blocked },
-    kinds: `prepare ${DELIVER}`,
+    kinds: `runSetup ${DELIVER}`,
   },
   {
     why: 'an approved commit on another machine parks the task',
     facts: { task: approved.task },
-    script: { locateApproval: ['it is elsewhere'] },
-    kinds: 'locateApproval',
+    script: { checkApprovedCommit: ['it is elsewhere'] },
+    kinds: 'checkApprovedCommit',
   },
   {
     why: 'a commit in review needs no agent',
     facts: { tip: TIP, task: { pendingReview } },
-    kinds: `prepare ${DELIVER}`,
+    kinds: `runSetup ${DELIVER}`,
   },
   { why: 'a review of another commit does not count', facts: { tip: 'later', task: { pendingReview } }, kinds: START },
   {
@@ -73,34 +73,38 @@ test.each<Row>([
   {
     why: 'work that the queue has merged completes',
     facts: { tip: TIP, earlier: MERGED },
-    kinds: 'recall archive prepare',
+    kinds: 'showEarlierVerdict archive runSetup',
   },
   {
     why: 'rejected work is revised',
     facts: { tip: TIP, earlier: rejected('VERIFY_FAILED'), isAsSubmitted: true },
-    kinds: `recall compare ${REVISE}`,
+    kinds: `showEarlierVerdict findOtherWork ${REVISE}`,
   },
   {
     why: 'an earlier conflict goes to the agent',
     facts: { tip: TIP, earlier: rejected('MERGE_CONFLICT') },
-    kinds: `recall compare ${REVISE}`,
+    kinds: `showEarlierVerdict findOtherWork ${REVISE}`,
   },
   {
     why: 'so does a loss of tests',
     facts: { tip: TIP, earlier: rejected('TESTS_LOST') },
-    kinds: `recall recordLoss ${REVISE}`,
+    kinds: `showEarlierVerdict recordLostTests ${REVISE}`,
   },
   {
     why: 'and so do comments',
     facts: { tip: TIP, earlier: rejected('NEW_COMMENTS') },
-    kinds: `recall awaitTurn takeComments ${REVISE}`,
+    kinds: `showEarlierVerdict awaitQueueTurn takeComments ${REVISE}`,
   },
   {
     why: 'unchecked work only passes the gate again',
     facts: { tip: TIP, earlier: unchecked, isAsSubmitted: true },
-    kinds: `prepare ${DELIVER}`,
+    kinds: `runSetup ${DELIVER}`,
   },
-  { why: 'unless its revision has begun', facts: { tip: TIP, earlier: unchecked }, kinds: `recall ${REVISE}` },
+  {
+    why: 'unless its revision has begun',
+    facts: { tip: TIP, earlier: unchecked },
+    kinds: `showEarlierVerdict ${REVISE}`,
+  },
 ])('a worker: $why', ({ facts, kinds, script }) => {
   expect(play(facts, script).kinds).toBe(kinds);
 });
@@ -120,19 +124,23 @@ describe('a claimant', () => {
   const open = { kind: 'open-claim' } as const;
 
   test.each<Row>([
-    { why: 'opens a new worktree', facts: { entry: open }, kinds: 'open prepare' },
-    { why: 'opens one with an approved commit', facts: { ...approved, entry: open }, kinds: 'open prepare' },
+    { why: 'opens a new worktree', facts: { entry: open }, kinds: 'updateWorktree runSetup' },
+    { why: 'opens one with an approved commit', facts: { ...approved, entry: open }, kinds: 'updateWorktree runSetup' },
     {
       why: 'learns of an earlier rejection',
       facts: { entry: open, earlier: rejected('VERIFY_FAILED') },
-      kinds: 'open prepare recall compare feedback',
+      kinds: 'updateWorktree runSetup showEarlierVerdict findOtherWork beginRevision',
     },
-    { why: 'completes', facts: { entry: COMPLETE_CLAIM }, kinds: `takeComments prepare ${DELIVER}` },
-    { why: 'completes merged work again', facts: { entry: COMPLETE_CLAIM, earlier: MERGED }, kinds: 'recall archive' },
+    { why: 'completes', facts: { entry: COMPLETE_CLAIM }, kinds: `takeComments runSetup ${DELIVER}` },
+    {
+      why: 'completes merged work again',
+      facts: { entry: COMPLETE_CLAIM, earlier: MERGED },
+      kinds: 'showEarlierVerdict archive',
+    },
     {
       why: 'completes revised work',
       facts: { entry: COMPLETE_CLAIM, earlier: rejected('VERIFY_FAILED') },
-      kinds: `recall compare takeComments prepare ${DELIVER}`,
+      kinds: `showEarlierVerdict findOtherWork takeComments runSetup ${DELIVER}`,
     },
     {
       why: 'reads comments before anything is committed',
