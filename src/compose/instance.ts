@@ -12,6 +12,7 @@ import { reportStandInReadiness } from '#runs/host/stand-in-reporter.ts';
 import { SharedRunCleaner } from '#runs/machines/cleaner.ts';
 import { keepMemberAwake } from '#runs/machines/member-awake.ts';
 import { Successor } from '#runs/machines/successor.ts';
+import { cloneOf } from '#runs/machines/successor-clone.ts';
 import { createCrdtSynchronizer } from '#siblings/crdt-synchronizer/plugin.ts';
 import { createPerformanceBenchmarker } from '#siblings/performance-benchmarker/plugin.ts';
 import { createQuorumManager, refuseQuorumRequests } from '#siblings/quorum-manager/plugin.ts';
@@ -171,7 +172,7 @@ function actsForClone({ assignment, capacity, id }: ComposeOptions, { nodes }: R
 
 function sharedRunPlugins(attempts: AttemptOptions): readonly PluginFactory[] {
   return [
-    (host) => new Successor(host, attempts.workspace),
+    (host) => new Successor(host, cloneOf(host, attempts.workspace)),
     (host) => reportStandInReadiness(host, attempts.workspace),
     (host) => new SharedRunCleaner(host, attempts),
     (host) => keepMemberAwake(host, process.env),

@@ -6,7 +6,7 @@ import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import { followJson, hasEnded } from '#consensus/tasks/run/run.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { clearRun, closeRun, hostOf, readRunOrder } from '#swarm/data-dir/run-folder.ts';
+import { clearRun, closeRun, readRunOrder } from '#swarm/data-dir/run-folder.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
 import type { AttemptOptions } from '#work/attempt/worker/attempt-options.ts';
 import { resultPlaceOf } from '#work/attempt/worker/queue-workspace.ts';
@@ -14,7 +14,8 @@ import { cleanWorktrees, runsWithLeftovers } from '#work/worktree/cleanup/clean-
 import { removeRemoteBranches, supersededBranches } from '#work/worktree/cleanup/remote-branches.ts';
 import { adoptResult } from '#work/worktree/result/local-result.ts';
 import { journalOf } from '../record/follow-journal.ts';
-import { runFolderIn, successionIn } from './successor.ts';
+import { successionIn } from './successor.ts';
+import { cloneOf, runFolderIn } from './successor-clone.ts';
 
 const FIRST_PAUSE_MS: Millis = 500;
 const MAX_PAUSE_MS: Millis = 300_000;
@@ -103,7 +104,8 @@ export class SharedRunCleaner implements InstancePlugin {
     const directory = runFolderIn(this.#host, run);
     // A clone that has just started is not registered yet, and so does not know whether it is to land the run.
     const isRegistered = machine.instances.has(this.#host.id);
-    if (!isRegistered || hostOf(directory) !== undefined || successionIn(this.#host, run) !== undefined) return false;
+    const clone = cloneOf(this.#host, this.#attempts.workspace);
+    if (!isRegistered || clone.isHosted(run) || successionIn(this.#host, clone, run) !== undefined) return false;
     // This machine has hosted the run, and another one has ended it.
     const order = readRunOrder(directory);
     if (order !== undefined) (order.keep === true ? closeRun : clearRun)(directory);

@@ -1,23 +1,12 @@
 /** Starts a host or a follower in this clone for a shared run that needs one. `successionOf` decides; this keeps the time. */
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
-import type { SwarmFolder } from '#base/state/state-layout.ts';
-import { stateAround } from '#base/state/user-folder.ts';
 import { pause } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { followJson } from '#consensus/tasks/run/run.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
-import { type Succession, successionOf } from '#consensus/tasks/run/succession.ts';
-import { hostOf, isUnfinished, readRunOrder, removeRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
-import { openProject } from '#swarm/data-dir/state-folder.ts';
+import { type Candidate, type Succession, successionOf } from '#consensus/tasks/run/succession.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
-import { isAskedToFollow } from '../read/following.ts';
-import { journalOf } from '../record/follow-journal.ts';
-import { hasDiedUnasked } from '../record/stop-request.ts';
-import type { TakeoverJob } from './takeover.ts';
 
 /**
  * The pause after the first try to take over a run. It doubles, so that a machine that cannot host a run leaves it to
@@ -25,42 +14,34 @@ import type { TakeoverJob } from './takeover.ts';
  */
 const FIRST_PAUSE_MS: Millis = 5_000;
 const MAX_PAUSE_MS: Millis = 300_000;
-/** The time after the end of a run within which its host is expected to start following. Later, only a user does that. */
-const FOLLOWER_START_MS: Millis = 600_000;
 
-/** The directory of a run in the clone of an instance. It may not exist. */
-export function runFolderIn({ folder }: Pick<PluginHost, 'folder'>, { key }: RunRecord): SwarmFolder {
-  return runFolderOf({ runs: join(stateAround(folder.root), 'runs') }, key);
+type Member = Pick<PluginHost, 'clock' | 'id' | 'machine' | 'onTrouble' | 'readBarrier'>;
+
+/** The files and processes of the clone in which an instance works. */
+export interface SuccessorClone {
+  /** @throws SwarmError if the run's directory or the record of its follower cannot be read. */
+  factsOf(run: RunRecord): Omit<Candidate, 'instanceId'>;
+  /** Whether a process of this clone has the lock of the run. */
+  isHosted(run: RunRecord): boolean;
+  /** Starts a detached host or follower. Rejects if that process fails to start. */
+  launch(run: RunRecord, takeover: Omit<Succession, 'delayMs'>): Promise<void>;
 }
 
-/** What the clone of an instance is to do for a run. @throws SwarmError if the run's directory or the record of its follower cannot be read. */
-export function successionIn(host: PluginHost, run: RunRecord): Succession | undefined {
-  const folder = runFolderIn(host, run);
-  const order = readRunOrder(folder);
-  const hasStarted = order !== undefined && order.isStandIn !== true;
-  const follower = followerOf(run);
-  const hasLostProcess = hasDiedUnasked(folder);
-  return successionOf(host.machine, run, { follower, hasLostProcess, hasStarted, instanceId: host.id });
-}
-
-/** The member machine that follows the pull request of the run, or has just opened it and is about to. */
-function followerOf({ changedAt, follow, id, plan, result }: RunRecord): string | undefined {
-  if (follow !== undefined) return journalOf({ id, ...followJson(follow) })?.machine;
-  const isStarting = result?.pullRequest !== undefined && Date.now() - changedAt < FOLLOWER_START_MS;
-  return isStarting && isAskedToFollow({ id, settings: plan.settings }) ? plan.sharing?.host : undefined;
+/** What the clone of an instance is to do for a run. @throws as `SuccessorClone.factsOf` */
+export function successionIn({ id, machine }: Member, clone: SuccessorClone, run: RunRecord): Succession | undefined {
+  return successionOf(machine, run, { ...clone.factsOf(run), instanceId: id });
 }
 
 export class Successor implements InstancePlugin {
-  readonly #host: PluginHost;
-  readonly #clone: string;
+  readonly #host: Member;
+  readonly #clone: SuccessorClone;
   readonly #stopping = new AbortController();
   /** The runs that `#attend` is busy with. */
   readonly #attended = new Set<string>();
   /** How long to wait after the next try, by run id. */
   readonly #pauses = new Map<string, Millis>();
 
-  /** `clone` is the directory in which the instance works. */
-  constructor(host: PluginHost, clone: string) {
+  constructor(host: Member, clone: SuccessorClone) {
     this.#host = host;
     this.#clone = clone;
   }
@@ -92,7 +73,7 @@ export class Successor implements InstancePlugin {
 
   #successionOf(runId: string): Succession | undefined {
     const run = this.#host.machine.runs.get(runId);
-    return run === undefined || this.#stopping.signal.aborted ? undefined : successionIn(this.#host, run);
+    return run === undefined || this.#stopping.signal.aborted ? undefined : successionIn(this.#host, this.#clone, run);
   }
 
   async #attend(runId: string): Promise<void> {
@@ -121,22 +102,10 @@ export class Successor implements InstancePlugin {
     const isCurrent = await this.#host.readBarrier().then(() => true, ifSwarmError);
     const [run, due] = [this.#host.machine.runs.get(runId), this.#successionOf(runId)];
     if (!isCurrent || run === undefined || due?.fence !== fence || due.duty !== duty) return false;
-    const folder = runFolderIn(this.#host, run);
-    if (hostOf(folder) !== undefined) return false;
-    const isNew = !existsSync(folder.root);
-    await this.#launch({ key: run.key, takeover: { duty, fence } }).catch((error: unknown) => {
-      if (isNew && hostOf(folder) === undefined && !isUnfinished(folder)) removeRun(folder);
+    if (this.#clone.isHosted(run)) return false;
+    await this.#clone.launch(run, { duty, fence }).catch((error: unknown) => {
       this.#host.onTrouble(new Error(`this machine does not take over run ${runId}: ${messageOf(error)}`));
     });
     return true;
-  }
-
-  async #launch(job: TakeoverJob): Promise<void> {
-    const { folder } = this.#host;
-    const { detach } = await import('../host/detached-process.ts');
-    const cwd = this.#clone;
-    const project = openProject({ cwd, dir: stateAround(folder.root) });
-    // The warnings of the host are in its own log.
-    await detach(job.key, job, { cwd, environment: process.env, project, warn: () => undefined });
   }
 }
