@@ -192,7 +192,7 @@ function reviewLines(review: Review, task: CheckedTask): readonly EvidenceLine[]
   const current = currentReview(task);
   const isCurrent = review === current;
   const isNotable = isCurrent && (verdict !== 'approve' || holds.length + comments.length > 0);
-  const who = [agent, executor.startsWith('exec:') ? 'exec' : executor, model ?? []].flat().join(', ');
+  const who = [agent, executor.replace(/:.*/s, ''), model ?? []].flat().join(', ');
   const accepted = verdict === 'approve' && holds.length > 0 ? `, accepting ${kindsText(holds)}` : '';
   const user = isCurrent ? overrulingApproval(task)?.by : undefined;
   const remark = user === undefined ? accepted : `, then approved by ${user}`;

@@ -51,6 +51,8 @@ export interface AgentDefinition {
   readonly source: AgentOrigin;
   /** Present while it works on a task that names it: the agent of the worker, whose permissions it cannot exceed. */
   readonly narrows?: AgentDefinition;
+  /** Present for a tester: the rules in `tools.denied` that come from the workers' files instead of its own. */
+  readonly inheritedRules?: readonly string[];
 }
 
 /** The files that decide what the agent may do, and that it must therefore not change. */

@@ -1,4 +1,5 @@
 /** Finds the values of a task file that are not the text which their author sees, as in `prompt: Fix issue #12`. */
+import { isCustomExecutor } from '../agents/executor-name.ts';
 import type { YamlValue } from '../agents/yaml.ts';
 import { COMMENT_GAP } from '../agents/yaml-properties.ts';
 import { type Slip, slipsIn, type TypedText } from '../agents/yaml-slips.ts';
@@ -28,7 +29,7 @@ export function findCuts(text: string, root: YamlValue): readonly Cut[] {
         visit(one.value, key === 'env' || one.key === 'text' ? key : one.key, one.keyAt),
       );
     }
-    const isCommand = key === 'executor' && value.kind === 'scalar' && value.text.startsWith('exec:');
+    const isCommand = key === 'executor' && value.kind === 'scalar' && isCustomExecutor(value.text);
     const use = isCommand ? 'command' : USES.get(key);
     if (use === undefined) return [];
     const slips = slipsIn(text, { name: quoted(key), use, value, keyAt });

@@ -22,7 +22,14 @@ import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
 import { parseDirectory } from '#consensus/tasks/task/directory.ts';
 import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '#consensus/tasks/task/sandbox.ts';
 import { microsOf, usdOf } from '#consensus/tasks/task/usage.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../agents/executor-name.ts';
+import {
+  COMMAND_FORMS,
+  COMMAND_PREFIXES,
+  commandLineOf,
+  EXECUTOR_NAMES,
+  type ExecutorName,
+  isExecutorName,
+} from '../agents/executor-name.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { mayBeSet } from '../hooks/environment.ts';
 import { parseFileSize } from './file-size.ts';
@@ -153,8 +160,8 @@ export const TASKS: ValueType<readonly YamlValue[]> = {
 };
 
 function executor(names: readonly string[]): ValueType<string> {
-  const schema = { anyOf: [{ enum: names }, { type: 'string', pattern: '^exec:' }] };
-  return { ...LINE, name: codeList([...names, 'exec: COMMAND']), schema };
+  const schema = { anyOf: [{ enum: names }, { type: 'string', pattern: `^(${COMMAND_PREFIXES.join('|')})` }] };
+  return { ...LINE, name: codeList([...names, ...COMMAND_FORMS]), schema };
 }
 
 export const EXECUTOR: ValueType<ExecutorName, string> = {
@@ -162,7 +169,7 @@ export const EXECUTOR: ValueType<ExecutorName, string> = {
   read(entry, problems) {
     const name = readText(entry, MAX_WORK_CHARS, problems);
     if (name === undefined || isExecutorName(name)) return name;
-    const hint = suggestion(name, [...EXECUTOR_NAMES, 'exec: COMMAND']);
+    const hint = suggestion(name, [...EXECUTOR_NAMES, ...COMMAND_FORMS]);
     return reject(entry.value, `unknown executor ${quoted(name)}; ${hint}`, problems);
   },
 };
@@ -480,8 +487,8 @@ export const REVIEWER_AGENT = reviewerName(NAME);
 
 export function executorOf(role: string): ValueType<string> {
   return reviewerName(executor(MODEL_EXECUTORS), (name) => {
-    if (isExecutorName(name) && name !== 'command' && name.trim() !== 'exec:') return undefined;
-    return `${quoted(name)} cannot run a ${role}; ${suggestion(name, [...MODEL_EXECUTORS, 'exec: COMMAND'])}`;
+    if (isExecutorName(name) && name !== 'command' && commandLineOf(name)?.trim() !== '') return undefined;
+    return `${quoted(name)} cannot run a ${role}; ${suggestion(name, [...MODEL_EXECUTORS, ...COMMAND_FORMS])}`;
   });
 }
 

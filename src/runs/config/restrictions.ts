@@ -6,6 +6,7 @@ import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { ROLES, type RunGoal } from '#consensus/tasks/goal/goal.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
+import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import { checkSpecOf, loosensSetupInputs } from '#definitions/task-file/checks.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
 import {
@@ -124,7 +125,7 @@ export function checkGoalWithin({ project, tester }: RunSettings['besides'], goa
     const layers = saved?.criteria.length ? [saved[role] ?? false] : settings[role];
     if (isDeepStrictEqual(goal[role], effectiveAgent(...layers))) continue;
     if (layers.some((layer) => layer !== undefined)) throw refusal(`overrides the user's \`${role}\``);
-    if (goal[role]?.executor?.startsWith('exec:')) throw refusal(`names a program as \`${role}\``);
+    if (isCustomExecutor(goal[role]?.executor ?? '')) throw refusal(`names a program as \`${role}\``);
   }
 }
 

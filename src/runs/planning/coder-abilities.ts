@@ -2,6 +2,7 @@
 
 import { asData } from '#base/values/text.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
 import { OUTDATED_TESTS } from '#work/attempt/goal/planner-facts.ts';
 import { hasShell } from '#work/executors/denials.ts';
@@ -44,10 +45,11 @@ async function shellText(agent: AgentDefinition, { cwd, defaults, environment, e
   const mode = sandboxModeOf(defaults, agent);
   const hosts = defaults.sandboxHosts?.length ? ` and ${asData(defaults.sandboxHosts)}` : '';
   const sandbox = `in a sandbox: it can install packages into its worktree, but not globally, cannot use Docker, and reaches only package registries${hosts}`;
-  if (!confinesUnderAuto(executor))
+  if (isPlainProgram(executor))
     return `is the user's own program, and runs ${mode === 'strict' ? sandbox : 'without a sandbox'}`;
   if (!hasShell({ agent })) return 'has no shell, so it cannot install packages or run generators';
-  if (mode !== 'off' && decideUnasked(agent, cwd).unasked && (await sandboxProblem(environment)) === undefined)
+  const isConfined = mode === 'strict' || (mode === 'auto' && confinesUnderAuto(executor));
+  if (isConfined && decideUnasked(agent, cwd).unasked && (await sandboxProblem(environment)) === undefined)
     return `can run any command ${sandbox}`;
   const tools = agent.tools.allowed === undefined ? 'what its client permits' : asData(agent.tools.allowed);
   return `may run the verification command, and use ${tools}. Beyond that, do not count on it to install packages, run generators or use the network`;

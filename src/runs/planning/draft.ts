@@ -192,7 +192,7 @@ async function openExecutor(name: string, environment: Context['environment']): 
     const known = EXECUTOR_NAMES.filter((one) => one !== 'command').join(', ');
     throw new SwarmError(
       'BAD_INPUT',
-      `executor ${JSON.stringify(name)} cannot run prompts; expected ${known}, or "exec: COMMAND"`,
+      `executor ${JSON.stringify(name)} cannot run prompts; expected ${known}, "exec: COMMAND" or "acp: COMMAND"`,
     );
   }
   const executor = await createExecutor(name);

@@ -5,6 +5,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { asBlock } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS } from '#work/attempt/goal/planner-answer.ts';
 import type { GoalSummary } from './goal-plan.ts';
 import type { PlannedTask } from './planned-task.ts';
@@ -81,7 +82,7 @@ export function planningMessage(brief: PlanningBrief): string {
   return [
     revision === undefined ? 'Plan the tasks that achieve this goal.' : 'Revise the plan for this goal.',
     // A program may parse this line.
-    planner.startsWith('exec:') ? `goal: ${asData(request)}` : asBlock('goal', request),
+    isPlainProgram(planner) ? `goal: ${asData(request)}` : asBlock('goal', request),
     `The repository is checked out in ${asPath(checkout)}, at the commit from which the tasks start. Each task gets its own agent and worktree, with the merged work of its dependencies. Use no absolute paths: this checkout will be gone.`,
     ...(directory === undefined ? [] : [`The tasks work in the directory ${asPath(directory)} of the repository.`]),
     isShared

@@ -8,6 +8,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { withoutMiddle } from '#base/values/text.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import { type ConsultedAgent, consultationOf } from '#work/attempt/reviewer/consultation.ts';
 import { FAILED } from '#work/executors/failures.ts';
@@ -189,7 +190,7 @@ function failureOf(result: ExecutionResult, { agent, noun, timeoutMs }: Conversa
   const own = code === FAILED.BILLING.code ? 'add credit' : wait;
   const remedy = own === undefined ? '' : `; ${own}, or use another executor`;
   // The output of a client is only its progress.
-  const printed = agent.executor.name.startsWith('exec:') ? output.trim() : '';
+  const printed = isPlainProgram(agent.executor.name) ? output.trim() : '';
   return `the planner failed: ${cause}${remedy}${quote('It printed', printed)}`;
 }
 

@@ -19,6 +19,9 @@ export async function budgetWarnings(
   if ((budget.maxCostUsd ?? budget.maxTokens) === null) return [];
   const executors = await Promise.all([...new Set(names)].map(createExecutor));
   return executors.flatMap(({ name, reports = 'cost' }) => {
+    if (reports === 'unknown') {
+      return `executor "${name}" keeps the budget only if its agent reports that usage, and may exceed it by a whole call; otherwise its tasks are parked after the first answer`;
+    }
     if (reports === 'cost' || (reports === 'tokens' && budget.maxCostUsd === null)) {
       return budget.hard ? hardBudgetWarnings({ name, reports }, budget.maxCostUsd) : [];
     }

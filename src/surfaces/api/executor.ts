@@ -10,7 +10,7 @@ import { type Assignment, resultOf, runWork, type Work } from './work.ts';
  * What executes the tasks assigned to an instance: a function, which receives both scripts and prompts, or the name of a
  * built-in executor. `command` (default) runs a task's `run` as a shell script and does not take prompts. `claude` sends
  * prompts to the Messages API; `claude-code`, `codex`, `gemini` and `opencode` run them with those programs, and
- * `exec: COMMAND` with any other program.
+ * `acp: COMMAND` with an agent of the Agent Client Protocol, and `exec: COMMAND` with any other program.
  */
 export type ExecutorChoice = ExecutorName | Work;
 

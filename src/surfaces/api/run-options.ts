@@ -7,7 +7,7 @@ import { MAX_LEASE_MS, MAX_TURNS, MAX_USAGE, MAX_VERIFY_JOBS, MIN_LEASE_MS } fro
 import { present } from '#base/values/present.ts';
 import { GRANT_SCOPES } from '#consensus/tasks/task/denial.ts';
 import { microsOf, type UsageLimits, usdOf } from '#consensus/tasks/task/usage.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
+import { EXPECTED_EXECUTORS, type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
 import { isNotifyTarget } from '#definitions/task-file/notify-target.ts';
 import type { PlanSource } from '#definitions/task-file/source.ts';
 import { readOptions, shapeOf } from '#definitions/task-file/surface-schemas.ts';
@@ -19,9 +19,8 @@ import type { TaskPlan } from './task-plan.ts';
 export const text = z.string().min(1);
 const isFunction = (value: unknown): boolean => typeof value === 'function';
 const isExecutor = (value: unknown): boolean => typeof value === 'string' && isExecutorName(value);
-const EXECUTORS = `${EXECUTOR_NAMES.join(', ')}, or "exec: COMMAND"`;
 export const callback: z.ZodType = z.custom(isFunction, 'expected a function');
-export const executorName: z.ZodType = z.custom(isExecutor, `expected ${EXECUTORS}`);
+export const executorName: z.ZodType = z.custom(isExecutor, `expected ${EXPECTED_EXECUTORS}`);
 /** An executor's command line must not take it for an option. */
 export const modelName = text.regex(/^[^-]/, 'expected a model name such as sonnet');
 const notify = text.refine(isNotifyTarget, 'expected "desktop", or an http:// or https:// URL without credentials');
@@ -41,7 +40,7 @@ const SCHEMAS = {
   openRun: open,
   runPlan: open.extend({
     name: text,
-    executor: z.custom((value) => isFunction(value) || isExecutor(value), `expected a function, ${EXECUTORS}`),
+    executor: z.custom((value) => isFunction(value) || isExecutor(value), `expected a function, ${EXPECTED_EXECUTORS}`),
     agents: z.int().min(1).max(MAX_LOCAL_INSTANCES),
     workers: z.array(executorName).min(1).max(MAX_LOCAL_INSTANCES),
     agentFiles: z.array(text).min(1),

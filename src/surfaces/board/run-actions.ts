@@ -8,7 +8,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_LOCAL_INSTANCES } from '#base/limits/local.ts';
 import { present } from '#base/values/present.ts';
 import { microsOf } from '#consensus/tasks/task/usage.ts';
-import { EXECUTOR_NAMES } from '#definitions/agents/executor-name.ts';
+import { COMMAND_PREFIXES, EXECUTOR_NAMES } from '#definitions/agents/executor-name.ts';
 import { isNotifyTarget } from '#definitions/task-file/notify-target.ts';
 import type { PlanSource } from '#definitions/task-file/source.ts';
 import { readOptions, shapeOf } from '#definitions/task-file/surface-schemas.ts';
@@ -31,7 +31,10 @@ import type { Landed, Refused } from './wire.ts';
 
 const text = z.string().trim().min(1, 'must not be empty');
 
-export const executorSchema = z.union([z.enum(EXECUTOR_NAMES), z.templateLiteral(['exec:', z.string()])]);
+export const executorSchema = z.union([
+  z.enum(EXECUTOR_NAMES),
+  z.templateLiteral([z.enum(COMMAND_PREFIXES), z.string()]),
+]);
 
 /** The name of a task file that is sent as text, in messages and in the id of its run. */
 export const PLAN_NAME = 'plan.yaml';

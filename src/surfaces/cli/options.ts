@@ -6,7 +6,12 @@ import { parseDuration } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
 import { parseEngine } from '#consensus/etcd/engine.ts';
 import { microsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
+import {
+  EXECUTOR_NAMES,
+  EXPECTED_EXECUTORS,
+  type ExecutorName,
+  isExecutorName,
+} from '#definitions/agents/executor-name.ts';
 
 /** Options that several commands share. */
 
@@ -132,7 +137,7 @@ export function executorOptions(): Option[] {
   return [
     new Option(
       '--executor <kind>',
-      'executor for tasks, or "exec: COMMAND" for a custom agent; all except "command" can run prompts (default: that of the agent file or the task file, or "command")',
+      'executor for tasks, or "acp: COMMAND" or "exec: COMMAND" for a custom agent; all except "command" can run prompts (default: that of the agent file or the task file, or "command")',
     )
       .choices(EXECUTOR_NAMES)
       .argParser(parseExecutor),
@@ -173,7 +178,7 @@ export function parseUsd(text: string): number {
 /** The name of an executor, or the command line of another agent. */
 export function parseExecutor(text: string): ExecutorName {
   if (isExecutorName(text)) return text;
-  throw new InvalidArgumentError(`expected ${EXECUTOR_NAMES.join(', ')}, or "exec: COMMAND"`);
+  throw new InvalidArgumentError(`expected ${EXPECTED_EXECUTORS}`);
 }
 
 /** The name of a model, which the executor's command line cannot take for an option. */

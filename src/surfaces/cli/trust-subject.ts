@@ -1,4 +1,5 @@
 /** Shows the user what trusting a file allows. */
+
 import { basename, resolve } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
@@ -6,6 +7,7 @@ import { shellWord } from '#base/values/shell-word.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { type ClientLaunch, clientHooks, declaredServers } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import { unknownEntries } from '#definitions/agents/key-fates.ts';
 import { keyNotices, keysOfClaudeCode, likelyUse, noticeAbout } from '#definitions/agents/key-notices.ts';
 import { omitsPermissions, WORKER_ROLES } from '#definitions/agents/roles.ts';
@@ -84,7 +86,7 @@ function scriptSections({ extra, hooks }: AgentDefinition): readonly Section[] {
   const texts = (...values: readonly unknown[]) => values.filter((value) => typeof value === 'string');
   const { executor, setup, verify } = extra;
   // These commands need the same permission.
-  const commands = { executor: texts(executor).filter((text) => text.startsWith('exec:')) };
+  const commands = { executor: texts(executor).filter((text) => isCustomExecutor(text)) };
   const scripts = { pre: hooks.pre, post: hooks.post, ...commands, setup: texts(setup), verify: texts(verify) };
   return Object.entries(scripts).flatMap(([kind, all]) => all.map((script): Section => [kind, scriptLines(script)]));
 }

@@ -9,7 +9,7 @@ import { isWithin, renameSync, rmSync } from '#base/shell/files.ts';
 import { ROSTER_FORMAT, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import { stateAround } from '#base/state/user-folder.ts';
 import { isId, type NodeId } from '#base/values/ids.ts';
-import { EXECUTOR_NAMES, type ExecutorName } from '#definitions/agents/executor-name.ts';
+import { COMMAND_PREFIXES, EXECUTOR_NAMES, type ExecutorName } from '#definitions/agents/executor-name.ts';
 import { PACKAGE_AGENTS, packagedName, presentAgentFile } from '#definitions/agents/places.ts';
 import { readJsonText } from './checked-json.ts';
 import { isMissing, readIfThere, writeWhole } from './files.ts';
@@ -18,7 +18,7 @@ import { readPrivate } from './security-folder.ts';
 
 const id = z.string().check(z.refine(isId, 'expected 1 to 64 letters, digits, dots, underscores or dashes'));
 
-const executorName = z.union([z.enum(EXECUTOR_NAMES), z.templateLiteral(['exec:', z.string()])]);
+const executorName = z.union([z.enum(EXECUTOR_NAMES), z.templateLiteral([z.enum(COMMAND_PREFIXES), z.string()])]);
 
 const nodeSchema = z.strictObject({
   id,

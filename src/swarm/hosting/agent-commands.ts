@@ -1,7 +1,12 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
+import {
+  EXPECTED_EXECUTORS,
+  type ExecutorName,
+  isCustomExecutor,
+  isExecutorName,
+} from '#definitions/agents/executor-name.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
 
 export async function executorsIn(
@@ -21,11 +26,10 @@ export async function executorIn({ extra, name, source }: AgentDefinition): Prom
   const { executor } = extra;
   if (executor === undefined || executor === null) return undefined;
   if (typeof executor !== 'string' || !isExecutorName(executor)) {
-    const known = EXECUTOR_NAMES.join(', ');
-    const message = `${source.path}: unknown executor ${JSON.stringify(executor)}; expected ${known}, or "exec: COMMAND"`;
+    const message = `${source.path}: unknown executor ${JSON.stringify(executor)}; expected ${EXPECTED_EXECUTORS}`;
     throw new SwarmError('BAD_INPUT', message);
   }
-  if (!executor.startsWith('exec:')) return executor;
+  if (!isCustomExecutor(executor)) return executor;
   await requirePermission(source, `agent ${name} specifies a custom executor, "${executor}"`);
   return executor;
 }

@@ -19,6 +19,8 @@ export interface Answer {
   readonly hasSchema?: boolean;
   /** The model ended without a final message. `text` is empty, or what it said before its last tool call. */
   readonly isSilent?: boolean;
+  /** Only a marker in `text` is a result. Otherwise a message without one may count as done. */
+  readonly needsMarker?: boolean;
   /** The commands that were still running at the end, and have been killed. */
   readonly abandoned?: readonly string[];
 }
@@ -111,6 +113,7 @@ export function endingOf(answer: Answer, { answerSchema, consultation }: Asked):
   const { abandoned = [], isSilent } = answer;
   const ending = reportedEnding(answer);
   if (isStop(ending.result)) return ending;
+  if (answer.needsMarker && ending.result === undefined) return { ...ending, doubt: isSilent ? 'silent' : 'unmarked' };
   const isUnreported = isSilent === true && ending.result === undefined && ending.doubt === undefined;
   return { ...ending, ...(isUnreported && { doubt: 'silent' }), ...(abandoned.length > 0 && { abandoned }) };
 }

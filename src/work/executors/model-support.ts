@@ -1,4 +1,5 @@
 /** Whether an executor can be expected to run a model. A gateway may serve any name, so this only chooses among executors. */
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { CLAUDE_MODEL_NAMES } from './agent-cli/client.ts';
 
 const VENDORS: readonly { readonly models: RegExp; readonly executors: readonly string[] }[] = [
@@ -13,7 +14,7 @@ const VENDORS: readonly { readonly models: RegExp; readonly executors: readonly 
  */
 export function runsModel(executor: string, model: string): boolean {
   if (model === 'inherit' || model === 'default') return true;
-  if (executor.startsWith('exec:')) return executor.includes('{model}');
+  if (isPlainProgram(executor)) return executor.includes('{model}');
   if (executor === 'opencode') return model.includes('/');
   if (!VENDORS.some(({ executors }) => executors.includes(executor))) return true;
   return VENDORS.find(({ models }) => models.test(model))?.executors.includes(executor) ?? true;

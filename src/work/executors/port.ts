@@ -6,6 +6,7 @@ import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import type { StateCounts, TaskDetail, TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { Usage, UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import type { FinalMessage } from '#definitions/agents/final-message.ts';
 import type { SandboxPolicy } from '../sandbox/policy.ts';
 import type { HookWatch } from '../worktree/commit/hook-files.ts';
@@ -231,9 +232,9 @@ export interface ExecutionResult {
   readonly blockedTools?: readonly string[];
   /**
    * Why the ending is in doubt: the agent reported no result and may be waiting for a user. `silent` means that it
-   * ended without a final message.
+   * ended without a final message, and `unmarked` that its message lacks the marker that its client requires.
    */
-  readonly doubt?: NonNullable<FinalMessage['doubt']> | 'silent';
+  readonly doubt?: NonNullable<FinalMessage['doubt']> | 'silent' | 'unmarked';
   /** The commands that were killed because the agent reported its work as finished while they were running. */
   readonly abandoned?: readonly string[];
   /** The commit message of a structured result. A `COMMIT:` line in `output` takes precedence. */
@@ -257,6 +258,9 @@ interface Work {
   readonly sandbox?: string | undefined;
 }
 
+/** The usage that a client reports. `cost` includes tokens, and `unknown` means that only its answers show it. */
+export type UsageReport = 'cost' | 'tokens' | 'nothing' | 'unknown';
+
 /** Runs tasks. */
 export interface Executor {
   readonly name: string;
@@ -267,7 +271,7 @@ export interface Executor {
   /** Set if the executor reports all progress on a prompt to `Execution.onActivity`. */
   readonly streams?: true;
   /** The kind of usage that the executor's client reports. Absent if the executor uses no client. */
-  readonly reports?: 'cost' | 'tokens' | 'nothing';
+  readonly reports?: UsageReport;
   /** Checks `environment` before anything starts. Returns an error message if it lacks a requirement. */
   preflight?(environment: Readonly<Record<string, string | undefined>>): Promise<string | undefined>;
   /** Returns an error message if this executor cannot run the task. Called before the task is queued. */
@@ -277,5 +281,5 @@ export interface Executor {
 
 /** Whether `sandbox: auto` confines any command of this executor. Only `strict` confines the shell and custom agents. */
 export function confinesUnderAuto(executorName: string): boolean {
-  return executorName !== 'command' && !executorName.startsWith('exec:');
+  return executorName !== 'command' && !isCustomExecutor(executorName);
 }

@@ -9,7 +9,7 @@ import { asData, asPath, withoutMiddle } from '#base/values/text.ts';
 import { sandboxRules } from '../sandbox/policy.ts';
 import { hasShell } from './denials.ts';
 import type { Execution } from './port.ts';
-import { resultRules } from './result-rules.ts';
+import { type Reporter, resultRules } from './result-rules.ts';
 
 /** How an agent reserves files in a shared directory: with its executor's tools, or with the command line. */
 const RESERVATION_RULES = {
@@ -19,10 +19,8 @@ const RESERVATION_RULES = {
 } as const;
 
 /** The properties of a prompt's recipient that affect its wording. */
-export interface Reader {
+export interface Reader extends Reporter {
   readonly reservations: keyof typeof RESERVATION_RULES;
-  /** The client is given the schema of the answer. */
-  readonly isStructured?: boolean;
   /** The client stores the conversation itself, so an interrupted one may lack the task. */
   readonly isClient?: boolean;
   /** The recipient is an `exec:` program, which may parse the `task:` and `follow-up:` lines, and may remember nothing. */
@@ -48,7 +46,7 @@ export function systemPrompt(execution: Execution, reader: Reader): string {
     ...(knowsSwarm ? [CLAIM_RULE] : []),
     ...(worktree === undefined ? [RESERVATION_RULES[reader.reservations]] : worktreeRules(execution)),
     ...(sandbox === undefined ? [] : sandboxRules(sandbox, 'coder')),
-    ...(answerSchema === undefined ? resultRules(reader.isStructured ? 'fields' : 'markers', worktree) : []),
+    ...(answerSchema === undefined ? resultRules(reader, worktree) : []),
   ];
   const preamble = rules.map((rule) => `- ${rule}`).join('\n');
   const body = agent.body.trim();

@@ -1,5 +1,10 @@
 import { SwarmError } from '#base/errors/errors.ts';
-import type { EXECUTOR_NAMES, ExecutorName } from '#definitions/agents/executor-name.ts';
+import {
+  type EXECUTOR_NAMES,
+  type ExecutorName,
+  isCustomExecutor,
+  isPlainProgram,
+} from '#definitions/agents/executor-name.ts';
 import type { AgentClient } from './agent-cli/client.ts';
 import { commandExecutor } from './command.ts';
 import type { Executor } from './port.ts';
@@ -17,8 +22,9 @@ const FACTORIES: Readonly<Record<(typeof EXECUTOR_NAMES)[number], () => Promise<
   opencode: async () => clientExecutor((await import('./agent-cli/opencode/client.ts')).openCode),
 };
 
-function isCommandLine(name: ExecutorName): name is `exec:${string}` {
-  return name.startsWith('exec:');
+async function customAgent(name: ExecutorName): Promise<AgentClient> {
+  if (isPlainProgram(name)) return (await import('./agent-cli/custom/client.ts')).customClient(name);
+  return (await import('./agent-cli/acp/client.ts')).acpClient(name);
 }
 
 async function clientExecutor(client: AgentClient): Promise<Executor> {
@@ -29,12 +35,10 @@ async function clientExecutor(client: AgentClient): Promise<Executor> {
 /**
  * Creates the executor called `name`. Tasks with a `run` field always run in the shell.
  *
- * @throws SwarmError BAD_INPUT if the command line of an `exec:` executor is invalid.
+ * @throws SwarmError BAD_INPUT if the command line of a custom executor is invalid.
  */
 export async function createExecutor(name: ExecutorName): Promise<Executor> {
-  const executor = isCommandLine(name)
-    ? await clientExecutor((await import('./agent-cli/custom/client.ts')).customClient(name))
-    : await FACTORIES[name]();
+  const executor = isCustomExecutor(name) ? await clientExecutor(await customAgent(name)) : await FACTORIES[name]();
   return executor === commandExecutor ? executor : withShell(executor);
 }
 

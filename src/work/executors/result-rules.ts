@@ -1,6 +1,14 @@
 /** Tells an agent what to report, in the one format that its client uses. Feedback refers to these rules. */
 import type { Execution } from './port.ts';
 
+/** The properties of a prompt's recipient that decide how it reports. */
+export interface Reporter {
+  /** The client is given the schema of the answer. */
+  readonly isStructured?: boolean;
+  /** Only a marker line is a result, so every final message needs one. */
+  readonly needsMarker?: boolean;
+}
+
 const FORMATS = {
   fields: {
     result:
@@ -27,10 +35,13 @@ const FORMATS = {
   },
 } as const;
 
-export function resultRules(format: keyof typeof FORMATS, worktree: Execution['worktree']): readonly string[] {
-  const how = FORMATS[format];
+export function resultRules(
+  { isStructured, needsMarker }: Reporter,
+  worktree: Execution['worktree'],
+): readonly string[] {
+  const how = FORMATS[isStructured ? 'fields' : 'markers'];
   // In a shared directory, the final message is often the answer that the user asked for.
-  const when = worktree === undefined && format === 'markers' ? 'Only if a follow-up asks you to' : 'To';
+  const when = worktree === undefined && !isStructured && !needsMarker ? 'Only if a follow-up asks you to' : 'To';
   const rules = [
     `${how.result} state what you did and the outcome. ${when} report the task as done, ${how.done}.`,
     `Make ordinary decisions yourself and state them. If only the user can make a decision that you need, ask a question: ${how.question}. The task waits, and the answer continues this conversation.`,

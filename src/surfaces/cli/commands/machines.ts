@@ -16,7 +16,7 @@ const AGENT_FLAGS: Readonly<Record<string, string | undefined>> = {
   '--agents': 'number of agents on this machine (default: that of the project file, or 3)',
   '--agent-file': undefined,
   '--executor':
-    'executor of the agents, or "exec: COMMAND" (default: that of the project file, or the installed client)',
+    'executor of the agents, or "acp: COMMAND" or "exec: COMMAND" (default: that of the project file, or the installed client)',
   '--model': undefined,
   '--max-turns': undefined,
   '--host': 'address to listen on for the other machines (default: detected)',

@@ -14,7 +14,8 @@ const WITHOUT_RUN = ['json', 'dir', 'executor', 'model', 'worktrees', ...keysOf(
 
 /** Where `plan` has other defaults than `run`. */
 const DESCRIPTIONS: Readonly<Record<string, string>> = {
-  '--executor': 'executor for tasks, or "exec: COMMAND" for a custom agent (default: the installed client)',
+  '--executor':
+    'executor for tasks, or "acp: COMMAND" or "exec: COMMAND" for a custom agent (default: the installed client)',
   '--setup': 'command that prepares each new worktree; "" for none (default: detected)',
   '--verify': 'command that must pass for each task and for its merge; "" for none (default: detected)',
   '--into': 'merge the result into this branch (default: the current branch)',
@@ -47,7 +48,7 @@ export function definePlan(command: Command): void {
     .addOption(
       new Option(
         '--planner <executor>',
-        'executor that plans, or "exec: COMMAND" (default: that of the tasks)',
+        'executor that plans, or "acp: COMMAND" or "exec: COMMAND" (default: that of the tasks)',
       ).argParser(parseExecutor),
     )
     .option('--planner-timeout <time>', 'time limit for planning (default: 30m)', parseTime)
@@ -60,7 +61,7 @@ export function definePlan(command: Command): void {
   command.option('--no-into', 'leave the result on its branch');
   for (const option of needsRun) command.addOption(option.helpGroup('Options of the run (require --run):'));
   for (const option of command.options.filter((one) => ['executor', 'planner'].includes(one.name()))) {
-    // For help and completion. `Option.choices` would replace the parser, which also accepts "exec: COMMAND".
+    // For help and completion. `Option.choices` would replace the parser, which also accepts a command line.
     option.argChoices = EXECUTOR_NAMES.filter((name) => name !== 'command');
   }
   const runArguments: string[] = [];

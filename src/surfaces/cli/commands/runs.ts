@@ -99,7 +99,7 @@ function resumeCommand(): Command {
     .argument('[run]', `${RUN} (default: the latest stopped run)`)
     .option(
       '--executor <kind>',
-      'replace the executor of all workers; "exec: COMMAND" is a custom agent',
+      'replace the executor of all workers; "acp: COMMAND" or "exec: COMMAND" is a custom agent',
       parseExecutor,
     )
     .option('--pr', 'push the result and open or update a pull request with gh')

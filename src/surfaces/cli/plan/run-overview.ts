@@ -1,6 +1,7 @@
 /** What will apply to a run, taken from the validated run and not from the flags. */
 
 import { usdText } from '#consensus/tasks/task/usage.ts';
+import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
@@ -55,10 +56,10 @@ async function sandboxText({ settings, tasks }: PlannedRun, environment: NodeJS.
   const executors = settings.roster.nodes.map((node) => executorOf(settings.roster, node));
   const mayConfine = modes.has('strict') || executors.some(confinesUnderAuto);
   const problem = modes.has('auto') && mayConfine ? await sandboxProblem(environment) : undefined;
-  const hasCustom = executors.some((name) => name.startsWith('exec:'));
+  const custom = new Set(executors.filter(isCustomExecutor).map((name) => `"${name.split(':')[0]}:"`));
   return [
     [...modes].join(', '),
-    ...(hasCustom && modes.has('auto') ? ['only strict confines "exec:" agents'] : []),
+    ...(custom.size > 0 && modes.has('auto') ? [`only strict confines ${[...custom].join(' and ')} agents`] : []),
     ...(hosts.size === 0 ? [] : [`additional hosts: ${[...hosts].join(', ')}`]),
     ...(problem === undefined ? [] : [`not available: ${problem}`]),
   ].join('; ');

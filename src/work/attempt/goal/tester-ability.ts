@@ -1,8 +1,11 @@
 /** Tells before a run starts whether its tester can run the result. */
+
 import { join } from 'node:path';
 import { present } from '#base/values/present.ts';
 import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
 import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
+import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { grantsOf, unsupportedRuleError } from '../../executors/agent-cli/grants.ts';
 import { hasShell } from '../../executors/denials.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
@@ -28,23 +31,33 @@ interface TesterSetting extends AgentSource {
  * @throws SwarmError BAD_INPUT if an agent file is missing or invalid.
  */
 export async function whyTesterCannotExecute(choice: AgentChoice, setting: TesterSetting): Promise<string | undefined> {
-  const { agentFiles, directory = '', environment, repository, sandbox } = setting;
+  const { agentFiles, directory = '', environment, repository } = setting;
   const executor = choice.executor ?? setting.executor;
   if (executor === 'command') return 'executor "command" runs no agent';
-  if (!confinesUnderAuto(executor)) return undefined;
+  if (isPlainProgram(executor)) return undefined;
   const coders =
     setting.coders ?? (await loadCoders(agentFiles, { directory: join(repository, directory), environment }));
   const agent = await loadRoleAgent({ ...choice, name: 'tester', executor }, { ...setting, coders });
   const files = `${agent.source.path} or the workers' agent file`;
   if (!hasShell({ agent })) return `${files} gives it no shell`;
-  if (!executor.startsWith('claude') && unsupportedRuleError({ agent }, executor) !== undefined)
+  const appliesAnyRule = executor.startsWith('claude') || isCustomExecutor(executor);
+  if (!appliesAnyRule && unsupportedRuleError({ agent }, executor) !== undefined)
     return `${files} has a rule that ${executor} cannot enforce`;
   const { commands } = grantsOf({ agent });
   const hasOwnCommands = commands === 'all' || (commands !== 'settings' && commands.some((one) => !/^git /.test(one)));
   // Codex runs any command in a sandbox of its own.
   if (hasOwnCommands || executor === 'codex') return undefined;
+  return whyNoSandbox(agent, { ...setting, executor });
+}
+
+/** Why the tester has no sandbox in which it may run any command; undefined if it has one. */
+async function whyNoSandbox(agent: AgentDefinition, setting: TesterSetting): Promise<string | undefined> {
+  const { environment, executor, repository, sandbox } = setting;
   const { notice, unasked } = decideUnasked(agent, repository);
   if (!unasked) return notice ?? `${agent.source.path} does not have \`sandbox: auto\``;
-  if (sandboxModeOf(present({ sandbox }), agent) === 'off') return 'the sandbox is turned off';
+  const mode = sandboxModeOf(present({ sandbox }), agent);
+  if (mode === 'off') return 'the sandbox is turned off';
+  if (mode === 'auto' && !confinesUnderAuto(executor))
+    return 'an "acp:" agent may run any command only with "--sandbox strict", or with Bash in the tools of a tester agent that you name';
   return (await sandboxProblem(environment)) ?? pathProblem([repository]);
 }

@@ -7,8 +7,8 @@ import { type Concern, concernsOfRun } from '#consensus/tasks/goal/concerns.ts';
 import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
 import { latestReporter } from '#consensus/tasks/goal/status.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { hasShell } from '../../executors/denials.ts';
-import { confinesUnderAuto } from '../../executors/port.ts';
 import { ASSUMPTIONS_NOTICE } from '../../executors/prompt.ts';
 import { type SandboxPolicy, sandboxRules } from '../../sandbox/policy.ts';
 import type { ConsultedAgent } from '../reviewer/consultation.ts';
@@ -56,7 +56,7 @@ const FIELDS = `Your answer has two fields:
 export function testerQuestion(setting: TesterSetting): RoleQuestion {
   const { agent, goal, id, sandbox } = setting;
   const concerns = concernsOfRun(setting.tasks().map(toJson));
-  const isModel = confinesUnderAuto(agent.executor.name) && agent.executor.name !== 'program';
+  const isModel = !isPlainProgram(agent.executor.name) && agent.executor.name !== 'program';
   const commands = new Map<string, 'started' | 'failed' | 'passed'>();
   return {
     rules: [...RULES, ...(sandbox === undefined ? [] : sandboxRules(sandbox, 'tester'))],

@@ -1,8 +1,10 @@
 /** Finds the agent file of a reviewer, planner or tester, and limits it to what its role may do. */
+
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
 import { scanAgents } from '#definitions/agents/registry.ts';
@@ -51,8 +53,9 @@ export async function loadRoleAgent(
   const agent = await withMethod(usableAgent(await findAgent(role, source), use), role.name);
   if (role.name !== 'tester') return withTools(agent, readingTools(agent), role.executor);
   if (role.agent !== undefined) return withTools(agent, agent.tools.allowed, role.executor);
-  const inherited = role.executor.startsWith('exec:') ? [] : (source.coders ?? []).flatMap(deniedRulesOf);
-  const bound = { ...agent, tools: { ...agent.tools, denied: [...agent.tools.denied, ...inherited] } };
+  const inherited = isPlainProgram(role.executor) ? [] : (source.coders ?? []).flatMap(deniedRulesOf);
+  const inheritedRules = inherited.filter((rule) => !agent.tools.denied.includes(rule));
+  const bound = { ...agent, inheritedRules, tools: { ...agent.tools, denied: [...agent.tools.denied, ...inherited] } };
   if (agent.source.path !== packagedFile('tester') && !omitsPermissions(agent)) return sandboxed(bound, role.executor);
   const tester = await withRolePermissions(bound, 'tester');
   return withTools(tester, tester.tools.allowed, role.executor);
@@ -111,7 +114,7 @@ function withTools(agent: AgentDefinition, tools: readonly string[] | undefined,
   const isPermissive = ['acceptEdits', 'auto', 'bypassPermissions'].includes(ownModeOf(agent) ?? '');
   return {
     ...agent,
-    tools: { allowed: executor.startsWith('exec:') ? undefined : tools, denied: agent.tools.denied },
+    tools: { allowed: isPlainProgram(executor) ? undefined : tools, denied: agent.tools.denied },
     extra: isPermissive ? extra : agent.extra,
   };
 }

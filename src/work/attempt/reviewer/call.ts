@@ -8,6 +8,7 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { microsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { commandLineOf, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';
 import type { TaskHistory } from '../../executors/history.ts';
 import type { Execution, ExecutionResult } from '../../executors/port.ts';
@@ -81,7 +82,7 @@ export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<Ex
     const message = reviewMessage({
       ...call,
       diff,
-      isProgram: agent.executor.name.startsWith('exec:'),
+      isProgram: isPlainProgram(agent.executor.name),
       restored,
       revision,
       spec,
@@ -95,9 +96,9 @@ export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<Ex
   });
 }
 
-/** The repository's files that an `exec:` command line may name. A task must not be reviewed by a script it has edited. */
+/** The repository's files that an executor's command line may name. A task must not be reviewed by a script it has edited. */
 export function filesNamedIn(executor: string, { directory = '' }: WorktreeSpec): readonly string[] {
-  const words = executor.startsWith('exec:') ? splitWords(executor.slice('exec:'.length)) : [];
+  const words = splitWords(commandLineOf(executor) ?? '');
   return words
     .map((word) => word.replace(/^-[^=]*=/, '').replace(/^\{folder\}\//, ''))
     .filter((word) => !isAbsolute(word))

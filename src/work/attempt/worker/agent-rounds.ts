@@ -163,10 +163,11 @@ function resultRequest({ abandoned, doubt, output }: ExecutionResult): string {
 
 /**
  * One result for an answer and the reply to `resultRequest`. A question or block that still has no result counts, and
- * a silent reply is a failure.
+ * a silent or unmarked reply is a failure.
  */
 function combined(first: ExecutionResult, reply: ExecutionResult): ExecutionResult {
-  const second = { ...present({ commitMessage: first.commitMessage }), ...reply };
+  const { commitMessage, denied, ungrantable } = first;
+  const second = { ...present({ commitMessage, denied, ungrantable }), ...reply };
   const { result } = second;
   const addsNothing = second.output === first.output || /^\W*DONE\W*$/.test(second.output);
   const both = keptMessage(`${first.output}\n\n${second.output}`.trim());
@@ -178,9 +179,10 @@ function combined(first: ExecutionResult, reply: ExecutionResult): ExecutionResu
   const asked = [second, first].find(({ doubt }) => doubt === 'question');
   const question = asked && ({ status: 'question', summary: lastParagraph(asked.output) } as const);
   const stop = question ?? unclosedStop(second.output) ?? unclosedStop(first.output);
-  if (stop !== undefined || second.doubt !== 'silent') {
+  if (stop !== undefined || (second.doubt !== 'silent' && second.doubt !== 'unmarked')) {
     return { ...second, output, ...present({ result: stop ?? first.result }) };
   }
-  const reason = 'the agent stopped without a final message, also when asked for its result';
+  const missing = second.doubt === 'silent' ? 'a final message' : 'a marker such as DONE';
+  const reason = `the agent stopped without ${missing}, also when asked for its result`;
   return { ...second, output, outcome: 'failed', reason, ...FAILED.BROKEN_ANSWER };
 }

@@ -4,7 +4,7 @@ import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Denials } from '../denials.ts';
 import type { Failure } from '../failures.ts';
 import type { WorkEntry } from '../history.ts';
-import type { Execution, JsonSchema, Wait } from '../port.ts';
+import type { Execution, JsonSchema, UsageReport, Wait } from '../port.ts';
 
 /** Environment variables of this process or of a client. */
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -26,7 +26,7 @@ export interface AgentClient {
   /** Login instructions for the user. Absent if they are unknown: a rejected login then pauses no account. */
   readonly login?: string;
   /** The kind of usage that the client reports, which determines the budgets that can be enforced. */
-  readonly reports: 'cost' | 'tokens' | 'nothing';
+  readonly reports: UsageReport;
   /** Where the client can continue a copy of a session. If absent, it can only resume the session itself, in its directory. */
   readonly forks?: 'anywhere' | 'in-same-directory';
   /** Whether the client receives the messages of users during a turn. If the method is absent, it never does. */
@@ -141,6 +141,16 @@ export interface OpenInput {
   close(): void;
 }
 
+/** An exchange of requests and answers on the standard input and output of a client. */
+export interface Dialogue {
+  /** Maximum length of a line. `parseLine` gets the start of a longer one at once, because it may never end. */
+  readonly maxLineChars: number;
+  /** Sends the first request. `report` receives what the client's lines mean, once that is known. */
+  start(input: Writable, report: (line: ParsedLine) => void): void;
+  /** Asks the client to end its turn, and resolves when it has. */
+  interrupt(): Promise<void>;
+}
+
 /** What a client has reported, in bounded memory. */
 export interface Transcript {
   /** The id of the client's session. Undefined until a later process can continue the session. */
@@ -166,6 +176,9 @@ export interface Transcript {
   /** The shell commands that the client has denied. Absent if it does not report them. */
   readonly denials?: Denials;
   readonly openInput?: OpenInput | undefined;
+  readonly dialogue?: Dialogue;
+  /** Whether the client has not opened the session that it was to continue. */
+  readonly isSessionLost?: boolean;
   /** Reads a line of standard output. */
   parseLine(line: string): ParsedLine;
   /**
@@ -186,6 +199,8 @@ export interface ParsedLine {
   readonly isProgress?: boolean;
   /** The entries for the task's transcript. Default: none. */
   readonly entries?: readonly WorkEntry[];
+  /** A message of ours for the progress output and the transcript. */
+  readonly notice?: string;
   /** The client cannot succeed and must be stopped. The transcript's `end` has the failure. */
   readonly isFatal?: boolean;
 }
@@ -204,6 +219,8 @@ export type ClientEnd =
       readonly structured?: unknown;
       /** The model ended without a final message. `answer` is empty, or what it said before its last tool call. */
       readonly isSilent?: boolean;
+      /** The client ends every turn like this, also after an error, so only a marker in `answer` is a result. */
+      readonly needsMarker?: boolean;
       /** The commands that were still running at the end, and have been killed. */
       readonly abandoned?: readonly string[];
       /** The tools whose use the client denied. */

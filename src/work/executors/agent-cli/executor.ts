@@ -6,13 +6,15 @@ import { makeTemporaryFolder, rm } from '#base/shell/files.ts';
 import { failureOf, runProgram } from '#base/shell/program.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
-import { addUsage, isBound, NO_USAGE, usageSince } from '#consensus/tasks/task/usage.ts';
+import { addUsage, NO_USAGE, usageSince } from '#consensus/tasks/task/usage.ts';
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
 import { forSandbox } from '../../sandbox/variables.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import { answerSchemaOf } from '../agent-result.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import { maxTurnsOf } from '../restrictions.ts';
+import { BudgetSupport } from './budget-support.ts';
 import type { AgentClient, ClientCall, ClientSession, Environment, Launch } from './client.ts';
 import { loginsDirectory, privateDirectory } from './confinement/access.ts';
 import { CallSandbox } from './confinement/call-sandbox.ts';
@@ -35,10 +37,11 @@ const LINGER_MS = 10_000;
 export function createClientExecutor(client: AgentClient, options: ClientOptions): Executor {
   const { name, login, reports } = client;
   const pauses = new AccountPauses({ login });
+  const budgets = new BudgetSupport(client);
   return {
     name,
     reports,
-    ...(!name.startsWith('exec:') && { streams: true }),
+    ...(!isPlainProgram(name) && { streams: true }),
     account: name,
     ...(client.isSteerable?.(options.environment) && { steering: true }),
     preflight: async (environment) =>
@@ -52,8 +55,9 @@ export function createClientExecutor(client: AgentClient, options: ClientOptions
         client,
         { ...execution, maxTurns: maxTurnsOf(execution) },
         options,
+        budgets,
       ).run();
-      return pauses.apply(result, resetsAt);
+      return pauses.apply(budgets.apply(execution, result), resetsAt);
     },
   };
 }
@@ -65,8 +69,10 @@ class Attempt {
   readonly #client: AgentClient;
   readonly #execution: Execution;
   readonly #options: ClientOptions;
+  readonly #budgets: BudgetSupport;
 
-  constructor(client: AgentClient, execution: Execution, options: ClientOptions) {
+  constructor(client: AgentClient, execution: Execution, options: ClientOptions, budgets: BudgetSupport) {
+    this.#budgets = budgets;
     this.#client = client;
     this.#execution = execution;
     this.#options = options;
@@ -75,7 +81,8 @@ class Attempt {
   async run(): Promise<AttemptEnd> {
     const { budget, timeoutMs } = this.#execution;
     const { environment } = this.#options;
-    const validationError = this.#client.validate?.(this.#execution, environment) ?? this.#budgetError();
+    const validationError =
+      this.#client.validate?.(this.#execution, environment) ?? this.#budgets.errorBefore(this.#execution);
     if (validationError !== undefined) return refused({ reason: validationError, next: 'park' });
     const program = findClient(this.#client, environment);
     // Another machine may have the client.
@@ -91,25 +98,6 @@ class Attempt {
     const fault = end.sessionFault === 'missing' ? 'no longer exists' : `cannot be continued (${end.result.reason})`;
     this.#notify(`the session of the previous ${owner} ${fault}; starting a new session`);
     return startNew(Math.max(1, timeoutMs - (systemClock.now() - startedAt)));
-  }
-
-  /** Returns an error message if a budget cannot be enforced. */
-  #budgetError(): string | undefined {
-    const { reports, title } = this.#client;
-    const { budget, swarmBudget } = this.#execution;
-    const limits = [
-      { kind: 'cost', isReported: reports === 'cost', limit: (from: typeof swarmBudget) => from.maxCostMicros },
-      { kind: 'token', isReported: reports !== 'nothing', limit: (from: typeof swarmBudget) => from.maxTokens },
-    ];
-    const missing = limits.find(
-      ({ isReported, limit }) => !isReported && (isBound(limit(budget)) || isBound(limit(swarmBudget))),
-    );
-    if (missing === undefined) return undefined;
-    const run = swarmBudget.runId === undefined ? '' : ` --run ${swarmBudget.runId}`;
-    const remedy = isBound(missing.limit(swarmBudget))
-      ? `remove the budget with "raft-manager swarm budget --none${run}"`
-      : `remove \`${missing.kind === 'cost' ? 'maxCostUsd' : 'maxTokens'}\` from the task`;
-    return `cannot enforce the ${missing.kind} budget: ${title} does not report this usage; ${remedy}, or use another executor`;
   }
 
   async #earlierSession(): Promise<ClientSession | undefined> {

@@ -28,6 +28,11 @@ export class Lines {
     return lines;
   }
 
+  /** Whether the incomplete last line has lost its end. */
+  get isTooLong(): boolean {
+    return this.#isTooLong;
+  }
+
   /** The incomplete last line; empty when there is none. */
   rest(): string {
     return this.#partial;

@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { failureOf, type ProgramResult } from '#base/shell/program.ts';
 import { clip, oneLine } from '#base/values/text.ts';
+import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import { classify, classifyLine, type FailureReport } from '../failure-table.ts';
 import { FAILED, MAX_REASON_CHARS } from '../failures.ts';
 import type { ExecutionResult } from '../port.ts';
@@ -60,7 +61,7 @@ export function verdictOf(
   const message = lastLine(run.stderr);
   const reason = `${client.program} exited without a result: ${failure.reason}${message === '' ? '' : `: ${message}`}`;
   // The standard error of a custom agent may have its own words or the output of tests.
-  const known = client.name.startsWith('exec:') ? classifyLine(message) : classify({ text: message });
+  const known = isCustomExecutor(client.name) ? classifyLine(message) : classify({ text: message });
   return { ...failure, next: 'retry', ...known, exitCode, reason };
 }
 

@@ -18,7 +18,9 @@ export function promptOf(execution: Execution, { kind }: Session, reader = reade
 /** The message for a client that accepts no system prompt. The first message of a new session includes the system prompt. */
 export function promptWithRules(execution: Execution, session: Session, reader = readerOf()): string {
   const prompt = promptOf(execution, session, reader);
-  return session.kind === 'new' ? `${rulesOf(execution, reader)}${prompt}` : prompt;
+  // A session that was interrupted may lack its first message, without which the agent does not know the markers.
+  const mayLackRules = reader.needsMarker && session.kind === 'resumed' && execution.answeredFence === undefined;
+  return session.kind === 'new' || mayLackRules ? `${rulesOf(execution, reader)}${prompt}` : prompt;
 }
 
 function rulesOf(execution: Execution, reader: Reader): string {

@@ -6,6 +6,11 @@ import { shellWord } from '#base/values/shell-word.ts';
 import type { AgentSession, SavedState } from '#consensus/tasks/task/task.ts';
 import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 
+/** Matches the id of a session that is passed on a command line. It cannot be parsed as an option. */
+const ARGUMENT_ID = /^[A-Za-z0-9][A-Za-z0-9_-]{0,127}$/;
+/** Matches the id of a session of the Agent Client Protocol, which is any text. It is safe to print. */
+const PROTOCOL_ID = /^\P{C}{1,1024}$/u;
+
 const count = z.number().nonnegative();
 
 const usage = z.object({
@@ -21,23 +26,25 @@ const usage = z.object({
  * Identifies a session of a client, which is tied to one directory and one user's settings. On another machine the
  * client does not find it. The host name is informational only, because it changes with the network.
  */
-const schema = z.object({
-  executor: z.string(),
-  /** The client's id of the session. The pattern ensures that it cannot be parsed as a command-line option. */
-  sessionId: z.string().regex(/^[A-Za-z0-9][A-Za-z0-9_-]{0,127}$/),
-  host: z.string(),
-  cwd: z.string(),
-  /** Directory of the client's settings; empty for the default. */
-  configFolder: z.string(),
-  /** SHA-256 of the agent file, whose instructions the session keeps. Absent in states of the first release. */
-  agent: z.string().optional(),
-  /** The task's cost when the session started. Releases without `spent` read only this. */
-  spentMicros: count.default(0),
-  /** The task's usage when the session started. */
-  spent: usage.optional(),
-  /** What earlier tasks have used in the session. */
-  inherited: usage.optional(),
-});
+const schema = z
+  .object({
+    executor: z.string(),
+    /** The client's id of the session. */
+    sessionId: z.string(),
+    host: z.string(),
+    cwd: z.string(),
+    /** Directory of the client's settings; empty for the default. */
+    configFolder: z.string(),
+    /** SHA-256 of the agent file, whose instructions the session keeps. Absent in states of the first release. */
+    agent: z.string().optional(),
+    /** The task's cost when the session started. Releases without `spent` read only this. */
+    spentMicros: count.default(0),
+    /** The task's usage when the session started. */
+    spent: usage.optional(),
+    /** What earlier tasks have used in the session. */
+    inherited: usage.optional(),
+  })
+  .refine(({ executor, sessionId }) => (executor.startsWith('acp:') ? PROTOCOL_ID : ARGUMENT_ID).test(sessionId));
 
 /** The values that must match for a session to be resumed. */
 export interface SessionScope {

@@ -9,6 +9,7 @@ import { type ProgramResult, runProgram } from '#base/shell/program.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '#consensus/tasks/task/usage.ts';
+import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { unclosedStop } from '#definitions/agents/final-message.ts';
 import { type Ending, endingOf, keptAnswer, mayContinue } from '../agent-result.ts';
 import { withRelativeCalls } from '../call-line.ts';
@@ -20,6 +21,7 @@ import {
   type ClientCall,
   type ClientCommand,
   type ClientFailure,
+  type Dialogue,
   modelOf,
   type OpenInput,
   type ParsedLine,
@@ -54,6 +56,9 @@ export interface SessionEnd {
  */
 const CLIENT_GRACE_MS = 5_000;
 
+/** How long an interrupted client may take to end its turn, and so to save its session, before it gets SIGTERM. */
+const INTERRUPT_MS = 1_000;
+
 const SILENT_HINT =
   'its input is now closed, so messages reach the agent after its turn; if a wrapper reads the input to its end, set RAFT_MANAGER_STEERING=off';
 
@@ -68,7 +73,7 @@ const UNKNOWN_SESSION =
 export class SessionRun {
   readonly #options: SessionOptions;
   readonly #transcript: Transcript;
-  readonly #lines = new Lines();
+  readonly #lines: Lines;
   readonly #progress = new OutputTail();
   readonly #stop = new AbortController();
   readonly #saver: TurnSaver;
@@ -82,6 +87,7 @@ export class SessionRun {
     const { checkpoint } = call.execution;
     this.#options = options;
     this.#transcript = client.createTranscript(call, command);
+    this.#lines = new Lines(this.#transcript.dialogue?.maxLineChars);
     this.#saver = new TurnSaver({
       save: (turn) => checkpoint.save(turn),
       onLost: () => this.#stop.abort('lost'),
@@ -98,10 +104,11 @@ export class SessionRun {
       await writeFile(join(call.tempDir, name), text, { mode: 0o600 });
     }
     const mark = markOf(call);
-    const { openInput } = this.#transcript;
+    const { dialogue, openInput } = this.#transcript;
+    const stop = AbortSignal.any([signal, this.#stop.signal]);
     // An earlier attempt may have been killed together with the process that watched it.
     await endMarked(mark, CLIENT_GRACE_MS);
-    const run = await runProgram({
+    const ran = await runProgram({
       program,
       args,
       cwd,
@@ -109,19 +116,23 @@ export class SessionRun {
       graceMs: CLIENT_GRACE_MS,
       ...(input === undefined ? {} : { input }),
       environment: { ...call.environment, ...extraEnv, ...mark },
-      signal: AbortSignal.any([signal, this.#stop.signal]),
+      signal: dialogue === undefined ? stop : afterInterrupting(dialogue, stop),
       onStdout: (text) => this.#onStdout(text),
       // Any output of a custom agent is progress. Gemini CLI and OpenCode report their retries only on standard error.
-      ...(client.name.startsWith('exec:')
+      ...(isPlainProgram(client.name)
         ? { onOutput: () => this.#onActivity({ type: 'progress' }) }
         : { onStderr: (text) => this.#onActivity(retryIn(text, client.retryNoticeIn)) }),
       ...(openInput && { onInput: (stdin) => this.#keepOpen(openInput, stdin) }),
+      ...(dialogue && { onInput: (stdin) => dialogue.start(stdin, (parsed) => this.#onDialogue(parsed)) }),
     });
+    // A client may exit by itself when it is interrupted.
+    const run: ProgramResult = dialogue && stop.aborted ? { ...ran, end: { kind: 'cancelled' } } : ran;
     clearTimeout(this.#linger);
     clearTimeout(this.#silence);
     openInput?.close();
     this.#onLine(this.#lines.rest());
     await this.#transcript.settle?.(run.end.kind === 'exited' ? run.end.exitCode : undefined);
+    clearTimeout(this.#linger);
     const ending = this.#endingOf(run);
     // Saving a turn that exhausts the budget would park a task that is already finished.
     if (ending && mayContinue(ending, call.execution) && this.#exhaustion() === undefined) this.#saveTurn();
@@ -153,15 +164,28 @@ export class SessionRun {
     clearTimeout(this.#silence);
     this.#silence = undefined;
     for (const line of this.#lines.add(text)) this.#onLine(line);
+    if (this.#transcript.dialogue === undefined) this.#restartLinger();
+    else if (this.#lines.isTooLong) this.#onLine(this.#lines.rest());
+  }
+
+  #onDialogue(parsed: ParsedLine): void {
+    this.#onParsed(parsed);
+    this.#restartLinger();
+  }
+
+  #restartLinger(): void {
     clearTimeout(this.#linger);
     if (this.#transcript.end === undefined) return;
     this.#linger = setTimeout(() => this.#abort('silent-after-result'), this.#options.lingerMs);
   }
 
   #onLine(line: string): void {
-    if (line.trim() === '') return;
-    const parsed = this.#transcript.parseLine(line);
-    const { text, isFatal, isTurn, entries = [] } = parsed;
+    if (line.trim() !== '') this.#onParsed(this.#transcript.parseLine(line));
+  }
+
+  #onParsed(parsed: ParsedLine): void {
+    const { text, isFatal, isTurn, notice, entries = [] } = parsed;
+    if (notice !== undefined) this.#notify(notice);
     this.#onActivity(activityOf(parsed, this.#transcript));
     if (this.#transcript.wait !== undefined) this.#options.call.execution.onWait?.(this.#transcript.wait);
     const hasResult = this.#transcript.end !== undefined || this.#transcript.isEnding === true;
@@ -199,7 +223,7 @@ export class SessionRun {
     const answer = { ...end, text: end.answer, hasSchema: call.schema !== undefined };
     const { doubt, output, ...ending } = endingOf(answer, call.execution);
     // The output of a custom agent may be a log, and calling it again repeats its work.
-    const isDoubted = doubt === 'question' || (doubt !== undefined && !client.name.startsWith('exec:'));
+    const isDoubted = doubt === 'question' || (doubt !== undefined && !isPlainProgram(client.name));
     const result = ending.result ?? (doubt === 'possible' && !isDoubted ? unclosedStop(output) : undefined);
     const { blockedTools, deniedTools: tools = [] } = end;
     const text = keptAnswer(
@@ -312,10 +336,24 @@ export class SessionRun {
     const { code, exitCode, next, outcome, reason } = verdict;
     if (call.session.kind === 'new' || this.#transcript.turns > 0) return undefined;
     if (UNKNOWN_SESSION.test(`${reason}\n${stderr}`)) return 'missing';
+    // A limit or a missing login can also keep a client from loading the session.
+    if (this.#transcript.isSessionLost && outcome === 'failed' && code === undefined) return 'unreadable';
     const isUnexplained = outcome === 'failed' && exitCode !== undefined && code === undefined && next === 'retry';
     // A custom agent reports no turns, and may have worked.
-    return isUnexplained && !client.name.startsWith('exec:') ? 'unreadable' : undefined;
+    return isUnexplained && !isPlainProgram(client.name) ? 'unreadable' : undefined;
   }
+}
+
+/** A signal that follows `stop` when the client has ended its turn, or has had `INTERRUPT_MS` for that. */
+function afterInterrupting(dialogue: Dialogue, stop: AbortSignal): AbortSignal {
+  if (stop.aborted) return stop;
+  const delayed = new AbortController();
+  const abort = (): void => delayed.abort();
+  stop.addEventListener('abort', () => {
+    setTimeout(abort, INTERRUPT_MS).unref();
+    dialogue.interrupt().then(abort, abort);
+  });
+  return delayed.signal;
 }
 
 /**

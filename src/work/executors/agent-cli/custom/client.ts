@@ -1,4 +1,3 @@
-import { SwarmError } from '#base/errors/errors.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import { isStop, readFinalMessage } from '#definitions/agents/final-message.ts';
 import { packagedName } from '#definitions/agents/places.ts';
@@ -14,15 +13,9 @@ import {
 import { CUSTOM_VARIABLES } from '../client-variables.ts';
 import { unsupportedRestrictionError } from '../grants.ts';
 import { promptWithRules } from '../prompt.ts';
-import { splitWords } from './split-words.ts';
+import { CommandLine } from './command-line.ts';
 
 const PROMPT_FILE = 'prompt.txt';
-
-/** Placeholders that a command line may contain, in braces. */
-const PLACEHOLDERS = ['promptFile', 'folder', 'model', 'session'] as const;
-type Placeholder = (typeof PLACEHOLDERS)[number];
-
-const PLACEHOLDER = /\{([A-Za-z]\w*)\}/g;
 
 /**
  * Creates a client for a custom agent, such as `exec: my-agent --prompt-file {promptFile}`. The agent reads the prompt
@@ -32,39 +25,24 @@ const PLACEHOLDER = /\{([A-Za-z]\w*)\}/g;
  * @throws SwarmError BAD_INPUT if the command line is invalid.
  */
 export function customClient(name: ExecutorName): AgentClient {
-  const [program = '', ...args] = splitWords(name.replace(/^exec:/, ''));
-  if (program === '') {
-    throw new SwarmError(
-      'BAD_INPUT',
-      `"${name}" does not specify a program; expected a command such as "exec: my-agent --prompt-file {promptFile}"`,
-    );
-  }
-  const named = [program, ...args].flatMap((word) => [...word.matchAll(PLACEHOLDER)].map(([, one = '']) => one));
-  const unknown = named.find((one) => !PLACEHOLDERS.some((known) => known === one));
-  if (unknown !== undefined) {
-    const known = PLACEHOLDERS.map((one) => `{${one}}`).join(', ');
-    throw new SwarmError('BAD_INPUT', `unknown placeholder {${unknown}} in "${name}"; expected one of ${known}`);
-  }
+  const line = new CommandLine(name, {
+    placeholders: ['promptFile', 'folder', 'model', 'session'],
+    example: 'exec: my-agent --prompt-file {promptFile}',
+  });
+  const { program } = line;
   /** The agent files whose `tools` were reported as not enforced. Once is enough, and every call would repeat it. */
   const reported = new Set<string>();
-  const needsModel = named.includes('model');
   return {
     name,
     title: program,
     program,
     variables: CUSTOM_VARIABLES,
     reports: 'nothing',
-    validate: (execution) => {
-      const model = modelOf(execution);
-      if (!needsModel || (model !== undefined && !model.startsWith('-'))) {
-        return unsupportedRestrictionError(execution, program);
-      }
-      return `"${name}" requires a model; specify one with --model or with model: in the task`;
-    },
+    validate: (execution) => line.modelError(execution) ?? unsupportedRestrictionError(execution, program),
     command: async ({ execution, tempDir, session }) => {
       const prompt = promptWithRules(execution, session, { reservations: 'cli', isProgram: true });
       const promptFile = `${tempDir}/${PROMPT_FILE}`;
-      const values: Record<Placeholder, string> = {
+      const values = {
         promptFile,
         folder: execution.cwd,
         model: modelOf(execution) ?? '',
@@ -77,12 +55,12 @@ export function customClient(name: ExecutorName): AgentClient {
       if (isNew) reported.add(path);
       return {
         notices: isNew ? [`"tools" in ${path} is not enforced for ${program}`] : [],
-        args: args.map((word) => word.replaceAll(PLACEHOLDER, (_text, one: Placeholder) => values[one])),
-        ...(named.includes('promptFile') ? { files: { [PROMPT_FILE]: prompt } } : { input: prompt }),
+        args: line.args(values),
+        ...(line.has('promptFile') ? { files: { [PROMPT_FILE]: prompt } } : { input: prompt }),
       };
     },
     createTranscript: ({ execution, session }) =>
-      new PlainTranscript(named.includes('session') ? session : undefined, execution),
+      new PlainTranscript(line.has('session') ? session : undefined, execution),
   };
 }
 

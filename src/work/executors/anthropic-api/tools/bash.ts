@@ -56,7 +56,7 @@ export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | 
       description: z.string().optional().describe('short description of what the command does'),
     }),
     async run({ command, timeout = DEFAULT_TIMEOUT_MS }, { signal }) {
-      const policy = await policyFor(grant, command, options);
+      const policy = await authorizeCommand(grant, command, options);
       const launch = policy && ((run: ProgramRun) => runConfined(policy, run));
       // Models write commands for a terminal, where a failure does not end the script.
       const script = `set +e +u +o pipefail\n${command}\n`;
@@ -87,10 +87,10 @@ type ListedGrant = Extract<ShellGrant, { kind: 'listed' }>;
  *
  * @throws SwarmError if the command is not allowed.
  */
-async function policyFor(
-  grant: ShellGrant,
+export async function authorizeCommand(
+  grant: Exclude<ShellGrant, { kind: 'none' }>,
   command: string,
-  options: ShellOptions,
+  options: Omit<ShellOptions, 'cwd' | 'environment'>,
 ): Promise<SandboxPolicy | undefined> {
   const { sandbox } = options;
   const whenAllowed = sandbox?.mode === 'strict' ? sandbox : undefined;

@@ -51,9 +51,11 @@ function withStrictness({ sandbox, swarm }: Execution): SwarmTools {
   };
 }
 
-/** Opens the tools that the agent file allows. Tasks cannot change them. */
-export async function openToolbox(execution: Execution, seen: SeenFiles): Promise<Toolbox> {
-  const { agent, cwd, environment, instanceId, sandbox, swarm, taskId } = execution;
+/** Opens the workspace with the rules of the agent file. */
+export async function openFileAccess(execution: Execution, seen: SeenFiles): Promise<FileAccess> {
+  const { agent, consultation, cwd, environment, instanceId, sandbox } = execution;
+  // A consulted agent has a checkout of its own, and no access to the swarm.
+  const swarm = consultation === undefined ? execution.swarm : { reservationsAround: async () => [] };
   const { RAFT_MANAGER_DIR: swarmRoot } = environment;
   const permissions = new Permissions(rulesFor(execution));
   const workspace = await Workspace.open({
@@ -64,7 +66,14 @@ export async function openToolbox(execution: Execution, seen: SeenFiles): Promis
     protectedFiles: filesOf(agent),
   });
   const gitDirectories = await GitDirectories.open(workspace);
-  const access: FileAccess = { workspace, gitDirectories, permissions, seen, swarm, instanceId };
+  return { workspace, gitDirectories, permissions, seen, swarm, instanceId };
+}
+
+/** Opens the tools that the agent file allows. Tasks cannot change them. */
+export async function openToolbox(execution: Execution, seen: SeenFiles): Promise<Toolbox> {
+  const { environment, sandbox, taskId } = execution;
+  const access = await openFileAccess(execution, seen);
+  const { permissions, workspace } = access;
   const grant = shellGrant(permissions, sandbox);
   const denials = new Denials(execution, 'it was granted, but it names a file that the agent may not write');
   const shell = bashTool(grant, {

@@ -1,0 +1,282 @@
+import type { Writable } from 'node:stream';
+import {
+  type ClientConnection,
+  client,
+  PROTOCOL_VERSION,
+  RequestError,
+  type RequestPermissionRequest,
+  type RequestPermissionResponse,
+} from '@agentclientprotocol/sdk/unstable';
+import * as z from 'zod';
+import { invariant, messageOf } from '#base/errors/errors.ts';
+import { afterAwake } from '#base/shell/awake-timer.ts';
+import { durationText } from '#base/values/duration.ts';
+import type { Millis } from '#base/values/ids.ts';
+import { asData, oneLine } from '#base/values/text.ts';
+import type { Usage } from '#consensus/tasks/task/usage.ts';
+import { callLine } from '../../call-line.ts';
+import type { Denials } from '../../denials.ts';
+import { FAILED } from '../../failures.ts';
+import type { Wait } from '../../port.ts';
+import {
+  type ClientCall,
+  type ClientEnd,
+  type Dialogue,
+  IGNORED_LINE,
+  modelOf,
+  type ParsedLine,
+  type Transcript,
+} from '../client.ts';
+import { endOfError, endOfTurn, withLogins } from './ending.ts';
+import { RequestPolicy } from './permissions.ts';
+import { askingMode, offeredModel, type Selector, selectorsIn } from './session-options.ts';
+import { entryOf, nameOf, Updates } from './updates.ts';
+import { tokensSchema, usageOf } from './usage.ts';
+import { MAX_MESSAGE_CHARS, Wire } from './wire.ts';
+
+/** Maximum number of times that one call continues an agent whose turn a denial has ended. */
+const MAX_CONTINUATIONS = 10;
+
+const optionalText = z.string().optional().catch(undefined);
+
+// The SDK validates an agent's requests, but not its answers.
+const initializedSchema = z.object({
+  protocolVersion: z.literal(PROTOCOL_VERSION),
+  agentCapabilities: z
+    .object({
+      loadSession: z.boolean().catch(false),
+      sessionCapabilities: z
+        .object({ resume: z.object({}) })
+        .optional()
+        .catch(undefined),
+    })
+    .catch({ loadSession: false }),
+  authMethods: z.array(z.object({ name: z.string(), description: optionalText })).catch([]),
+});
+const createdSchema = z.looseObject({ sessionId: z.string() });
+const promptedSchema = z.object({ stopReason: z.string(), usage: tokensSchema.optional().catch(undefined) });
+
+interface DialogueOptions {
+  readonly prompt: string;
+  /** Whether the command line selects the model. */
+  readonly hasModelArgument: boolean;
+  /** How long the agent may take to answer `initialize`. */
+  readonly startMs: Millis;
+}
+
+/** One process of an agent: opens its session, sends the prompt, and answers its requests until the turn ends. */
+export class AcpDialogue implements Transcript, Dialogue {
+  readonly dialogue: Dialogue = this;
+  readonly maxLineChars = MAX_MESSAGE_CHARS;
+  readonly #call: ClientCall;
+  readonly #options: DialogueOptions;
+  readonly #policy: RequestPolicy;
+  readonly #updates: Updates;
+  readonly #deniedTools = new Set<string>();
+  /** The distinct denials, each with its reason, oldest first. */
+  readonly #refusals = new Set<string>();
+  #report: (line: ParsedLine) => void = () => undefined;
+  #wire: Wire | undefined;
+  #connection: ClientConnection | undefined;
+  #finished: Promise<void> | undefined;
+  /** The session whose turn is running. Updates at other times replay its history. */
+  #prompted: string | undefined;
+  #isInterrupted = false;
+  #logins: readonly string[] = [];
+  #tokens: z.output<typeof tokensSchema> | undefined;
+  sessionId: string | undefined;
+  model: string | undefined;
+  end: ClientEnd | undefined;
+  isSessionLost = false;
+
+  constructor(call: ClientCall, options: DialogueOptions) {
+    this.#call = call;
+    this.#options = options;
+    this.#policy = new RequestPolicy(call.execution);
+    this.#updates = new Updates(call.execution, (line) => this.#report(line));
+  }
+
+  get turns(): number {
+    return this.#updates.turns;
+  }
+
+  get usage(): Usage | undefined {
+    const { costMicros, turns } = this.#updates;
+    return usageOf({ costMicros, turns, tokens: this.#tokens }, this.#call.earlier);
+  }
+
+  get isBusy(): boolean {
+    return this.#updates.isBusy;
+  }
+
+  get wait(): Wait {
+    return this.isBusy ? 'commands' : 'model';
+  }
+
+  get denials(): Denials {
+    return this.#policy.denials;
+  }
+
+  start(input: Writable, report: (line: ParsedLine) => void): void {
+    this.#report = report;
+    this.#wire = new Wire(input);
+    // The SDK answers every other request with "Method not found". Agents send some regardless, and continue.
+    this.#connection = client()
+      .onNotification('session/update', ({ params }) => {
+        if (params.sessionId === this.#prompted) this.#updates.add(params.update);
+      })
+      .onRequest('session/request_permission', ({ params }) => this.#answer(params))
+      .connect(this.#wire.stream);
+    this.#finished = this.#converse()
+      .catch((error: unknown) => this.#endOf(error))
+      .then((end) => {
+        this.#updates.end();
+        if (this.#isInterrupted) return;
+        this.end ??= end && withLogins(end, this.#logins);
+        this.#connection?.close();
+        input.end();
+        report(IGNORED_LINE);
+      });
+  }
+
+  parseLine(line: string): ParsedLine {
+    const fault = this.end === undefined ? this.#wire?.receive(line) : undefined;
+    if (fault !== undefined) this.#fail(fault);
+    return IGNORED_LINE;
+  }
+
+  async interrupt(): Promise<void> {
+    this.#isInterrupted = true;
+    if (this.#prompted === undefined || this.#connection?.signal.aborted) return;
+    await this.#connection?.agent.notify('session/cancel', { sessionId: this.#prompted });
+    await this.#finished;
+  }
+
+  async settle(): Promise<void> {
+    this.#wire?.close();
+    await this.#finished;
+  }
+
+  async #converse(): Promise<ClientEnd | undefined> {
+    const { execution, session } = this.#call;
+    const resume = await this.#initialize();
+    const place = { cwd: execution.cwd, mcpServers: [] };
+    this.isSessionLost = session.kind !== 'new';
+    if (this.isSessionLost && resume === undefined) return { kind: 'failed', reason: 'the agent cannot load sessions' };
+    const opened =
+      session.kind === 'new' || resume === undefined
+        ? createdSchema.parse(await this.#request('session/new', place))
+        : { ...Object(await this.#request(resume, { ...place, sessionId: session.id })), sessionId: session.id };
+    this.isSessionLost = false;
+    await this.#configure(opened);
+    if (resume !== undefined) this.sessionId = opened.sessionId;
+    let prompt = this.#options.prompt;
+    for (let continuations = 0; !this.#isInterrupted; continuations += 1) {
+      const known = this.#refusals.size;
+      const end = await this.#prompt(opened.sessionId, prompt);
+      if (end.kind === 'failed') return end;
+      // Some agents end their turn at a denial, before the model can choose another way or report that it is blocked.
+      const refusals = [...this.#refusals].slice(known);
+      if (!end.isSilent || refusals.length === 0 || continuations === MAX_CONTINUATIONS) {
+        return { ...end, deniedTools: [...this.#deniedTools] };
+      }
+      prompt = `These requests were denied: ${asData(refusals)}\nContinue without them if you can, and end as your instructions describe.`;
+    }
+    return undefined;
+  }
+
+  /** Returns the method with which the agent continues a session; undefined if it has none. */
+  async #initialize(): Promise<string | undefined> {
+    const { startMs } = this.#options;
+    const stopTimer = afterAwake(startMs, () =>
+      this.#fail(`did not answer "initialize" within ${durationText(startMs)}`),
+    );
+    const request = { protocolVersion: PROTOCOL_VERSION, clientCapabilities: { auth: { terminal: true } } };
+    const answer = await this.#request('initialize', request).finally(stopTimer);
+    const { agentCapabilities, authMethods } = initializedSchema.parse(answer);
+    this.#logins = authMethods.map(({ description, name }) => oneLine(description || name));
+    if (agentCapabilities.sessionCapabilities !== undefined) return 'session/resume';
+    return agentCapabilities.loadSession ? 'session/load' : undefined;
+  }
+
+  /** Selects the mode that asks for permission, and the task's model. */
+  async #configure(opened: { readonly sessionId: string }): Promise<void> {
+    const select = async (selector: Selector | undefined, value: string | undefined): Promise<void> => {
+      if (selector === undefined || value === undefined || value === selector.current) return;
+      const { method, params } = selector.request(value);
+      await this.#request(method, { ...params, sessionId: opened.sessionId });
+    };
+    const { mode, model: models } = selectorsIn(opened);
+    await select(mode, mode && askingMode(mode));
+    if (this.#options.hasModelArgument) return;
+    const wanted = modelOf(this.#call.execution);
+    const offered = models && wanted && offeredModel(models, wanted);
+    await select(models, offered);
+    this.model = offered ?? models?.current;
+    if (wanted === undefined || offered !== undefined) return;
+    this.model ||= 'default';
+    this.#notify(`the model ${asData(wanted)} is not used, because the agent does not offer it`);
+  }
+
+  async #prompt(sessionId: string, text: string): Promise<ClientEnd> {
+    this.#prompted = sessionId;
+    this.#updates.begin();
+    const answer = await this.#request('session/prompt', { sessionId, prompt: [{ type: 'text', text }] }).finally(
+      () => {
+        this.#prompted = undefined;
+      },
+    );
+    const { stopReason, usage } = promptedSchema.parse(answer);
+    this.#tokens = usage ?? this.#tokens;
+    return endOfTurn(stopReason, this.#updates.end(), this.#call.execution);
+  }
+
+  #request(method: string, params: object): Promise<unknown> {
+    invariant(this.#connection !== undefined, 'the dialogue must have started');
+    return this.#connection.agent.request(method, params);
+  }
+
+  /** Answers a request for permission. An answer for "always" would outlive the task in the user's settings. */
+  async #answer({ options, toolCall }: RequestPermissionRequest): Promise<RequestPermissionResponse> {
+    const choose = (wanted: string): RequestPermissionResponse => {
+      const optionId = this.#isInterrupted ? undefined : options.find(({ kind }) => kind === wanted)?.optionId;
+      return { outcome: optionId === undefined ? { outcome: 'cancelled' } : { outcome: 'selected', optionId } };
+    };
+    if (this.#prompted === undefined) return choose('reject_once');
+    const call = this.#updates.addCall({ ...toolCall, status: null });
+    const isOnceOffered = options.some(({ kind }) => kind === 'allow_once');
+    const reason =
+      (await this.#policy.whyDenied(call)) ?? (isOnceOffered ? undefined : 'it cannot be allowed only once');
+    if (reason === undefined) return choose('allow_once');
+    this.#updates.deny(call);
+    this.#deniedTools.add(nameOf(call));
+    this.#refusals.add(`${callLine(entryOf(call))}: ${reason}`);
+    this.#notify(`denied ${nameOf(call)}: ${reason}`);
+    return choose('reject_once');
+  }
+
+  /** The result for an error of the dialogue; undefined if the agent has exited, whose status then explains it. */
+  #endOf(error: unknown): ClientEnd | undefined {
+    if (error instanceof RequestError) return endOfError(error);
+    if (!(error instanceof z.ZodError))
+      return this.#connection?.signal.aborted ? undefined : brokenEnd(messageOf(error));
+    const [issue] = error.issues;
+    return brokenEnd(`sent an invalid answer (${issue?.path.join('.')}: ${issue?.message})`);
+  }
+
+  /** Stops an agent that has broken the protocol. */
+  #fail(fault: string): void {
+    this.end ??= brokenEnd(fault);
+    this.#connection?.close();
+    this.#report({ ...IGNORED_LINE, isFatal: true });
+  }
+
+  #notify(text: string): void {
+    this.#report({ ...IGNORED_LINE, notice: text });
+  }
+}
+
+function brokenEnd(fault: string): ClientEnd {
+  const remedy = 'check that the command starts an agent of the Agent Client Protocol';
+  return { kind: 'failed', reason: `the agent ${fault}; ${remedy}`, ...FAILED.BROKEN_ANSWER };
+}

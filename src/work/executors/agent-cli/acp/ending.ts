@@ -1,0 +1,85 @@
+/** What the end of a turn or an error of the protocol means for the task. */
+import type { RequestError } from '@agentclientprotocol/sdk/unstable';
+import { shortened } from '#base/values/text.ts';
+import { readFinalMessage } from '#definitions/agents/final-message.ts';
+import { classify, classifyFinish } from '../../failure-table.ts';
+import { FAILED, type Failure } from '../../failures.ts';
+import type { Execution } from '../../port.ts';
+import type { ClientEnd } from '../client.ts';
+
+/** What an agent said in reply to one prompt. */
+export interface Reply {
+  /** The text after its last tool call. */
+  readonly text: string;
+  /** The last piece of `text` as it was sent. Agents append their own errors to the model's words without a line break. */
+  readonly lastChunk: string;
+  readonly hasUsedTools: boolean;
+}
+
+type Task = Pick<Execution, 'consultation' | 'prompt' | 'title'>;
+
+/** The result of a turn. `needsMarker` leaves an answer without a marker in doubt, because any turn ends like this. */
+export function endOfTurn(stopReason: string, reply: Reply, task: Task): ClientEnd {
+  if (stopReason === 'max_turn_requests') {
+    return { kind: 'failed', reason: 'the agent has reached its limit of turns', ...FAILED.MAX_TURNS };
+  }
+  const failure = classifyFinish(stopReason);
+  if (failure !== undefined) return { kind: 'failed', ...failure };
+  // An agent may cancel its own turn, for example after a denial. What it said until then is incomplete.
+  const answer = stopReason === 'end_turn' ? reply.text : '';
+  const hasMarker = task.consultation === undefined && readFinalMessage(answer).result !== undefined;
+  const error = hasMarker ? undefined : statedError(reply, task);
+  return error ?? { kind: 'done', answer, isSilent: answer === '', needsMarker: true };
+}
+
+/** Matches an error message: a label such as `Error:` or `[API Error:` at its start, and later an HTTP status. */
+const ERROR_LINE = /^(?=\W{0,3}(?:\w+ )?\w*error(?: code)?[:\]]).*?(?:error|code|status|HTTP)\W{1,3}([45]\d\d)\b/is;
+
+const MAX_ERROR_CHARS = 4_096;
+
+/**
+ * The failure in the last line of a reply, if that is an error message with an API status. A task that mentions the
+ * status or such limits may end with the same words, so for it the reply must consist of the error alone. If the error
+ * is real, the request for a result gets such a reply.
+ */
+function statedError({ hasUsedTools, lastChunk, text }: Reply, { prompt, title }: Task): ClientEnd | undefined {
+  for (const line of [lastLine(text), lastLine(lastChunk)]) {
+    const status = ERROR_LINE.exec(line.slice(0, MAX_ERROR_CHARS))?.[1];
+    const failure = status && classify({ status: Number(status), text: line });
+    if (!failure) continue;
+    const isTopic = new RegExp(String.raw`\b${status}\b|(rate|usage).?limit`, 'i').test(`${title}\n${prompt}`);
+    if (!isTopic || (!hasUsedTools && lastLine(text) === text)) return { kind: 'failed', reason: line, ...failure };
+  }
+  return undefined;
+}
+
+/** The last line of `text`, together with the indented lines that continue it. */
+function lastLine(text: string): string {
+  const lines = text.trim().split('\n');
+  return lines.slice(lines.findLastIndex((line) => /^\S/.test(line))).join('\n');
+}
+
+/** The failures for the protocol's own error codes. Source: https://agentclientprotocol.com/protocol/v1/schema#errorcode */
+const PROTOCOL_FAILURES: ReadonlyMap<number, Failure> = new Map<number, Failure>([
+  [-32000, FAILED.API_KEY],
+  [-32003, FAILED.USAGE_LIMIT],
+  [-32004, FAILED.OVERLOADED],
+]);
+
+/** The result for an error that the agent has answered. */
+export function endOfError({ code, data, message }: Pick<RequestError, 'code' | 'data' | 'message'>): ClientEnd {
+  const text = data == null ? message : `${message} ${JSON.stringify(data)}`;
+  // Some agents use the HTTP status as the code.
+  const quoted = code >= 400 && code < 600 ? code : ERROR_LINE.exec(`Error: ${text.slice(0, MAX_ERROR_CHARS)}`)?.[1];
+  const failure =
+    classify({ status: quoted === undefined ? undefined : Number(quoted), text }) ?? PROTOCOL_FAILURES.get(code);
+  return { kind: 'failed', reason: text, ...(failure ?? { next: 'retry' }) };
+}
+
+const MAX_LOGIN_ERROR_CHARS = 160;
+
+/** `end` with the agent's own ways to log in, if it is a rejected or missing login. */
+export function withLogins(end: ClientEnd, logins: readonly string[]): ClientEnd {
+  if (end.kind !== 'failed' || end.code !== FAILED.API_KEY.code || logins.length === 0) return end;
+  return { ...end, reason: `${shortened(end.reason, MAX_LOGIN_ERROR_CHARS)} (to log in: ${logins.join('; or ')})` };
+}

@@ -1,0 +1,164 @@
+/** Decides an agent's requests for permission, with the rules that the executor `claude` applies to its own tools. */
+import { realpath } from 'node:fs/promises';
+import { dirname, isAbsolute, join } from 'node:path';
+import type { ToolCallUpdate } from '@agentclientprotocol/sdk/unstable';
+import { isSystemError, SwarmError } from '#base/errors/errors.ts';
+import { shellWord } from '#base/values/shell-word.ts';
+import { authorizeCommand, shellGrant } from '../../anthropic-api/tools/bash.ts';
+import {
+  authorizeRead,
+  authorizeWrite,
+  checkNewNames,
+  type FileAccess,
+  SeenFiles,
+} from '../../anthropic-api/tools/file-access.ts';
+import { openFileAccess } from '../../anthropic-api/tools/toolbox.ts';
+import { Denials, grantedCommands } from '../../denials.ts';
+import type { Execution } from '../../port.ts';
+import { matchesWildcard } from '../../restrictions.ts';
+
+/** Matches the arguments that name files or directories. The protocol does not define the input of a tool. */
+const PATH_ARGUMENT = /(?:path|file_?name|file|dir|directory)s?$|^(?:cwd|source|destination|target|from|to)$/i;
+
+/** The tool of agent files that corresponds to each kind of call. Other kinds cannot be classified. */
+const TOOLS = {
+  read: 'Read',
+  search: 'Grep',
+  edit: 'Edit',
+  delete: 'Edit',
+  move: 'Edit',
+  execute: 'Bash',
+  fetch: 'WebFetch',
+} as const;
+
+/** The name that agent files have for the tool of `call`; undefined if it cannot be classified. */
+export function toolOf({ content, kind }: ToolCallUpdate): (typeof TOOLS)[keyof typeof TOOLS] | undefined {
+  const known = Object.entries(TOOLS).find(([one]) => one === kind)?.[1];
+  return known ?? (content?.some(({ type }) => type === 'diff') ? 'Edit' : undefined);
+}
+
+/** The commands of a call of the shell. A `command` that is a list has the words of one command. */
+export function commandsIn({ rawInput }: ToolCallUpdate): readonly string[] {
+  const { cmd, command = cmd, commands } = Object(rawInput);
+  if (command === undefined) return isTexts(commands) ? commands : [];
+  if (isTexts(command)) return [command.map(shellWord).join(' ')];
+  return typeof command === 'string' ? [command] : [];
+}
+
+/** Every path that a call names: in its locations, its diffs and its arguments. */
+export function pathsIn({ content, locations, rawInput }: ToolCallUpdate): readonly string[] {
+  const named = Object.entries(Object(rawInput)).flatMap(([key, value]) => (PATH_ARGUMENT.test(key) ? value : []));
+  return [
+    ...(locations ?? []).map(({ path }) => path),
+    ...(content ?? []).flatMap((one) => (one.type === 'diff' ? one.path : [])),
+    ...named.filter((value) => typeof value === 'string'),
+  ].filter((path) => path !== '');
+}
+
+function isTexts(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((one) => typeof one === 'string');
+}
+
+/** What one call of an agent may do. */
+export class RequestPolicy {
+  readonly denials: Denials;
+  readonly #execution: Execution;
+  #access: Promise<FileAccess> | undefined;
+
+  constructor(execution: Execution) {
+    this.#execution = execution;
+    this.denials = new Denials(execution, 'it was granted, but it names a file that the agent may not write');
+  }
+
+  /** Why `call` is not allowed; undefined if it is. Records a denied command in `denials`. */
+  async whyDenied(call: ToolCallUpdate): Promise<string | undefined> {
+    try {
+      this.#access ??= openFileAccess(this.#execution, new SeenFiles({}));
+      await this.#authorize(await this.#access, call);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof SwarmError || isSystemError(error))) throw error;
+      return error.message;
+    }
+  }
+
+  async #authorize(access: FileAccess, call: ToolCallUpdate): Promise<void> {
+    const tool = toolOf(call);
+    if (tool === undefined) throw denial(`a request of the kind "${call.kind ?? 'other'}" cannot be classified`);
+    if (tool === 'Bash') return this.#authorizeCommands(access, call);
+    if (tool === 'WebFetch') return authorizeFetch(access, call);
+    const paths = await readingsOf(access, pathsIn(call));
+    if (paths.length === 0) throw denial('the request names no file');
+    for (const path of paths) await (tool === 'Edit' ? authorizeEdit(access, path) : authorizeRead(access, tool, path));
+  }
+
+  async #authorizeCommands(access: FileAccess, call: ToolCallUpdate): Promise<void> {
+    const commands = commandsIn(call);
+    if (commands.length === 0) throw denial('the request names no command');
+    // Only `strict` confines the agent's commands.
+    const sandbox = this.#execution.sandbox?.mode === 'strict' ? this.#execution.sandbox : undefined;
+    const own = shellGrant(access.permissions, sandbox);
+    if (own.kind === 'all') return;
+    try {
+      // A command that is allowed in the workspace has another effect elsewhere.
+      for (const path of await readingsOf(access, pathsIn(call))) await access.workspace.resolveForRead(path);
+    } catch (error) {
+      for (const command of commands) this.denials.add(command, 'it uses a path outside the working directory');
+      throw error;
+    }
+    const onlyGranted = { kind: 'listed', allowed: [], denied: access.permissions.deniedPatterns('Bash') } as const;
+    for (const command of commands) {
+      await authorizeCommand(own.kind === 'none' ? onlyGranted : own, command, {
+        granted: grantedCommands(this.#execution),
+        denials: this.denials,
+        sandbox: own.kind === 'none' ? undefined : sandbox,
+        checkNewNames: (words) => checkNewNames(access, words),
+      });
+    }
+  }
+}
+
+/**
+ * The paths that an agent may mean by `paths`. After a link, `..` leads to one directory for a program that normalizes
+ * the path, and to another for the operating system.
+ *
+ * @throws SwarmError BAD_INPUT for a path that a program may expand; a system error if what precedes `..` is missing.
+ */
+async function readingsOf({ workspace }: FileAccess, paths: readonly string[]): Promise<readonly string[]> {
+  const readings = new Set(paths);
+  for (const path of paths) {
+    if (/^(?:[~$\s]|[a-z]+:\/)|\0/i.test(path)) throw denial(`${path} is not a plain path`);
+    const segments = (isAbsolute(path) ? path : `${workspace.cwd}/${path}`).split('/');
+    const end = segments.lastIndexOf('..') + 1;
+    if (end > 0) readings.add(join(await realpath(segments.slice(0, end).join('/')), ...segments.slice(end)));
+  }
+  return [...readings];
+}
+
+/** A request does not tell a new file from a changed one, so either tool allows an edit, and denying one denies both. */
+async function authorizeEdit(access: FileAccess, path: string): Promise<void> {
+  const { permissions, workspace } = access;
+  if (permissions.isDenied('Edit') || permissions.isDenied('Write')) throw denial('this agent may not edit files');
+  // Removing or replacing a link changes the directory that contains it, wherever it leads.
+  await workspace.resolveForRead(dirname(path));
+  const { relativePath } = await workspace.resolveForRead(path);
+  if (relativePath === '.') throw denial('the workspace itself cannot be changed');
+  await authorizeWrite(access, permissions.allowsPath('Edit', relativePath) ? 'Edit' : 'Write', path);
+}
+
+function authorizeFetch({ permissions }: FileAccess, { rawInput }: ToolCallUpdate): void {
+  const { url } = Object(rawInput);
+  if (typeof url !== 'string' || !/^https?:/i.test(url) || !URL.canParse(url))
+    throw denial('the request names no web address');
+  const host = new URL(url).hostname.replace(/\.$/, '');
+  const matches = (pattern: string): boolean => matchesWildcard(pattern.toLowerCase(), `domain:${host}`);
+  const grant = permissions.grantOf('WebFetch');
+  const isListed = grant.kind === 'all' || (grant.kind === 'some' && grant.patterns.some(matches));
+  if (!isListed || permissions.deniedPatterns('WebFetch').some(matches)) {
+    throw denial(`this agent is not allowed to use WebFetch on ${host}`);
+  }
+}
+
+function denial(reason: string): SwarmError {
+  return new SwarmError('BAD_INPUT', reason);
+}

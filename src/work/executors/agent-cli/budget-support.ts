@@ -1,0 +1,54 @@
+import { isBound, NO_USAGE, tokensOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { Execution, ExecutionResult } from '../port.ts';
+import { type AgentClient, modelOf } from './client.ts';
+
+/** Whether a client reports the usage that each kind of budget limits. */
+type Reported = Readonly<Record<'cost' | 'token', boolean>>;
+
+const LIMITS = [
+  { kind: 'cost', key: 'maxCostUsd', limit: (from: UsageLimits) => from.maxCostMicros },
+  { kind: 'token', key: 'maxTokens', limit: (from: UsageLimits) => from.maxTokens },
+] as const;
+
+/** Rejects the budgets that cannot be enforced with the usage that a client reports. */
+export class BudgetSupport {
+  readonly #client: Pick<AgentClient, 'reports' | 'title'>;
+  /** What the answers have reported, by model. Without it, every task would make one call outside the budget. */
+  readonly #seen = new Map<string | undefined, Reported>();
+
+  constructor(client: Pick<AgentClient, 'reports' | 'title'>) {
+    this.#client = client;
+  }
+
+  /** Returns an error message if it is known before the call that a budget cannot be enforced. */
+  errorBefore(execution: Execution): string | undefined {
+    const { reports } = this.#client;
+    const declared = { cost: reports === 'cost', token: reports !== 'nothing' };
+    const reported = reports === 'unknown' ? this.#seen.get(modelOf(execution)) : declared;
+    return reported && this.#errorOf(execution, reported);
+  }
+
+  /** Returns `result`, or a failure that parks the task if it is an answer without the usage that a budget limits. */
+  apply(execution: Execution, result: ExecutionResult): ExecutionResult {
+    if (this.#client.reports !== 'unknown' || result.outcome !== 'completed') return result;
+    const { usage = NO_USAGE } = result;
+    const before = this.#seen.get(modelOf(execution));
+    const reported = { cost: before?.cost || usage.costMicros > 0, token: before?.token || tokensOf(usage) > 0 };
+    // An agent that has said nothing may not have reached its model.
+    if (result.doubt !== 'silent') this.#seen.set(modelOf(execution), reported);
+    const reason = this.#errorOf(execution, reported);
+    return reason === undefined ? result : { ...result, outcome: 'failed', reason, next: 'park' };
+  }
+
+  #errorOf({ budget, swarmBudget }: Execution, reported: Reported): string | undefined {
+    const missing = LIMITS.find(
+      ({ kind, limit }) => !reported[kind] && (isBound(limit(budget)) || isBound(limit(swarmBudget))),
+    );
+    if (missing === undefined) return undefined;
+    const run = swarmBudget.runId === undefined ? '' : ` --run ${swarmBudget.runId}`;
+    const remedy = isBound(missing.limit(swarmBudget))
+      ? `remove the budget with "raft-manager swarm budget --none${run}"`
+      : `remove \`${missing.key}\` from the task`;
+    return `cannot enforce the ${missing.kind} budget: ${this.#client.title} does not report this usage; ${remedy}, or use another executor`;
+  }
+}
