@@ -52,6 +52,6 @@ async function followLog(context: RunContext, run: RunJson, store: RunStore): Pr
   const worktrees = worktreesOf(context.project, run);
   if (worktrees === undefined || !existsSync(worktrees.repository)) return;
   const { signal } = new AbortController();
-  const lander = new Lander({ context, hasEnded: false, onEvent: () => undefined, run, signal, store, worktrees });
+  const lander = new Lander({ by: { kind: 'host' }, context, onEvent: () => undefined, run, signal, store, worktrees });
   for (const notice of await lander.follow()) context.warn(notice);
 }

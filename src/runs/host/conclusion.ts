@@ -6,7 +6,7 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import type { Lander } from '../land/landing.ts';
-import type { Ending, Landing } from '../land/landing-outcome.ts';
+import { type Ending, isInterrupted, type Landing, landingOf } from '../land/landing-outcome.ts';
 import { logStore } from '../read/run-store.ts';
 import { PATIENT } from '../record/host-wait.ts';
 import { type RunChanges, readPatches } from './report.ts';
@@ -63,12 +63,12 @@ export async function landAndEnd(client: TaskClient, run: ClosedRun): Promise<Co
   const tasks = lander === undefined ? stopped : withMerged(stopped, await logStore(client, held.runId).tasks());
   // The patches are read first, because cleaning up may delete the branches.
   const changes = patchesIn && (await readPatches(patchesIn, tasks));
-  const landing = landed && (await lander?.cleanUp(landed, ending));
+  const outcome = landed && (await lander?.cleanUp(landed, ending));
   if (ending === 'complete') {
     await run.beforeEnd?.();
-    await client.execute({ kind: lander?.isInterrupted ? 'stop-run' : 'finish-run', ...held }, PATIENT);
+    await client.execute({ kind: outcome && isInterrupted(outcome) ? 'stop-run' : 'finish-run', ...held }, PATIENT);
   }
-  return { tasks, landing, changes };
+  return { tasks, landing: outcome && landingOf(outcome), changes };
 }
 
 /**

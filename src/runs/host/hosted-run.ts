@@ -24,6 +24,7 @@ import { withStartLock } from '#swarm/hosting/start-lock.ts';
 import { withoutRepeatedWarnings } from '#swarm/hosting/supervisor.ts';
 import { repairSharedState } from '#work/worktree/shared-state/guard.ts';
 import type { Lander } from '../land/landing.ts';
+import type { LanderOptions } from '../land/landing-steps.ts';
 import { runBudgetWarnings } from '../prepare/budget-warnings.ts';
 import { placeRun } from '../prepare/placement.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
@@ -44,7 +45,7 @@ import { OutageWatch } from './outage-watch.ts';
 import type { RunReport } from './report.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
 import { fencedStore, forgetWorkers, isHaltedElsewhere, renewHostLease, replacedError } from './shared-host.ts';
-import { standInRefusal } from './stand-in.ts';
+import { whyOtherLogin } from './stand-in.ts';
 import {
   checkRunLevel,
   queueTasks,
@@ -355,13 +356,11 @@ export class HostedRun {
     // This clone may lack the result, because other machines may have merged all tasks.
     if (this.#run.resumedIn !== undefined)
       await waitOutOutage(() => fetchRunResult(context, run), hostWaitOptions(this.#execution));
-    const standIn = this.#isStandIn
-      ? { refusal: () => standInRefusal(run, this.#run.settings, hostWaitOptions(this.#execution)) }
-      : undefined;
+    const by: LanderOptions['by'] = this.#isStandIn
+      ? { kind: 'stand-in', whyOtherLogin: () => whyOtherLogin(this.#run.settings, hostWaitOptions(this.#execution)) }
+      : { kind: 'host' };
     const landing = await loadLanding();
-    return (
-      worktrees && new landing.Lander({ context, hasEnded: false, onEvent, run, signal, standIn, store, worktrees })
-    );
+    return worktrees && new landing.Lander({ by, context, onEvent, run, signal, store, worktrees });
   }
 
   async #currentLander(client: ClusterClient, held: RunFence): Promise<Lander | undefined> {

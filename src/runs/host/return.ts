@@ -5,15 +5,13 @@ import { machineName } from '#base/shell/machine-name.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { isRetriable } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
-import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { SUCCESSION_LEVEL } from '#consensus/tasks/run/succession.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
-import { resultBranch } from '#work/git/place.ts';
-import type { Landing } from '../land/landing-outcome.ts';
+import { landingOf } from '../land/landing-outcome.ts';
+import { landOnReturn } from '../land/returned.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { Catalog } from '../read/catalog.ts';
-import { thenFollow } from '../read/following.ts';
 import { logStore, type RunStore } from '../read/run-store.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { outageLimitOf, worktreesOf } from '../record/settings.ts';
@@ -86,50 +84,13 @@ async function reportOf(
   store: RunStore,
   execution: Execution,
 ): Promise<Omit<RunReport, 'durationMs'>> {
-  const { context, onEvent, withPatches } = execution;
+  const { context, onEvent, signal, withPatches } = execution;
   const before = await store.run();
   onEvent({ type: 'started', runId: before.id, folder: (await new Catalog(context).run(before.key)).log.folder });
-  const landing = isDue(planned, before) ? await deliver(planned, store, execution) : recordedLanding(before);
+  const landing = landingOf(await landOnReturn(context, store, { onEvent, settings: planned.settings, signal }));
   const [run, tasks] = [await store.run(), await store.tasks()];
   const worktrees = withPatches ? worktreesOf(context.project, run) : undefined;
   const changes = worktrees && (await readPatches(worktrees, tasks));
   const swarm = { swarm: run.key, coordinator: null, term: 0, elections: 0 };
   return { run, tasks, ...swarm, exhausted: run.budget.exhausted, landing, ...present({ changes }) };
-}
-
-/** Whether the result is to be delivered from this clone, by the rules of a host. */
-function isDue({ settings }: PlannedRun, { goal, into, result, state }: RunJson): boolean {
-  if (state !== 'finished' || result?.pullRequest != null) return false;
-  if (settings.worktrees?.pullRequest !== undefined) return result?.into == null;
-  return into !== null && (result?.into ?? into) === into && !isGoalOpen(goal);
-}
-
-async function deliver({ settings }: PlannedRun, store: RunStore, execution: Execution): Promise<Landing> {
-  const { context, onEvent, signal } = execution;
-  const run = await store.run();
-  const { prePush, pullRequest } = settings.worktrees ?? {};
-  const isAsStored = (pullRequest === undefined) === (worktreesOf(context.project, run)?.pullRequest === undefined);
-  const pr = isAsStored ? undefined : pullRequest !== undefined;
-  const { landOnce } = await import('../land/land-once.ts');
-  const { landing, mismatch } = await landOnce(context, store, { isAutomatic: true, onEvent, pr, prePush, signal });
-  if (mismatch === undefined) return landing;
-  const land = thenFollow(`raft-manager land ${run.id}`, run);
-  return { ...landing, lines: [...landing.lines, `to let an agent fix this: ${land}`] };
-}
-
-function recordedLanding(run: RunJson): Landing {
-  const { follow, id, result, state } = run;
-  const { error, into, machine, pullRequest } = result ?? {};
-  const branch = resultBranch(id);
-  const landing = { result: branch, into: null, ...present({ pullRequest: pullRequest ?? undefined }) };
-  if (pullRequest != null) {
-    // With a `record`, the caller follows the pull request, which must not displace the follower of a stand-in.
-    const record = follow === undefined ? { pullRequest } : undefined;
-    return { ...landing, lines: [`opened pull request ${pullRequest}`], ...present({ record }) };
-  }
-  if (into != null) return { ...landing, lines: [`merged into ${into} on ${machine}`] };
-  const land = thenFollow(`raft-manager land ${id}`, run);
-  const advice = state === 'finished' || state === 'cancelled' ? [`to land it as it is: ${land}`] : [];
-  const lines = [error ?? `the merged work is on ${branch}`, ...advice];
-  return { ...landing, lines, ...(error != null && { record: { error } }) };
 }

@@ -4,11 +4,8 @@ import { ifSwarmError, isTransient, messageOf } from '#base/errors/errors.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { openerFor } from '#integrations/forges.ts';
-import type { Refusal } from '../land/landing-blocker.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
-import { thenFollow } from '../read/following.ts';
 import type { RunSettings } from '../record/settings.ts';
 import { isShared } from '../submit/sharing.ts';
 
@@ -57,22 +54,4 @@ export async function whyOtherLogin(settings: RunSettings, wait?: OutageWaitOpti
     ifSwarmError(error);
     return `${problem}: ${messageOf(error)}`;
   }
-}
-
-/** Why a stand-in must not deliver the result. Undefined if it may open or update the pull request. */
-export async function standInRefusal(
-  run: RunJson,
-  settings: RunSettings,
-  wait: OutageWaitOptions,
-): Promise<Refusal | undefined> {
-  const refusal = (reason: string, purpose: string): Refusal => ({
-    kind: 'obstacle',
-    reason,
-    advice: `to ${purpose} from any clone: ${thenFollow(`raft-manager land ${run.id}`, run)}`,
-  });
-  const starter = run.sharing?.standsInFor;
-  if (settings.worktrees?.pullRequest === undefined)
-    return refusal(`${starter} lands it when it returns`, 'land it now');
-  const difference = await whyOtherLogin(settings, wait);
-  return difference === undefined ? undefined : refusal(difference, 'do it');
 }

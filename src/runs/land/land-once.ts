@@ -22,8 +22,7 @@ import { checkStrict } from '../submit/strict-checks.ts';
 import { findPullRequestTarget } from '../submit/worktree-plan.ts';
 import { Lander } from './landing.ts';
 import type { Mismatch } from './landing-blocker.ts';
-import type { Landing } from './landing-outcome.ts';
-import type { LanderOptions } from './landing-steps.ts';
+import { type Landing, landingOf } from './landing-outcome.ts';
 
 export interface TryOptions {
   /** The branch to land on. Default: the `into` of the run, else the branch that is checked out. */
@@ -45,7 +44,7 @@ interface Tried {
   readonly mismatch?: Mismatch | undefined;
 }
 
-type OnceOptions = TryOptions & Pick<LanderOptions, 'isAutomatic'>;
+type OnceOptions = TryOptions & { readonly isAutomatic?: true };
 
 /**
  * Tries once to land a run whose lock the caller holds. An automatic try may have no terminal, so the run records its error.
@@ -86,8 +85,16 @@ async function tryToLand(context: RunContext, store: RunStore, options: OnceOpti
   // All tasks of a result are strict, or none is.
   const merged = await lastMerged(store);
   await checkStrict(merged === undefined ? [] : [merged], { ...context, repository: stored.repository });
-  const lander = new Lander({ context, hasEnded: true, isAutomatic, onEvent, run, signal, store, worktrees });
-  const landing = await lander.cleanUp(await lander.land('complete'), 'complete');
+  const lander = new Lander({
+    by: { kind: isAutomatic ? 'returned' : 'user' },
+    context,
+    onEvent,
+    run,
+    signal,
+    store,
+    worktrees,
+  });
+  const landing = landingOf(await lander.cleanUp(await lander.land('complete'), 'complete'));
   return { landing, mismatch: lander.mismatch };
 }
 

@@ -47,3 +47,16 @@ export function withNotices(landing: Landing, notices: readonly string[]): Landi
 export function withOutcomeFirst({ lines, noticeCount = 0 }: Landing): string[] {
   return [...lines.slice(noticeCount), ...lines.slice(0, noticeCount)];
 }
+
+/** The outcome of a landing. */
+export type LandingOutcome = Landing & { readonly isInterrupted?: true };
+
+/** Whether the landing gave up because of its signal. */
+export function isInterrupted(outcome: LandingOutcome): boolean {
+  return outcome.isInterrupted === true;
+}
+
+/** Converts an outcome into the form that reports have. */
+export function landingOf({ isInterrupted: _isInterrupted, ...landing }: LandingOutcome): Landing {
+  return landing;
+}

@@ -24,18 +24,18 @@ export interface LanderOptions {
   /** The run's worktree settings, with the target of this landing. */
   readonly worktrees: RunWorktrees;
   readonly store: RunStore;
-  /** Whether the run had ended before this landing. */
-  readonly hasEnded: boolean;
-  /** Set if the run has ended, and no user has asked for this landing with `land`. Only what the tester has seen then lands. */
-  readonly isAutomatic?: true | undefined;
-  /**
-   * Present for a stand-in, in whose clone no user has asked for the run. The clone's branches then say nothing about
-   * the run, and none is moved. `refusal` says why the stand-in must not deliver.
-   */
-  readonly standIn?: { refusal(): Promise<Refusal | undefined> } | undefined;
+  readonly by:
+    | { readonly kind: 'host' | 'returned' | 'user' }
+    | { readonly kind: 'stand-in'; whyOtherLogin(): Promise<string | undefined> };
   /** Aborts `verify` and waiting, and prevents a pull request. */
   readonly signal: AbortSignal;
   readonly onEvent: RunListener;
+}
+
+/** The options, and what follows from who lands. */
+export interface StepOptions extends LanderOptions {
+  readonly hasEnded: boolean;
+  readonly standIn: { refusal(): Promise<Refusal | undefined> } | undefined;
 }
 
 /** Why a step of a landing has failed. */
@@ -49,7 +49,7 @@ interface Explanation {
 
 /** The steps of one `Lander`, and what they have found out. */
 export class LandingSteps {
-  readonly options: LanderOptions;
+  readonly options: StepOptions;
   /** Notices for the user, in addition to the outcome. */
   readonly notices = new Set<string>();
   /** Why the delivery has failed. Undefined if it has succeeded, or was not attempted. */
@@ -59,7 +59,16 @@ export class LandingSteps {
   readonly #checkedCommits = new Set<string>();
 
   constructor(options: LanderOptions) {
-    this.options = options;
+    const { by, run, worktrees } = options;
+    const refusal = async (): Promise<Refusal | undefined> => {
+      const isLocal = worktrees.pullRequest === undefined;
+      const starter = `${run.sharing?.standsInFor} lands it when it returns`;
+      const reason = isLocal || by.kind !== 'stand-in' ? starter : await by.whyOtherLogin();
+      const advice = `to ${isLocal ? 'land it now' : 'do it'} from any clone: ${thenFollow(`raft-manager land ${run.id}`, run)}`;
+      return reason === undefined ? undefined : { kind: 'obstacle', reason, advice };
+    };
+    const hasEnded = by.kind === 'returned' || by.kind === 'user';
+    this.options = { ...options, hasEnded, standIn: by.kind === 'stand-in' ? { refusal } : undefined };
   }
 
   /** Calls `use` while holding the result. An error of git is returned as a failure; an error of the log is thrown. */

@@ -18,8 +18,8 @@ import { adoptBaseFix, findBaseFix } from './base-fix.ts';
 import { goalRefusal, goalWarnings, uncheckedRefusal } from './goal-check.ts';
 import { type Blocker, isMismatch, type Mismatch } from './landing-blocker.ts';
 import { cleanUpAfter } from './landing-clean-up.ts';
-import { type Ending, type Landing, withNotices } from './landing-outcome.ts';
-import { type Failure, type LanderOptions, LandingSteps } from './landing-steps.ts';
+import { type Ending, type Landing, type LandingOutcome, withNotices } from './landing-outcome.ts';
+import { type Failure, type LanderOptions, LandingSteps, type StepOptions } from './landing-steps.ts';
 import { planLandingTask, whyNoMoreTasks } from './landing-task.ts';
 import { neededSetup } from './needed-setup.ts';
 import { propose } from './proposal.ts';
@@ -27,19 +27,14 @@ import { bringUpToDate, catchUpWithPullBranch, type LandingVeto, landInto } from
 
 /** Lands one run. What lands is the head in its log, and the log records each step, so a successor can continue. */
 export class Lander {
-  readonly #options: LanderOptions;
+  readonly #options: StepOptions;
   readonly #steps: LandingSteps;
   /** Why `prepare` failed for this head and target, so that `land` does not verify the same commits again. */
   #known: { readonly commits: string; readonly blocker: Blocker } | undefined;
 
   constructor(options: LanderOptions) {
-    this.#options = options;
     this.#steps = new LandingSteps(options);
-  }
-
-  /** Whether `land` gave up because of the signal. */
-  get isInterrupted(): boolean {
-    return this.#steps.failure?.kind === 'interrupted';
+    this.#options = this.#steps.options;
   }
 
   /** What kept `land` from succeeding, if an agent can fix it. */
@@ -95,7 +90,7 @@ export class Lander {
   }
 
   /** Lets the branches follow the log, delivers the result, and records the outcome. A failure is in `record.error`. */
-  async land(ending: Ending): Promise<Landing> {
+  async land(ending: Ending): Promise<LandingOutcome> {
     const { context, hasEnded, store } = this.#options;
     const shown = new Set(hasEnded ? (await store.queue())?.notices : []);
     const landing = await this.#deliver(ending);
@@ -106,11 +101,14 @@ export class Lander {
       ...this.#steps.notices,
       ...(hasEnded && landing.into !== null ? await goalWarnings(context, await store.run()) : []),
     ]);
-    return withNotices(landing, [...notices]);
+    return {
+      ...withNotices(landing, [...notices]),
+      ...(this.#steps.failure?.kind === 'interrupted' && { isInterrupted: true }),
+    };
   }
 
   /** Removes merged worktrees, and the branches unless they are still needed. Adds what remains to the lines. */
-  cleanUp(landing: Landing, ending: Ending): Promise<Landing> {
+  cleanUp(landing: LandingOutcome, ending: Ending): Promise<LandingOutcome> {
     return cleanUpAfter(this.#options, landing, ending);
   }
 
@@ -157,10 +155,10 @@ export class Lander {
 
   /** Lands the result on the branch `into`. Returns why the branch was not moved, or undefined on success. */
   async #moveTarget(into: string): Promise<Failure | undefined> {
-    const { isAutomatic, run, signal, standIn, store } = this.#options;
+    const { by, run, signal, standIn, store } = this.#options;
     const { retryCommand } = this.#steps;
     const veto: LandingVeto = {
-      beforeUpdate: (commit) => (isAutomatic ? uncheckedRefusal(run, commit, retryCommand) : undefined),
+      beforeUpdate: (commit) => (by.kind === 'returned' ? uncheckedRefusal(run, commit, retryCommand) : undefined),
       beforeLanding: async () => goalRefusal(await store.run(), retryCommand),
     };
     if (standIn !== undefined) return (await veto.beforeLanding()) ?? standIn.refusal();

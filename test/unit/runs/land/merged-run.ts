@@ -16,7 +16,7 @@ import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
 import { type LandOptions, landEndedRun } from '#runs/act/land-ended.ts';
 import { writeArchive } from '#runs/host/clean-up.ts';
 import { closeOrStop, endingOf, landAndEnd } from '#runs/host/conclusion.ts';
-import { standInRefusal } from '#runs/host/stand-in.ts';
+import { whyOtherLogin } from '#runs/host/stand-in.ts';
 import { Lander } from '#runs/land/landing.ts';
 import type { Landing } from '#runs/land/landing-outcome.ts';
 import { Run } from '#runs/project/run.ts';
@@ -193,8 +193,10 @@ export class MergedRun {
     if (worktrees === undefined) throw new Error('the run has no worktrees');
     const store = logStore(this.#connect(crashAfter), 'r1');
     const shared = { ...run, sharing: { host: 'beta', standsInFor: 'alpha' } } as RunJson;
-    const standIn = isStandIn && { refusal: () => standInRefusal(shared, this.#settings, { show: () => undefined }) };
-    return new Lander({ context, hasEnded: false, onEvent: this.onEvent, run, signal, standIn, store, worktrees });
+    const options = { context, onEvent: this.onEvent, signal, store, worktrees };
+    if (!isStandIn) return new Lander({ ...options, by: { kind: 'host' }, run });
+    const by = { kind: 'stand-in', whyOtherLogin: () => whyOtherLogin(this.#settings) } as const;
+    return new Lander({ ...options, by, run: shared });
   }
 
   /** Does what a host does once its tasks have settled. */

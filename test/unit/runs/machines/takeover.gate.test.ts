@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { startDueCheck } from '#runs/host/goal-checker.ts';
 import { readinessFor } from '#runs/host/night-check.ts';
-import { standInRefusal, withForgeLogin } from '#runs/host/stand-in.ts';
+import { whyOtherLogin, withForgeLogin } from '#runs/host/stand-in.ts';
 import { shareBases } from '#runs/host/start.ts';
 import { planTakeover } from '#runs/machines/takeover.ts';
 import { encodeSettings, settingsOf } from '#runs/record/settings.ts';
@@ -40,26 +40,25 @@ test.each([
   installGh(run, answer);
   const record = await run.store.run();
   const settings = { ...settingsOf(run.context.project, record), ...(login !== undefined && { forgeLogin: login }) };
-  const refusal = await standInRefusal(record, settings, { show: () => undefined });
-  const advice = 'to do it from any clone: raft-manager land r1';
-  expect(refusal).toEqual(reason && { kind: 'obstacle', reason: expect.stringMatching(reason), advice });
+  const difference = await whyOtherLogin(settings, { show: () => undefined });
+  expect(difference).toEqual(reason && expect.stringMatching(reason));
 
   const stored = { ...record, settings: encodeSettings(run.context.project, 'r1', settings) };
-  const obstacle = login === undefined ? undefined : refusal && { to: 'pull-request', reason: refusal.reason };
+  const obstacle = login === undefined ? undefined : difference && { to: 'pull-request', reason: difference };
   expect((await readinessFor(stored, 'beta', run.context))?.obstacle).toEqual(obstacle);
 });
 
 test('a run warns if GitHub does not tell its login, and the advice of its stand-in keeps following', async () => {
-  const run = await mergedRun({ tasks: {}, before: () => ({ pullRequest, remote: 'origin' }) });
+  const run = await mergedRun({ follow: true, before: () => ({ pullRequest, remote: 'origin' }) });
   installGh(run, 'echo "gh: Resource not accessible by integration (HTTP 403)" >&2; exit 1');
   const record = await run.store.run();
-  const asked = { ...settingsOf(run.context.project, record), follow: true } as const;
+  const asked = settingsOf(run.context.project, record);
   const warnings: string[] = [];
   const planned = { key: 'r1', name: 'r1', settings: asked, tasks: [], changed: [] };
   const { settings } = await withForgeLogin(planned, (text) => warnings.push(text));
   expect(warnings).toEqual([expect.stringMatching(/no other one will open or follow the pull request, .*HTTP 403/)]);
-  const stored = { ...record, settings: encodeSettings(run.context.project, 'r1', settings) };
-  expect((await standInRefusal(stored, settings, { show: () => undefined }))?.advice).toBe(
+  expect(settings.forgeLogin).toBeUndefined();
+  expect((await run.host({ isStandIn: true })).lines.at(-1)).toBe(
     'to do it from any clone: raft-manager land r1 && raft-manager runs follow r1 --detach',
   );
 });
