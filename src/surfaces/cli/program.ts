@@ -277,15 +277,21 @@ Exit codes: 0 success, 1 failure, 2 invalid input or usage, 3 no quorum or no sw
 }
 
 const HELP_FLAGS: readonly string[] = ['--help', '-h'];
+const VERSION_FLAGS: readonly string[] = ['--version', '-V'];
 
-/** Runs the command that `args` call. A guess whose purpose is known gets advice, instead of a suggestion by spelling or the help. */
+/**
+ * Runs the command that `args` call. A guess whose purpose is known gets advice instead of a suggestion by spelling. A flag
+ * that asks for the help or the version succeeds whatever the other arguments are, and the advice follows the help.
+ */
 export async function runCommandLine(program: Command, args: readonly string[]): Promise<void> {
   const words = leadingWords(args);
-  // The help of a command that exists is printed whatever its arguments are.
-  const isHelpOfRun = words[0] === 'run' && (args[0] === 'help' || args.some((arg) => HELP_FLAGS.includes(arg)));
-  const at = isHelpOfRun ? undefined : unknownAt(program, words);
-  const error = at === undefined ? undefined : (await import('./guesses.ts')).guessError(words, at);
-  if (error !== undefined) program.showHelpAfterError(false).error(`error: ${error}`);
+  const at = args[0] === 'help' && words[0] === 'run' ? undefined : unknownAt(program, words);
+  const advice = at === undefined ? undefined : (await import('./guesses.ts')).guessError(words, at);
+  if (advice !== undefined) {
+    const succeeds = args.some((arg) => [...HELP_FLAGS, ...VERSION_FLAGS].includes(arg));
+    if (succeeds) program.addHelpText('afterAll', `\n${printable(advice)}`);
+    else program.showHelpAfterError(false).error(`error: ${advice}`);
+  }
   await program.parseAsync(args, { from: 'user' });
 }
 

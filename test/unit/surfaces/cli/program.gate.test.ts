@@ -86,7 +86,6 @@ test.each([
   { why: 'an omitted flag is suggested', args: 'run --compact-etc', text: 'Did you mean --compact-etcd?' },
   { why: 'an omitted command is suggested', args: 'qourum', text: 'Did you mean quorum?' },
   { why: 'a guess leads to its command', args: 'resume plan --detach', text: '\n  raft-manager runs resume [RUN]\n' },
-  { why: 'a guess with --help gets advice, not the help', args: 'undo --help', text: 'raft-manager task revert TASK' },
   { why: 'help knows the guesses', args: 'help --all resume', text: 'raft-manager runs resume' },
   { why: 'a guessed subcommand is not matched by spelling', args: 'task reply a', text: 'raft-manager task answer' },
   { why: 'a guessed subcommand stays in its group', args: 'task rm a', text: 'use:\n  raft-manager task drop TASK\n' },
@@ -100,6 +99,18 @@ test.each([
   { why: 'a misspelt command with arguments is no goal', args: 'tsak show a', text: 'Did you mean task?' },
 ])('$why', async ({ args, text }) => {
   expect(await printed(...args.split(' '))).toContain(text);
+});
+
+test.each([
+  { why: 'a guess', args: 'undo --help', text: /^Usage: raft-manager .*raft-manager task revert TASK/s },
+  { why: 'a guessed subcommand', args: 'task reply -h', text: /^Usage: raft-manager task .*task answer TASK TEXT/s },
+  { why: 'a guess with --version', args: 'resume --version', text: /^\d+\.\d+/ },
+])('$why succeeds with a flag that only prints', async ({ args, text }) => {
+  const words = args.split(' ');
+  expect(await printed(...words)).toMatch(text);
+  const program = await createProgram(words);
+  for (const command of withDescendants(program)) command.configureOutput({ writeOut: () => undefined });
+  await expect(runCommandLine(program, words)).rejects.toMatchObject({ exitCode: 0 });
 });
 
 test('each guess is no command, and leads to commands with those arguments and flags', async () => {
