@@ -30,8 +30,8 @@ interface CardContext {
   readonly changes: number;
 }
 
-/** A task without its large fields, which the board does not cache. */
-export type CachedTask = Omit<TaskJson, 'output' | 'hooks' | 'notes' | 'history'>;
+/** A task without its large fields, which the board does not cache. Its `history` has only the last attempt. */
+export type CachedTask = Omit<TaskJson, 'output' | 'hooks' | 'notes'>;
 
 export function columnOf(task: CachedTask, { hasMergeLock, kind }: Pick<CardContext, 'hasMergeLock' | 'kind'>): Column {
   if (waitsForPerson(task, kind)) return 'needs-you';
@@ -98,6 +98,7 @@ export function cardOf(task: CachedTask, context: CardContext): Card {
     since: (isRunning ? task.startedAt : task.endedAt) ?? submittedAt,
     startedAt: task.startedAt,
     endedAt: isRunning ? null : task.endedAt,
+    ...present({ attemptEndedAt: task.history?.at(-1)?.endedAt ?? undefined }),
     ...costOf(task.usage),
     branch: task.branch,
     choices: choicesFor(task),
@@ -298,9 +299,9 @@ export class Cards {
     return state !== undefined && state !== 'completed';
   }
 
-  #put({ output: _output, hooks: _hooks, notes: _notes, history: _history, ...task }: TaskJson, index: number): void {
+  #put({ output: _output, hooks: _hooks, notes: _notes, history = [], ...task }: TaskJson, index: number): void {
     const wasOpen = this.#isOpen(task.id);
-    this.#tasks.set(task.id, task);
+    this.#tasks.set(task.id, { ...task, history: history.slice(-1) });
     if (isUntitled(task) && !this.#summaries.has(task.id)) this.#untitled.add(task.id);
     if (!isEditing(task)) this.#sampled.delete(task.id);
     // Indexes start again in a swarm that was replaced, and are unknown for a stopped one.

@@ -92,6 +92,8 @@ export interface Card {
   /** When the current or latest attempt started and ended (epoch ms). */
   readonly startedAt: number | null;
   readonly endedAt: number | null;
+  /** The end of its last attempt, if that has ended. A parked task may be dropped or accepted long after it. */
+  readonly attemptEndedAt?: number;
   /** The cost in US dollars; null if there was no usage or the price is unknown. */
   readonly costUsd: number | null;
   /** True if `costUsd` is a lower bound because the price of some models is unknown. */
@@ -127,7 +129,7 @@ export interface RunEntry extends Cost {
   /** The start of the goal of its plan; null if it states none. */
   readonly goal: string | null;
   readonly goalStatus?: GoalJson['status'];
-  /** Text that names the tasks which later runs have reverted. Absent if there are none. */
+  /** Text that names its reverted tasks. Absent if there are none. */
   readonly reverted?: string;
   /** The title to display: what a run of a follow-up or a revert does, and otherwise the title of its plan, or `goal`. */
   readonly title: string | null;

@@ -117,9 +117,9 @@ export function Facts({ card, children, isReverted }: FactsProps): JSX.Element {
 }
 
 /** How long a task has been waiting or running, or how long it took. Only this text is updated every second. */
-function Time({ card: { column, endedAt, since, startedAt } }: { card: Card }): JSX.Element {
+function Time({ card: { attemptEndedAt, column, endedAt, since, startedAt } }: { card: Card }): JSX.Element {
   const from = column === 'at-work' || column === 'done' ? (startedAt ?? since) : since;
-  const until = column === 'done' ? endedAt : undefined;
+  const until = column === 'done' ? (startedAt === null ? endedAt : (attemptEndedAt ?? endedAt)) : undefined;
   const text: ReadonlySignal<string> = useMemo(
     () => computed(() => (from === null || until === null ? '' : duration((until ?? now.value) - from))),
     [from, until],

@@ -335,7 +335,7 @@ function taskEvents(change: TaskChange, task: TaskJson | undefined): readonly Pr
 function taskEvent(change: TaskChange, task: TaskJson | undefined): ProgressEvent | undefined {
   const { taskId, from, to, reason } = change;
   const named = { taskId, title: task?.title ?? taskId, agent: change.agent ?? '' };
-  const { startedAt = null, endedAt = null } = task ?? {};
+  const { startedAt = null, endedAt = null } = task?.history?.at(-1) ?? task ?? {};
   const elapsedMs = startedAt === null || endedAt === null ? undefined : endedAt - startedAt;
   switch (to) {
     case 'assigned':

@@ -60,6 +60,13 @@ test('times are those of the column, and nothing is said twice', () => {
   expect(cardOf({ ...PROMPT, submittedAt: 1, endedAt: null }, besides).since).toBe(1);
 });
 
+test('the work of a dropped task ends with its last attempt', () => {
+  const cards = new Cards('run');
+  const attempt = { fence: 1, agent: 'n1', outcome: null, startedAt: 5, endedAt: 9, code: null, usage: null };
+  cards.replace([{ ...TASK, state: 'cancelled', startedAt: 5, endedAt: 900, history: [attempt] }], [], 1);
+  expect(cards.all()).toMatchObject([{ startedAt: 5, attemptEndedAt: 9, endedAt: 900 }]);
+});
+
 test('a prompt without a title gets one, and a command keeps its id', () => {
   const cards = new Cards('run');
   const task = (id: string, title: string, isPrompt: boolean) => ({ ...TASK, id, title, isPrompt });
