@@ -1,40 +1,79 @@
 /** Works out what the recorded approvals and reviews of a task mean for its latest work. */
-import type { Approval, Hold, Review } from '#consensus/tasks/task/evidence.ts';
+import type { Approval, ApprovedWork, Hold, Review } from '#consensus/tasks/task/evidence.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 
-export type DecidedTask = Pick<TaskJson, 'code' | 'commit' | 'evidence' | 'history' | 'state'>;
+export type DecidedTask = Pick<TaskJson, 'code' | 'commit' | 'evidence' | 'history' | 'merged' | 'state'>;
 
 export interface JudgedApproval extends Approval {
   /**
    * - `current`: the latest work relies on it.
+   * - `unconfirmed`: the log does not show whether the latest work still has its findings.
    * - `outdated`: the work was revised, and no longer has these findings or needs a new decision on them.
    * - `withdrawn`: the agent got a message or other work afterwards.
    */
-  readonly standing: 'current' | 'outdated' | 'withdrawn';
+  readonly standing: 'current' | 'unconfirmed' | 'outdated' | 'withdrawn';
 }
 
-/** The approvals of a task, oldest first. A current one has only the findings that the latest work may still have. */
+/** An approval, and those that followed it. */
+interface Decision {
+  readonly approval: Approval;
+  readonly later: readonly Approval[];
+}
+
+/**
+ * The approvals of a task, oldest first. What the gate has recorded about the latest commit decides. A current or
+ * unconfirmed approval has only the findings that may remain, and any other has those that its user was shown.
+ */
 export function judgeApprovals(task: DecidedTask): readonly JudgedApproval[] {
-  const { approvals = [], approvalWithdrawn, holds = [], reviews = [] } = task.evidence ?? {};
-  const isHeld = task.state === 'parked' && task.code === 'NEEDS_APPROVAL';
-  const isInspected = isHeld || task.state === 'completed';
+  const { approvals = [], approvalWithdrawn } = task.evidence ?? {};
+  const isEmpty = task.state === 'completed' && !task.merged && task.commit === null;
+  const approved = isEmpty ? { holds: [] } : task.evidence?.approved;
   return approvals.map((approval, at): JudgedApproval => {
-    if (approvalWithdrawn) return { ...approval, standing: 'withdrawn' };
-    const later = approvals.slice(at + 1);
-    const isReplaced = later.some(({ commit }) => commit !== approval.commit);
-    const remains = ({ kind, text }: Hold): boolean => {
-      // Approved content is not reported again, so nothing shows whether it was removed.
-      if (kind === 'content') return true;
-      if (isReplaced || (isHeld && task.commit !== approval.commit)) return false;
-      // An approved loss of tests is not looked for again either, but the approval covers only its commit.
-      if (kind === 'test-loss') return true;
-      if (kind === 'review') return !reviews.some((review) => hasFollowed(task, review, approval));
-      return !isInspected || holds.some((hold) => hold.text === text);
-    };
-    const remaining = approval.holds.filter(remains);
-    const isCurrent = approval.holds.length === 0 ? !isReplaced : remaining.length > 0;
-    return isCurrent ? { ...approval, holds: remaining, standing: 'current' } : { ...approval, standing: 'outdated' };
+    const decision = { approval, later: approvals.slice(at + 1) };
+    // The record may be older than an approval of the same commit.
+    const isRecorded = approved !== undefined && (task.merged || approval.commit !== task.commit);
+    const remaining = isRecorded ? recordedPart(approved, decision) : inferredPart(task, decision);
+    return remaining ?? { ...approval, standing: approvalWithdrawn ? 'withdrawn' : 'outdated' };
   });
+}
+
+/** The part of an approval that the gate has relied on, if any. A finding belongs to the last approval of its kind. */
+function recordedPart(approved: ApprovedWork, { approval, later }: Decision): JudgedApproval | undefined {
+  const holds = approved.holds.filter(
+    ({ kind }) => hasKind(approval, kind) && !later.some((one) => hasKind(one, kind)),
+  );
+  const isCurrent = approval.holds.length === 0 ? approved.commit === approval.commit : holds.length > 0;
+  return isCurrent ? { ...approval, holds, standing: 'current' } : undefined;
+}
+
+/** The part of an approval that may still apply, if any, for work in progress and for logs without the gate's record. */
+function inferredPart(task: DecidedTask, { approval, later }: Decision): JudgedApproval | undefined {
+  const { approvalWithdrawn, holds: found = [], reviews = [] } = task.evidence ?? {};
+  const isHeld = task.state === 'parked' && task.code === 'NEEDS_APPROVAL';
+  const isLatest = task.commit === approval.commit;
+  const isReplaced = later.some(({ commit }) => commit !== approval.commit) || (isHeld && !isLatest);
+  const holds = approval.holds.filter(({ kind, text }) => {
+    // Approved content stays approved in a revision. The attempt that receives a message keeps its approval.
+    if (kind === 'content') return true;
+    if (kind === 'test-loss') return !isReplaced;
+    if (isReplaced || approvalWithdrawn) return false;
+    if (kind === 'review') return !reviews.some((review) => hasFollowed(task, review, approval));
+    return !(isHeld || task.state === 'completed') || found.some((hold) => hold.text === text);
+  });
+  const remaining = { ...approval, holds };
+  const isUnseen = hasKind(remaining, 'content') || hasKind(remaining, 'test-loss');
+  if (isUnseen && !isLatest) return { ...remaining, standing: 'unconfirmed' };
+  const isCurrent = !approvalWithdrawn && (approval.holds.length === 0 ? !isReplaced : holds.length > 0);
+  return isCurrent || (isUnseen && task.merged) ? { ...remaining, standing: 'current' } : undefined;
+}
+
+function hasKind({ holds }: Approval, kind: Hold['kind']): boolean {
+  return holds.some((hold) => hold.kind === kind);
+}
+
+/** Whether the latest work relies on an approval, or may do so. */
+export function mayApply({ standing }: JudgedApproval): boolean {
+  return standing === 'current' || standing === 'unconfirmed';
 }
 
 /** Whether a review started after an approval. Attempts relate the log index of the one to the time of the other. */
@@ -44,9 +83,7 @@ function hasFollowed({ history = [] }: DecidedTask, { index }: Review, { at }: A
 
 /** The approval with which a user has decided in place of the reviewer, if the latest work relies on one. */
 export function overrulingApproval(task: DecidedTask): Approval | undefined {
-  return judgeApprovals(task).findLast(
-    ({ holds, standing }) => standing === 'current' && holds.some(({ kind }) => kind === 'review'),
-  );
+  return judgeApprovals(task).findLast((approval) => mayApply(approval) && hasKind(approval, 'review'));
 }
 
 /** The review of the latest work. Undefined if there is none, or a user has approved work that the reviewer has not seen. */

@@ -14,6 +14,7 @@ import {
   type DecidedTask,
   type JudgedApproval,
   judgeApprovals,
+  mayApply,
   overrulingApproval,
 } from './approvals.ts';
 
@@ -60,10 +61,13 @@ export const REVERTED = 'reverted';
  * the latest work says so, and is not notable. Of a reverted task, only the revert is.
  */
 export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
-  const { earlierTests, holds = [], reviews = [], verification } = task.evidence ?? {};
+  const { approved, earlierTests, holds = [], reviews = [], verification } = task.evidence ?? {};
   const approvals = judgeApprovals(task);
   // An approval lists the findings that it waives.
-  const waived = approvals.flatMap((one) => (one.standing === 'current' ? one.holds.map(({ text }) => text) : []));
+  const waived = approvals.filter(mayApply).flatMap((one) => one.holds);
+  const unlisted = (approved?.holds ?? []).filter(({ kind }) => !waived.some((hold) => hold.kind === kind));
+  const findings = new Set([...holds, ...unlisted].map(({ text }) => text));
+  for (const { text } of waived) findings.delete(text);
   const label = task.state === 'completed' ? 'accepted finding' : 'finding';
   const lines: readonly EvidenceLine[] = [
     ...endingLines(task),
@@ -71,7 +75,7 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
     ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
     ...(earlierTests?.outcome === 'passed' && !earlierTests.onlyAdded ? [EDITED_TESTS] : []),
-    ...holds.filter(({ text }) => !waived.includes(text)).map(({ text }) => ({ label, text, ...NOTABLE })),
+    ...[...findings].map((text) => ({ label, text, ...NOTABLE })),
     ...explanationLines(task),
     ...reviews.flatMap((review) => reviewLines(review, task)),
     ...(task.evidence?.reviewDropped ? [REVIEW_DROPPED] : []),
@@ -91,7 +95,10 @@ export function fullEvidenceLines(task: TaskJson): readonly EvidenceLine[] {
     ...evidenceLines(task),
     ...criteria.map(({ evidence, id, status, text }) => ({ label: status, text: `${id}: ${text}\n${evidence}` })),
     ...uncovered.map((text) => ({ label: 'not covered', text })),
-    ...concernsOf(task).map(({ by, text }) => ({ label: `${by}'s concern`, text })),
+    ...concernsOf(task).map(({ by, isSuperseded, text }) => ({
+      label: `${isSuperseded ? 'earlier' : `${by}'s`} concern`,
+      text,
+    })),
   ];
 }
 
@@ -207,18 +214,19 @@ function reviewLines(review: Review, task: CheckedTask): readonly EvidenceLine[]
   ].map((line) => ({ ...line, ...(isNotable && NOTABLE) }));
 }
 
-const APPROVAL_LABELS = { current: 'approved', outdated: 'earlier approval', withdrawn: 'withdrawn approval' };
+/** The label of an approval, and the words before its findings. */
+const APPROVAL_WORDS = {
+  current: ['approved', 'waiving'],
+  unconfirmed: ['approval', 'for findings that may or may not remain'],
+  outdated: ['earlier approval', 'which had waived'],
+  withdrawn: ['withdrawn approval', 'which had waived'],
+} as const;
 
-function approvalLine({ by, commit, holds, standing }: JudgedApproval): EvidenceLine {
-  const verb = standing === 'current' ? 'waiving' : 'which had waived';
-  const waived = holds.length === 0 ? '' : `, ${verb}: ${holds.map(({ text }) => text).join('; ')}`;
-  // The attempt that gets the message may still deliver the approved content, which no other line would name.
-  const isNotable = standing === 'current' || holds.some(({ kind }) => kind === 'content');
-  return {
-    label: APPROVAL_LABELS[standing],
-    text: `${commit.slice(0, 12)} by ${by}${waived}`,
-    ...(isNotable && NOTABLE),
-  };
+function approvalLine(approval: JudgedApproval): EvidenceLine {
+  const { by, commit, holds, standing } = approval;
+  const [label, words] = APPROVAL_WORDS[standing];
+  const waived = holds.length === 0 ? '' : `, ${words}: ${holds.map(({ text }) => text).join('; ')}`;
+  return { label, text: `${commit.slice(0, 12)} by ${by}${waived}`, ...(mayApply(approval) && NOTABLE) };
 }
 
 const HOLD_NAMES: Readonly<Record<Hold['kind'], string>> = {

@@ -102,7 +102,10 @@ export function goalSections(goal: GoalJson | undefined, tasks: readonly Task[])
 /** What one task has reported: its verdicts if it is a check, and its concerns, including resolved ones. */
 export function taskSections(task: Task): readonly GoalSection[] {
   const { criteria, defects, uncovered } = task.result?.check ?? {};
-  const concerns = concernsOf(task).map(({ by, text }) => ({ label: by, text }));
+  const concerns = concernsOf(task).map(({ by, isSuperseded, text }) => ({
+    label: isSuperseded ? 'earlier review' : by,
+    text,
+  }));
   return [
     ...section('defects', 'defects', defectItems(defects, [])),
     ...checkSections('criteria', criteria, uncovered),

@@ -1,6 +1,6 @@
 import { parsePatch, type StructuredPatchHunk } from 'diff';
 import { SwarmError } from '#base/errors/errors.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { currentReview, type DecidedTask } from '#views/approvals.ts';
 import { type LookedAtTask, readLinesAt, readPatch } from '#work/worktree/diff/task-work.ts';
 import { findingsOn } from './findings.ts';
 import type { BaseFile, ChangedFile, ChangedLine, Changes, ReviewedChanges } from './task-wire.ts';
@@ -23,17 +23,16 @@ export async function readTaskChanges(
 
 /** Reads the current diff of a task, with the findings of its reviews. */
 export async function readReviewedChanges(
-  task: LookedAtTask & Pick<TaskJson, 'evidence'>,
+  task: LookedAtTask & DecidedTask,
   repository: string | undefined,
   signal: AbortSignal,
 ): Promise<ReviewedChanges> {
   const changes = await readTaskChanges(task, repository, signal);
-  const reviews = task.evidence?.reviews ?? [];
-  const latest = reviews.at(-1);
+  const latest = currentReview(task);
   return {
     ...changes,
     review: latest === undefined ? null : { verdict: latest.verdict, summary: latest.summary, commit: latest.commit },
-    findings: await findingsOn({ files: changes.files, repository, signal }, reviews),
+    findings: await findingsOn({ files: changes.files, repository, signal }, task.evidence?.reviews ?? [], latest),
   };
 }
 

@@ -14,11 +14,15 @@ interface Diff {
   readonly signal: AbortSignal;
 }
 
-/** The comments of the latest reviews that have any, oldest first. */
-export async function findingsOn(diff: Diff, reviews: readonly Review[]): Promise<readonly Finding[]> {
+/** The comments of the latest reviews that have any, oldest first. `current`: the review of the latest work, if there is one. */
+export async function findingsOn(
+  diff: Diff,
+  reviews: readonly Review[],
+  current: Review | undefined,
+): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   for (const review of reviews.filter(({ comments }) => comments.length > 0).slice(-MAX_REVIEWS)) {
-    findings.push(...(await findingsOf({ ...review, isLatest: review === reviews.at(-1) }, diff)));
+    findings.push(...(await findingsOf({ ...review, isLatest: review === current }, diff)));
   }
   return findings;
 }

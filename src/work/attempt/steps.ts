@@ -28,6 +28,8 @@ export interface CommittedChange {
   readonly commit: string;
   /** Why content of the commit is held back. */
   readonly held?: string | undefined;
+  /** A summary of the content that would be held back without a user's approval. */
+  readonly approvedContent?: string | undefined;
   /** Describes the commit in a verdict. */
   readonly work: WorktreeResult;
 }
@@ -48,6 +50,8 @@ export interface GateFindings extends Pick<ReviewOrder, 'checked'> {
   readonly isRequested?: boolean;
   /** The change is git's own revert, and the log has the level to accept it without a review. */
   readonly isPlainRevert?: boolean;
+  /** The task has an approval, and the log has the level to record what it covers. */
+  readonly recordsApproval?: boolean;
   /** The reviews in the log, including those of this attempt. */
   readonly reviews?: readonly Review[] | undefined;
 }

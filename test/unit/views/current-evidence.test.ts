@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { openConcerns } from '#consensus/tasks/goal/concerns.ts';
 import type { Evidence, Hold, Review } from '#consensus/tasks/task/evidence.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { runArchivesLines } from '#views/archived-files.ts';
@@ -43,20 +44,61 @@ test.each<{ why: string; evidence: Partial<Evidence>; task?: Partial<TaskJson>; 
     evidence: { approvals: [approval(WEAKENED)], approvalWithdrawn: true },
     labels: 'withdrawn approval',
   },
+  ...[SECRET, hold('test-loss')].flatMap((one) => {
+    const approvals = [approval(one)];
+    const [kept, gone] = [{ holds: [one] }, { holds: [] }];
+    return [
+      { why: `${one.kind} that was merged`, evidence: { approvals, approved: kept }, labels: 'approved!' },
+      {
+        why: `${one.kind} that a revision has removed`,
+        evidence: { approvals, approved: gone },
+        labels: 'earlier approval',
+      },
+      {
+        why: `${one.kind} that has outlasted a message`,
+        evidence: { approvals, approved: kept, approvalWithdrawn: true as const },
+        labels: 'approved!',
+      },
+      { why: `${one.kind} in a log without the gate's record`, evidence: { approvals }, labels: 'approval!' },
+      {
+        why: `${one.kind} in such a log, after a message`,
+        evidence: { approvals, approvalWithdrawn: true as const },
+        labels: 'approval!',
+      },
+      {
+        why: `${one.kind} that was approved after the gate's record`,
+        evidence: { approvals, approved: gone },
+        task: { state: 'queued' as const, merged: false, commit: REVIEW.commit },
+        labels: 'approved!',
+      },
+      {
+        why: `${one.kind} of a task that ended without changes`,
+        evidence: { approvals },
+        task: { merged: false, commit: null },
+        labels: 'earlier approval',
+      },
+      { why: `${one.kind} whose approval is not listed`, evidence: { approved: kept }, labels: 'accepted finding!' },
+    ];
+  }),
   {
-    why: 'approved content, which is not looked for again',
-    evidence: { approvals: [approval(SECRET)] },
+    why: 'approved content in work that was approved again for another finding',
+    evidence: {
+      holds: [WEAKENED],
+      approvals: [approval(SECRET), approval(WEAKENED, 'revised')],
+      approved: { holds: [SECRET, WEAKENED] },
+    },
+    labels: 'approved!, approved!',
+  },
+  {
+    why: 'approved content that waits in the merge queue',
+    evidence: { approvals: [approval(SECRET)], approved: { holds: [{ ...SECRET, text: 'in other words' }] } },
+    task: { state: 'running', merged: false, commit: REVIEW.commit },
     labels: 'approved!',
   },
   {
-    why: 'an approved loss of tests, likewise',
-    evidence: { approvals: [approval(hold('test-loss'))] },
-    labels: 'approved!',
-  },
-  {
-    why: 'content that may have outlasted its approval',
-    evidence: { approvals: [approval(SECRET)], approvalWithdrawn: true },
-    labels: 'withdrawn approval!',
+    why: 'an approval without findings, of work that was revised',
+    evidence: { approvals: [{ ...approval(SECRET), holds: [] }], approved: { holds: [] } },
+    labels: 'earlier approval',
   },
   {
     why: 'a comment that was addressed',
@@ -94,6 +136,27 @@ test.each<{ why: string; evidence: Partial<Evidence>; task?: Partial<TaskJson>; 
 test("the reviewer's approval of earlier work is not counted", () => {
   const task = mergedTask('a', { reviews: [REVIEW], approvals: [approval(UNREVIEWED, 'revised')] });
   expect(summarizeEvidence([task]).totals).toEqual([]);
+});
+
+test('a current approval names the content that remains, not all that was approved', () => {
+  const task = mergedTask('a', {
+    approvals: [approval(SECRET)],
+    approved: { holds: [{ ...SECRET, text: 'one token' }] },
+  });
+  expect(summarizeEvidence([task]).notes).toMatchObject([{ text: 'cccccccccccc by ann, waiving: one token' }]);
+});
+
+test.each([
+  { why: 'a review of revised work closes what it does not repeat', diff: 'revised', open: ['a#2'] },
+  { why: 'a second review of the same work closes nothing', diff: REVIEW.diff, open: ['a#1', 'a#2'] },
+  { why: 'what the tester has reproduced stays open', diff: 'revised', confirmed: [['a#1']], open: ['a#1', 'a#2'] },
+])('concerns: $why', ({ confirmed = [], diff, open }) => {
+  const reviews = [
+    { ...REQUEST, concerns: ['Slow.', 'Racy.'] },
+    { ...REVIEW, diff, concerns: ['Racy.'] },
+  ];
+  const check = { commit: 'c', tree: 't', uncovered: [], resolvedConcerns: [], confirmedConcerns: confirmed };
+  expect(openConcerns([mergedTask('a', { reviews })], { check }).map(({ id }) => id)).toEqual(open);
 });
 
 test('the archives of many tasks get one line', () => {

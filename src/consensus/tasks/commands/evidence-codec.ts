@@ -67,7 +67,8 @@ const verification = record<evidence.Verification>(
   { tests: testCounts, parentTests: testCounts, flaky: text, setupReused: truth },
 );
 
-export const checks = record<evidence.Checks>({}, { holds, earlierTests, verification });
+const approved = record<evidence.ApprovedWork>({ holds }, { commit: text });
+export const checks = record<evidence.Checks>({}, { holds, approved, earlierTests, verification });
 
 const comments = list(record<evidence.ReviewComment>({ file: text, text }, { line: positive }));
 

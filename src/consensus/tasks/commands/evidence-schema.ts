@@ -114,6 +114,7 @@ const holds = firstOf(z.strictObject({ kind: z.enum(HOLD_KINDS), text: line }));
 
 export const checks = z.strictObject({
   holds: holds.exactOptional(),
+  approved: z.strictObject({ holds, commit: objectId.exactOptional() }).exactOptional(),
   earlierTests: z
     .strictObject({
       outcome: z.enum(EARLIER_OUTCOMES),

@@ -115,6 +115,7 @@ export function levelOf(command: TaskCommand): number {
 }
 
 function usesLevel9Fields(command: TaskCommand): boolean {
+  if ('work' in command && command.work?.checks?.approved !== undefined) return true;
   if (command.kind === 'enqueue') return 'hasPostHook' in command || 'isPlainRevert' in command.requested;
   if (command.kind === 'report-queue') return 'splitReason' in command || 'advice' in command;
   return command.kind === 'start-run' && hasCoverage(command.plan.goal);

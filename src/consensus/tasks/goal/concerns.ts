@@ -10,6 +10,8 @@ export interface Concern {
   readonly task: string;
   readonly by: 'coder' | 'reviewer';
   readonly text: string;
+  /** Present if only reviews of earlier work have it. */
+  readonly isSuperseded?: true;
 }
 
 export type ReportingTask = Pick<
@@ -17,16 +19,22 @@ export type ReportingTask = Pick<
   'abandoned' | 'evidence' | 'id' | 'merged' | 'result' | 'revertedBy' | 'source' | 'submittedIndex'
 >;
 
-/** The concerns of the task's latest result, followed by those of its reviews. Each text appears once. */
+/**
+ * The concerns of the task's latest result, followed by those of its reviews. Each text appears once. Superseded ones keep
+ * their place, because checks refer to concerns by number.
+ */
 export function concernsOf({ evidence, id, result }: ReportingTask): readonly Concern[] {
   const own = result?.concerns ?? [];
-  const texts = new Set([...own, ...(evidence?.reviews ?? []).flatMap(({ concerns = [] }) => concerns)]);
+  const reviews = evidence?.reviews ?? [];
+  const textsOf = (some: typeof reviews) => new Set([...own, ...some.flatMap(({ concerns = [] }) => concerns)]);
+  const current = textsOf(reviews.filter(({ diff }) => diff === reviews.at(-1)?.diff));
   const task = bareId(id);
-  return [...texts].map((text, at) => ({
+  return [...textsOf(reviews)].map((text, at) => ({
     id: `${task}#${at + 1}`,
     task,
     by: own.includes(text) ? 'coder' : 'reviewer',
     text,
+    ...(!current.has(text) && { isSuperseded: true }),
   }));
 }
 
@@ -58,16 +66,18 @@ function settledByChecks(tasks: readonly ReportingTask[]): readonly string[] {
 
 /**
  * The concerns of these tasks, each problem once, except those that the latest check has resolved or lists as defects. One
- * that an earlier check has settled stays closed unless the latest confirms it.
+ * that an earlier check has settled, or a later review has superseded, stays closed unless the latest check confirms it.
  */
 export function openConcerns(
   tasks: readonly ReportingTask[],
   goal: { readonly check: Omit<GoalCheck, 'criteria'> | null } | undefined,
 ): readonly OpenConcern[] {
   const { confirmedConcerns = [], defects = [], resolvedConcerns = [] } = goal?.check ?? {};
-  const settled = settledByChecks(tasks).filter((id) => !confirmedConcerns.flat().includes(id));
+  const all = concernsOfRun(tasks);
+  const superseded = all.flatMap(({ id, isSuperseded }) => (isSuperseded ? id : []));
+  const settled = [...settledByChecks(tasks), ...superseded].filter((id) => !confirmedConcerns.flat().includes(id));
   const closed = new Set([...settled, ...resolvedConcerns, ...defects.flatMap(({ concerns = [] }) => concerns)]);
-  const open = concernsOfRun(tasks).filter(({ id }) => !closed.has(id));
+  const open = all.filter(({ id }) => !closed.has(id)).map(({ isSuperseded: _confirmed, ...concern }) => concern);
   return open.flatMap((concern): OpenConcern[] => {
     const group = confirmedConcerns.find((ids) => ids.includes(concern.id));
     if (group === undefined) return [concern];

@@ -30,7 +30,8 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
   const limit = Math.min(MAX_SUMMARY_CHARS, Math.floor(MAX_TOTAL_CHARS / completed.length));
   const dependencies = completed.map((record) => {
     const { id, last, spec: theirs } = record;
-    const concerns = within(limit, concernsOf(toJson(record)).map(textOf));
+    const current = concernsOf(toJson(record)).filter(({ isSuperseded }) => !isSuperseded);
+    const concerns = within(limit, current.map(textOf));
     const summary = last?.result?.summary || (isPrompt(theirs) ? last?.output : undefined) || '';
     return {
       id: bareId(id),

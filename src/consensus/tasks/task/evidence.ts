@@ -81,10 +81,23 @@ export interface Hold {
   readonly text: string;
 }
 
+/** First level at which checks have `approved`. */
+export const APPROVED_WORK_LEVEL = 9;
+
+/** What the approvals of users cover in one commit. */
+export interface ApprovedWork {
+  /** The approved findings that the commit still has. */
+  readonly holds: readonly Hold[];
+  /** The commit that a user has approved. Absent if the work was revised since. */
+  readonly commit?: string;
+}
+
 /** The checks of one commit. */
 export interface Checks {
-  /** Includes those that were accepted. */
+  /** Includes those that were accepted, except approved content and an approved loss of tests. */
   readonly holds?: readonly Hold[];
+  /** Absent if the task has no approval, and below `APPROVED_WORK_LEVEL`. */
+  readonly approved?: ApprovedWork;
   /** Absent if no existing test was changed. */
   readonly earlierTests?: EarlierTests;
   /** Present once the commit has passed `verify` in the merge queue. */

@@ -117,6 +117,13 @@ function periodText({ from, to }: Span): string {
 
 const numbers = new Intl.NumberFormat('en');
 
+const APPROVED = {
+  current: 'it',
+  unconfirmed: 'it or an earlier version',
+  outdated: 'an earlier version',
+  withdrawn: 'an earlier version',
+};
+
 /** Lists the tasks that failed or need review, and the answers and approvals of users. */
 function reviewSection(tasks: readonly TaskJson[]): Markup {
   const items = tasks.flatMap((task): readonly Markup[] => {
@@ -127,8 +134,7 @@ function reviewSection(tasks: readonly TaskJson[]): Markup {
           html`<li><strong>${task.id}</strong>: ${agent} answered<blockquote>${text}</blockquote></li>`,
       ),
       ...judgeApprovals(task).map(
-        ({ by, standing }) =>
-          html`<li><strong>${task.id}</strong>: ${by} approved ${standing === 'current' ? 'it' : 'an earlier version'}</li>`,
+        ({ by, standing }) => html`<li><strong>${task.id}</strong>: ${by} approved ${APPROVED[standing]}</li>`,
       ),
     ];
     if (task.state === 'failed')

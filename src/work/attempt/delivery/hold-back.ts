@@ -20,6 +20,8 @@ interface Screening {
   readonly warning?: { readonly reason: string; readonly message: string; onTold(): Promise<void> };
   /** Why the commit needs a user's approval, if it does. */
   readonly reason?: string;
+  /** A summary of the content that the commit has with a user's approval, if it has any. */
+  readonly approvedContent?: string;
 }
 
 /** The most warnings that an agent gets, so that one that adds new findings in every round is not told for ever. */
@@ -42,9 +44,10 @@ export async function holdBack(attempt: ActiveAttempt, work: Record<'commit' | '
   const { approvedCommit } = task;
   const taskList = protectedListOf(task);
   const screened = await screenCommit(worktree, { ...work, approvedCommit, base, maxFileBytes, signal, taskList });
-  const { commit, findings, removed } = screened;
+  const { approved = [], commit, findings, removed } = screened;
+  const screening = { commit, ...(approved.length > 0 && { approvedContent: summary(approved) }) };
   if (removed.length > 0) report(`squashed earlier commits of the task, which contained ${summary(removed)}\n`);
-  if (findings.length === 0 || (await attempt.isRequested?.(commit))) return { commit };
+  if (findings.length === 0 || (await attempt.isRequested?.(commit))) return screening;
   const reason = `${HELD_BACK}${summary(findings)}`;
   const subjects = findings.map(({ path = '', rule }) => `${rule} ${path}`);
   if (task.prompt !== undefined && (await isFirstWarning(attempt, subjects))) {
@@ -54,7 +57,7 @@ export async function holdBack(attempt: ActiveAttempt, work: Record<'commit' | '
   const where = remote === undefined ? [] : [`It was not pushed, and exists only on ${machineName()}.`];
   const text = [`Approving commit ${commit.slice(0, 12)} lands this content.`, ...where, ...findingLines(findings)];
   await lease.note(clip(text.join('\n'), MAX_NOTE_CHARS));
-  return { commit, reason };
+  return { ...screening, reason };
 }
 
 /**

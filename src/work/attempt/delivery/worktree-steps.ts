@@ -7,7 +7,7 @@ import { clip } from '#base/values/text.ts';
 import { resultAt } from '#consensus/tasks/commands/level.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import { type AgentResult, APPROVED_WORK_LEVEL } from '#consensus/tasks/task/evidence.ts';
 import { POST_HOOK_LEVEL } from '#consensus/tasks/task/post-hook.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
@@ -197,15 +197,16 @@ export class WorktreeSteps implements AttemptSteps {
     const start = await ownStart(worktree, tip);
     const screened = await despiteOutages(this.#attempt, () => holdBack(this.#attempt, { commit: tip, start }));
     if (screened.commit !== tip) await setCheckpoint(worktree);
-    return { start, commit: screened.commit, held: screened.reason, ...present({ warning: screened.warning }) };
+    const { approvedContent, commit, reason: held, warning } = screened;
+    return { start, commit, held, ...present({ approvedContent, warning }) };
   }
 
-  async publish({ commit, held, remote, start }: AttemptEffect<'publish'>) {
+  async publish({ approvedContent, commit, held, remote, start }: AttemptEffect<'publish'>) {
     const { capacity, merger, reviewer, signal, worktree } = this.#attempt;
     if (reviewer === undefined) await capacity.release();
     const work = await describeWork(worktree, { start, commit });
     if (remote !== undefined) await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
-    return { start, commit, held, work };
+    return { start, commit, held, approvedContent, work };
   }
 
   async fingerprint() {
@@ -217,9 +218,11 @@ export class WorktreeSteps implements AttemptSteps {
   }
 
   async inspect(order: AttemptEffect<'inspect'>) {
-    const { lease, spec } = this.#attempt;
+    const { lease, spec, task } = this.#attempt;
     const findings = await runChecks(this.#attempt, order);
-    return { ...findings, reviews: spec.review && (await lease.task()).evidence?.reviews };
+    const hasApproval = (task.approvedCommit ?? task.evidence?.approvals[0]) !== undefined;
+    const recordsApproval = hasApproval && (await lease.level()) >= APPROVED_WORK_LEVEL;
+    return { ...findings, recordsApproval, reviews: spec.review && (await lease.task()).evidence?.reviews };
   }
 
   review({ change: { commit, start }, findings: { checked, details, holds }, round }: AttemptEffect<'review'>) {

@@ -2,7 +2,7 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import type { Checks, Hold } from '#consensus/tasks/task/evidence.ts';
+import type { ApprovedWork, Checks, Hold } from '#consensus/tasks/task/evidence.ts';
 import { exemptsPlainRevert, isReviewRequired } from '#consensus/tasks/task/review.ts';
 import { acceptedKinds, holdOf, holdReason, testsAllowance } from '../delivery/holds.ts';
 import { rejectionText } from '../delivery/worktree-feedback.ts';
@@ -24,6 +24,23 @@ export function approvalOf({ facts: { task }, phase }: AttemptState): string | u
   return phase.kind === 'submitting' && task.approvedCommit === phase.tip ? phase.tip : undefined;
 }
 
+/** What the approvals of users cover in a change. Reports show only this as approved. */
+function approvedWork(state: AttemptState, { change: { approvedContent }, findings }: InspectedChange): ApprovedWork {
+  const [approvals, commit] = [state.facts.task.evidence?.approvals ?? [], approvalOf(state)];
+  const accepted = acceptedKinds(approvals, commit);
+  // An approval of this commit keeps the merge queue from counting its tests, and the reviewer from being asked.
+  const unchecked = approvals
+    .flatMap((approval) => (approval.commit === commit ? approval.holds : []))
+    .filter(({ kind }) => kind === 'test-loss' || kind === 'review');
+  const holds = [
+    ...(approvedContent === undefined ? [] : [holdOf('content', approvedContent)]),
+    ...unchecked,
+    ...findings.holds.filter(({ kind }) => accepted.has(kind)),
+  ];
+  const distinct = [...new Map(holds.map((hold) => [hold.text, hold])).values()];
+  return { holds: distinct.slice(0, MAX_EVIDENCE_ITEMS), ...present({ commit }) };
+}
+
 /**
  * Decides on all findings of a change at once. They go to the reviewer if the task has one, and otherwise to a user.
  * `needs-review` and `needs-earlier-tests` name the evidence that is missing for a decision.
@@ -40,7 +57,11 @@ export function decideGate(
   // With `checks`, approving this commit accepts only the holds in it.
   const work = { ...change.work, checks: {} };
   const checksWith = (all: readonly Hold[]): Checks =>
-    present({ holds: all.length === 0 ? undefined : all.slice(0, MAX_EVIDENCE_ITEMS), earlierTests });
+    present({
+      holds: all.length === 0 ? undefined : all.slice(0, MAX_EVIDENCE_ITEMS),
+      approved: findings.recordsApproval ? approvedWork(state, { change, findings }) : undefined,
+      earlierTests,
+    });
   const askUser = (...added: readonly Hold[]): RoundVerdict => {
     const pending = [...added, ...holds.filter(({ kind }) => !accepted.has(kind))];
     const lacksReviewer = spec.review === undefined && held === undefined;

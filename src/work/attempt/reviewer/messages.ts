@@ -103,6 +103,7 @@ function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
     'known-concerns': task.dependencies?.flatMap(({ concerns = [] }) => concerns),
     'user-comments': userComments(task),
     'earlier-reviews': earlier.slice(-2).map(({ comments, summary, verdict }) => ({ verdict, summary, comments })),
+    'earlier-concerns': earlier.at(-1)?.concerns,
     'author-summary': isNew(result?.summary) && result?.summary,
     'author-on-test-changes': isNew(result?.testChanges) && result?.testChanges,
     'author-concerns': result?.concerns?.filter(isNew),
@@ -153,7 +154,7 @@ function checksText({ order: { checked, holds }, spec: { checkChanges, testChang
   return ['Automatic checks:', ...lines.filter(Boolean)].join('\n- ');
 }
 
-function verdictRules({ error, order }: ReviewBrief): string {
+function verdictRules({ error, order, task }: ReviewBrief): string {
   return [
     ...(error === undefined ? [] : [`An earlier review of this change was rejected: ${asData(error)}`]),
     'Your verdict has these fields:',
@@ -161,6 +162,9 @@ function verdictRules({ error, order }: ReviewBrief): string {
     '- "summary": your reasons in one or two sentences. No one acts on it, so it is no place for a defect.',
     `- "comments": the required changes, at most ${MAX_EVIDENCE_ITEMS}, each with "file" (from the top of the repository), "line" (a number, or null for the whole file) and "text". Every defect that you have noticed in this change belongs here, also a small one. An approval must have none, and a request for changes at least one.`,
     '- "concerns": with any verdict, a list of problems outside this change, and of suspicions that only running the code can settle, each as one text. Usually empty.',
+    ...(task.evidence?.reviews.at(-1)?.concerns === undefined
+      ? []
+      : ['Repeat each of the earlier concerns that still applies, in the same words. The others count as resolved.']),
     ...(order.holds.length === 0 ? [] : ['An approval also accepts all findings of the automatic checks above.']),
   ].join('\n');
 }

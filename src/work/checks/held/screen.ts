@@ -33,6 +33,8 @@ export interface Screened {
   readonly commit: string;
   /** The findings in the files and message of `commit` that no user has approved. */
   readonly findings: readonly Finding[];
+  /** The findings that `commit` has too, and that a user has approved. Absent if there is no approved commit to compare. */
+  readonly approved?: readonly Finding[];
   /** The findings that only earlier commits of the branch had. Squashing has removed them from the history. */
   readonly removed: readonly Described[];
 }
@@ -73,7 +75,8 @@ export async function screenCommit(worktree: TaskWorktree, options: ScreenOption
   const [then] = await readAllCommits(worktree, ['--max-count=1', approved]);
   const relevant = (await objects.changes(start, approved)).filter((one) => paths.has(one.path) || !isFile(one));
   const covered = [...(await inspector.files(approved, relevant)), ...(await inspector.message(then?.message ?? ''))];
-  return { ...screened, findings: without(present, covered) };
+  const findings = without(present, covered);
+  return { ...screened, findings, approved: without(present, findings) };
 }
 
 /**

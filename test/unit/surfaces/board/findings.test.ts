@@ -21,14 +21,16 @@ test('a finding follows its line, and is kept if the diff does not have that lin
   ];
   const review = (commit: string, comments: readonly object[]) => ({ commit, comments, agent: 'r' }) as Review;
   const gone = 'f'.repeat(40);
-  const findings = await findingsOn({ files, repository: repository.top, signal: new AbortController().signal }, [
+  const reviews = [
     review(
       reviewed,
       rows.map(({ file, line, why }) => ({ file, line, text: why })),
     ),
     review(gone, [{ file: 'a.js', line: 1, text: 'an earlier commit is gone' }]),
     review(gone, [{ file: 'a.js', line: 1, text: 'the latest commit is gone' }]),
-  ]);
+  ];
+  const diff = { files, repository: repository.top, signal: new AbortController().signal };
+  const findings = await findingsOn(diff, reviews, reviews.at(-1));
   expect(findings).toMatchObject([
     ...rows.map(({ at, quote, why }) => ({ text: why, at, quote, isLatest: false })),
     { at: null, isLatest: false },

@@ -92,6 +92,12 @@ test('members of an earlier level do not know plain reverts', () => {
   expect(levelOf(parseCommand(request))).toBe(PLAIN_REVERT_LEVEL);
 });
 
+test('members of an earlier level do not know the record of approved work', () => {
+  const request = new ReviewLog().request('a');
+  const work = { ...request.work, checks: { approved: { holds: [] } } };
+  expect(levelOf(parseCommand({ ...request, work }))).toBe(9);
+});
+
 test('a verdict needs the lease and a started review, and is recorded once', () => {
   const log = new ReviewLog();
   expect(log.code(log.verdict('approve'))).toBe('WRONG_STATE');

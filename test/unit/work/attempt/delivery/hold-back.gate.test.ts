@@ -16,6 +16,11 @@ const leaks: Script = ({ cwd }) => {
   return 'done';
 };
 
+const other: Script = ({ cwd }) => {
+  write(cwd, { 'a.txt': 'other\n' });
+  return 'done';
+};
+
 /** All messages and patches of all refs in the remote. */
 function published({ repository }: WorktreeSwarm): string {
   return repository.in(join(repository.folder, 'origin.git'), 'log', '--all', '--patch', '-m');
@@ -51,10 +56,6 @@ test('the agent is told once, also across attempts, and an approval survives a c
   const listing = listedLines({ ...a, output: '' } as TaskDetail, { text: `+${TOKEN}`, command: 'git diff x y' });
   expect(listing).toContain('to show them: git diff x y');
 
-  const other: Script = ({ cwd }) => {
-    write(cwd, { 'a.txt': 'other\n' });
-    return 'done';
-  };
   await swarm.work({ other });
   swarm.scripts.set('a', ({ cwd }) => {
     write(cwd, { 'a.txt': 'both\n' });
@@ -63,6 +64,23 @@ test('the agent is told once, also across attempts, and an approval survives a c
   await swarm.execute({ kind: 'approve', taskId: 'a', by: 'ann' });
   expect((await swarm.settled()).a).toMatchObject({ state: 'completed', merged: true });
   expect(swarm.repository.git('show', 'raft/r1/result:config.js', 'raft/r1/result:a.txt')).toBe(`${TOKEN}both`);
+});
+
+test.each([
+  { why: 'keeps', config: `\n${TOKEN}`, level: 9, holds: [{ kind: 'content', text: 'config.js:2: a GitHub token' }] },
+  { why: 'removes', config: 'none', level: 9, holds: [] },
+  { why: 'removes', config: 'none', level: 8, holds: undefined },
+])('the record at level $level of a revision that $why approved content', async ({ config, holds, level }) => {
+  const swarm = new WorktreeSwarm({ level });
+  await swarm.work({ a: leaks });
+  await swarm.work({ other });
+  swarm.scripts.set('a', ({ cwd }) => {
+    write(cwd, { 'a.txt': 'both\n', 'config.js': config });
+    return 'resolved';
+  });
+  await swarm.execute({ kind: 'approve', taskId: 'a', by: 'ann' });
+  const { a } = await swarm.settled();
+  expect([a?.merged, a?.evidence?.approved?.holds]).toEqual([true, holds]);
 });
 
 test('a warning whose round has failed is repeated', async () => {

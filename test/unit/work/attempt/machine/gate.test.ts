@@ -71,6 +71,35 @@ test.each<{ why: string; facts: GivenFacts; script: Script; reviews?: number; ho
   expect(all('forgetLostTests')).toHaveLength(holds === undefined ? 0 : 1);
 });
 
+const RECORDING = { ...CLEAN, recordsApproval: true };
+const REVISED: Script = { commit: [committed(TIP), committed('repair')], enqueue: [rejected('VERIFY_FAILED')] };
+
+test.each<{ why: string; kind: Hold['kind']; script: Script; approved: object | undefined }>([
+  {
+    why: 'an approved loss of tests',
+    kind: 'test-loss',
+    script: {},
+    approved: { holds: holding('test-loss').holds, commit: TIP },
+  },
+  {
+    why: 'no loss in a revision, whose tests are counted again',
+    kind: 'test-loss',
+    script: REVISED,
+    approved: { holds: [] },
+  },
+  { why: 'no content that is gone', kind: 'content', script: REVISED, approved: { holds: [] } },
+  {
+    why: 'the approved content that the commit has',
+    kind: 'content',
+    script: { screen: [{ start: 'base', commit: TIP, approvedContent: 'content' }] },
+    approved: { holds: holding('content').holds, commit: TIP },
+  },
+  { why: 'nothing in a log of an earlier level', kind: 'test-loss', script: { inspect: [CLEAN] }, approved: undefined },
+])('the gate records $why', ({ approved, kind, script }) => {
+  const { all } = play(approvedWith(kind), { inspect: [RECORDING], ...script });
+  expect(all('enqueue').at(-1)?.work.checks?.approved).toEqual(approved);
+});
+
 test('held-back content is neither pushed nor reviewed', () => {
   const spec = { ...ALWAYS.spec, remote: 'origin' };
   const { all, outcome } = play({ spec }, { screen: [{ start: 'base', commit: TIP, held: 'a secret' }] });

@@ -131,11 +131,9 @@ test('an approval covers the same secret at the same path, and nothing else', as
   const { commit, screen } = await openTask({});
   const approvedCommit = commit({ one: madeUpToken('1') });
   commit({ one: `\n${madeUpToken('1')}\n${madeUpToken('2')}`, two: madeUpToken('1') }, madeUpToken('3'));
-  expect((await screen({ approvedCommit })).found).toEqual([
-    'one:3 a GitHub token',
-    'two:1 a GitHub token',
-    'undefined:1 a GitHub token',
-  ]);
+  const { approved, found } = await screen({ approvedCommit });
+  expect(found).toEqual(['one:3 a GitHub token', 'two:1 a GitHub token', 'undefined:1 a GitHub token']);
+  expect(approved).toMatchObject([{ path: 'one', line: 2 }]);
 });
 
 test('squashes a commit with installed packages, but not one with a draft', async () => {
