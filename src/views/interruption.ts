@@ -25,13 +25,14 @@ export function interruptionLines(runs: readonly RunJson[], command?: string): r
 }
 
 /**
- * `1 queued, 2 interrupted`: no task of a stopped run counts as running. Empty without tasks. `reverted`: the number of
- * completed tasks to count as reverted instead.
+ * The tasks of a run by state, as in `1 queued, 2 interrupted`. Empty without tasks. No task of a stopped run counts as
+ * running, and no reverted task as completed.
  */
-export function runCountsText(
-  { state, ...run }: Pick<RunJson, 'counts' | 'state' | 'workCounts'>,
-  reverted = 0,
-): string {
+export function runCountsText({
+  state,
+  ...run
+}: Pick<RunJson, 'counts' | 'revertedTasks' | 'state' | 'workCounts'>): string {
+  const reverted = run.revertedTasks?.length ?? 0;
   const work = workCountsOf(run);
   const counts = { ...work, completed: work.completed - reverted, reverted };
   const { assigned, running, ...others } = counts;

@@ -2,10 +2,12 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { listText } from '#base/values/text.ts';
-import { isGoalOpen, ROLES } from '#consensus/tasks/goal/goal.ts';
+import { type GoalJson, isGoalOpen, ROLES } from '#consensus/tasks/goal/goal.ts';
 import { allCompleted } from '#consensus/tasks/run/completion.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RevertedTask } from '#consensus/tasks/task/reverts.ts';
 import type { StateCounts, TaskJson } from '#consensus/tasks/task/task.ts';
+import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
 
 const MAX_NAMED = 3;
 
@@ -29,11 +31,25 @@ export function remainingBranch(run: RunJson): string | null {
   return run.result?.into != null || run.follow?.state === 'merged' || isResultEmpty(run) ? null : run.branch;
 }
 
-/** `a, b reverted in run R`, and whether that is still to land. Undefined unless later runs have reverted tasks. */
-export function revertedText({ reverted }: Pick<RunJson, 'reverted'>): string | undefined {
-  if (reverted === undefined) return undefined;
-  const ids = reverted.tasks.map(({ id }) => id);
-  return `${listText(ids, MAX_NAMED)} reverted in run ${reverted.run}${reverted.isDelivered ? '' : ', which has not landed'}`;
+/**
+ * The reverted tasks of a run, as in `a reverted; b, c reverted in run R`, and whether the result with the later reverts is
+ * still to land. Undefined if there are none.
+ */
+export function revertedText({ id, reverted, revertedTasks = [] }: RunJson): string | undefined {
+  const runOf = ({ by }: RevertedTask) => splitTaskId(by).run;
+  const runs = [...new Set(revertedTasks.map(runOf))];
+  const parts = runs.map((run) => {
+    const ids = revertedTasks.filter((task) => runOf(task) === run).map((task) => task.id);
+    return `${listText(ids, MAX_NAMED)} reverted${run === id ? '' : ` in run ${run}`}`;
+  });
+  const text = parts.join('; ') || undefined;
+  if (reverted?.isDelivered !== false) return text;
+  return runs.at(-1) === reverted.run ? `${text}, which has not landed` : `${text}; run ${reverted.run} has not landed`;
+}
+
+/** The status of a goal for the result as it is now, which no check has seen if a later run has changed it. */
+export function currentGoalStatus(goal: GoalJson | undefined): GoalJson['status'] | undefined {
+  return goal?.isOutdated && goal.status !== 'off' ? 'unchecked' : goal?.status;
 }
 
 /** The tasks of the plan by state. Those of the tester and the planner are no part of it. */

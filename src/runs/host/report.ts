@@ -124,7 +124,8 @@ export function reportJson(report: RunReport): unknown {
   return {
     run: run.id,
     state: run.state,
-    ...present({ reason: run.reason, follow: run.follow, reverted: run.reverted, incidents: run.incidents }),
+    ...present({ reason: run.reason, follow: run.follow, incidents: run.incidents }),
+    ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks }),
     goal: run.goal ?? null,
     concerns: openConcerns(tasks, run.goal),
     ...rest,

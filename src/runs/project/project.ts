@@ -5,6 +5,7 @@ import { hasCode, ifSwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { BareId } from '#base/values/ids.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, qualifiedId, renameTask, splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import { expectRunning } from '#swarm/client/client.ts';
@@ -144,7 +145,7 @@ export class Project {
     if (run !== undefined) return (await this.run(run)).tasks();
     const { catalog, current } = await this.#open(view);
     if (current === undefined || !hidesOtherLogs(current)) return catalog.tasks();
-    return current.markInterrupted(await current.query({ kind: 'tasks' }));
+    return current.markInterrupted(markReverted(await current.query({ kind: 'tasks' })));
   }
 
   /**

@@ -83,7 +83,7 @@ export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> im
   /** The current record. @throws SwarmError UNKNOWN_RUN if the run was deleted. */
   async refresh(): Promise<RunRecord> {
     const { log, record } = this;
-    return record && (withReverts(findRun(await log.runs(record.id), record.key), record.reverted) as RunRecord);
+    return record && (withReverts(findRun(await log.runs(record.id), record.key), record) as RunRecord);
   }
 
   /** The current record and tasks. @throws SwarmError UNKNOWN_RUN if the run was deleted. */

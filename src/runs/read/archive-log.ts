@@ -3,6 +3,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import { type QueueRecord, validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { followJson, resultJson } from '#consensus/tasks/run/run.ts';
+import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { type RunArchive, readArchive, saveArchive } from '#swarm/data-dir/run-folder.ts';
@@ -21,8 +22,10 @@ export function archiveLog(folder: SwarmFolder): RunLog | undefined {
     archive = next;
   };
   const find = (name: string) => archive.tasks.find(({ spec }) => spec.id === name || bareId(spec.id) === name);
+  // The record in an archive of an earlier release lacks them.
+  const revertedTasks = revertedAmong(markReverted(stored.tasks.map(({ detail }) => detail)));
   return {
-    runs: async () => [archive.run],
+    runs: async () => [{ ...archive.run, ...present({ revertedTasks }) }],
     tasks: async () => archive.tasks.map(({ detail }) => detail),
     task: async (name) => find(name)?.detail ?? null,
     spec: async (id) => find(id)?.spec ?? null,

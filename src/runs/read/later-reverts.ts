@@ -2,10 +2,11 @@
 import * as z from 'zod/mini';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
+import { present } from '#base/values/present.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { markReverted } from '#consensus/tasks/task/reverts.ts';
+import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import type { LogReader } from './run-log.ts';
 
 interface LoggedRun {
@@ -32,21 +33,28 @@ export function laterRevertsAmong(all: readonly LoggedRun[]): (logged: LoggedRun
     const tasks: TaskJson[] = [];
     // A run may be deleted meanwhile.
     for (const one of [logged, ...later]) tasks.push(...((await one.log.tasks(one.run.id).catch(ifSwarmError)) ?? []));
-    const reverted = markReverted(tasks).flatMap(({ id, revertedBy, runId }) =>
-      runId === run.id && revertedBy !== undefined ? [{ id: bareId(id), by: revertedBy }] : [],
-    );
+    const revertedTasks = revertedAmong(markReverted(tasks).filter(({ runId }) => runId === run.id)) ?? [];
+    const reverted = revertedTasks.filter(({ by }) => splitTaskId(by).run !== run.id);
     const latest = later.find((one) => tasks.some(({ merged, runId }) => merged && runId === one.run.id))?.run;
     if (reverted.length === 0 || latest === undefined) return run;
     const isDelivered = (latest.result?.into ?? latest.result?.pullRequest) != null;
-    return withReverts(run, { tasks: reverted, run: latest.id, isDelivered });
+    return withReverts(run, { revertedTasks, reverted: { tasks: reverted, run: latest.id, isDelivered } });
   };
 }
 
 /**
- * Adds `reverted` to the record of a run, and marks its goal as outdated: the check of a goal says nothing about the
+ * Adds the reverts of later runs to the record of a run, and marks its goal as outdated: the check of a goal says nothing about the
  * result after a revert.
  */
-export function withReverts(run: RunJson, reverted: RunJson['reverted']): RunJson {
+export function withReverts(
+  run: RunJson,
+  { reverted, revertedTasks }: Pick<RunJson, 'reverted' | 'revertedTasks'>,
+): RunJson {
   if (reverted === undefined) return run;
-  return { ...run, reverted, ...(run.goal && { goal: { ...run.goal, isOutdated: true } }) };
+  return {
+    ...run,
+    reverted,
+    ...present({ revertedTasks }),
+    ...(run.goal && { goal: { ...run.goal, isOutdated: true } }),
+  };
 }

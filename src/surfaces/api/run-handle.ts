@@ -53,7 +53,7 @@ export function summaryOf(run: RunJson): RunSummary {
     state,
     ...present({ reason: run.reason, goal: run.goal, follow: run.follow }),
     ...(incidents.length > 0 && { incidents }),
-    ...present({ reverted: run.reverted, workCounts: run.workCounts }),
+    ...present({ reverted: run.reverted, revertedTasks: run.revertedTasks, workCounts: run.workCounts }),
     ...(state === 'interrupted' && { resumeCommand: `raft-manager ${resumeArguments(run)}` }),
     file,
     counts,

@@ -95,6 +95,7 @@ export type RunSummary = Pick<
   | 'queue'
   | 'result'
   | 'reverted'
+  | 'revertedTasks'
   | 'state'
   | 'usage'
   | 'workCounts'

@@ -354,7 +354,7 @@ function outcomeOf(run: RunJson): string | null {
     result?.into == null ? '' : `; landed on ${result.into}`,
     result?.pullRequest == null ? '' : `; pull request ${result.pullRequest}`,
     result?.error == null ? '' : `; landing failed: ${result.error.split('\n', 1)[0]}`,
-    run.reverted === undefined ? '' : `; ${revertedText(run)}`,
+    run.revertedTasks === undefined ? '' : `; ${revertedText(run)}`,
   ];
   return `the run has ended: ${countsText(workCountsOf(run)) || 'no tasks'}${NEXT_STEPS[state]}${landing.join('')}`;
 }

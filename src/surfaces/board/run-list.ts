@@ -5,7 +5,7 @@ import { oneLine, shortened } from '#base/values/text.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { hasOpenTasks } from '#consensus/tasks/task/task.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
-import { isResultEmpty, remainingBranch, revertedText } from '#views/run-result.ts';
+import { currentGoalStatus, isResultEmpty, remainingBranch, revertedText } from '#views/run-result.ts';
 import { hasExtras } from '#views/whole-cost.ts';
 import { costOf } from './cards.ts';
 import type { Card, RunAction, RunEntry } from './wire.ts';
@@ -60,7 +60,7 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
     // The cards show the outages of tasks, whose start and end do not refresh this list.
     ...present({ reason: state === 'running' && hasOpenTasks(counts) ? undefined : run.reason }),
     goal: excerptOf(goal),
-    ...present({ goalStatus: run.goal?.status, follow: run.follow, reverted: revertedText(run) }),
+    ...present({ goalStatus: currentGoalStatus(run.goal), follow: run.follow, reverted: revertedText(run) }),
     title: excerptOf(title ?? run.goal?.title ?? goal),
     needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,
     ...progressOf(counts),

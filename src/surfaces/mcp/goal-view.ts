@@ -5,6 +5,7 @@ import { asData, shortened } from '#base/values/text.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type GoalItem, goalHeadline, goalSections } from '#views/goal-report.ts';
+import { currentGoalStatus } from '#views/run-result.ts';
 
 const MAX_ITEMS = {
   defects: 10,
@@ -26,7 +27,11 @@ export function goalView({ goal, id }: RunJson, tasks: readonly TaskJson[]) {
     return { heading, key, rows: [...sorted.slice(0, MAX_ITEMS[key]).map(rowOf), ...more] };
   });
   if (goal === undefined && sections.length === 0) return undefined;
-  const head = present({ summary: goalHeadline(goal), title: goal?.title ?? undefined, status: goal?.status });
+  const head = present({
+    summary: goalHeadline(goal),
+    title: goal?.title ?? undefined,
+    status: currentGoalStatus(goal),
+  });
   const lines = sections.flatMap(({ heading, rows }) => [`${heading}:`, ...rows.map((row) => `- ${asData(row)}`)]);
   return {
     data: { ...head, ...Object.fromEntries(sections.map(({ key, rows }) => [key, rows])) },

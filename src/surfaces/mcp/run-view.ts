@@ -16,7 +16,7 @@ import { followSummary } from '#views/follow.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { interruptionLines, runCountsText, shownQueue } from '#views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
-import { remainingBranch, revertedText, setupLines } from '#views/run-result.ts';
+import { currentGoalStatus, remainingBranch, revertedText, setupLines } from '#views/run-result.ts';
 import { type RunTiming, timingLines } from '#views/timing.ts';
 import { wholeCostText } from '#views/whole-cost.ts';
 import { goalView } from './goal-view.ts';
@@ -108,14 +108,15 @@ export function withInterruptions<Data>({ data, text }: Answer<Data>, runs: read
 }
 
 function rowOf(run: RunJson) {
-  const { counts, file, id, reason, result, state, usage } = run;
+  const { counts, file, id, reason, result, revertedTasks, state, usage } = run;
   const cost = isNothing(usage) ? null : costText(usage);
   return {
     run: id,
     state,
-    ...present({ reason, goalStatus: run.goal?.status, followState: run.follow?.state, reverted: run.reverted }),
+    ...present({ reason, goalStatus: currentGoalStatus(run.goal), followState: run.follow?.state }),
+    ...present({ reverted: run.reverted, revertedTasks }),
     file,
-    counts: runCountsText({ counts, state }),
+    counts: runCountsText({ counts, state, ...present({ revertedTasks }) }),
     ...present({ workCounts: run.workCounts && runCountsText(run) }),
     cost,
     ...present({ wholeCost: wholeCostText(wholeCostOf(run)) }),

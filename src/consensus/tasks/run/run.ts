@@ -7,7 +7,7 @@ import { toGoalJson } from '../goal/status.ts';
 import type { MachineState } from '../machine/state.ts';
 import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';
 import { waitsForPerson } from '../task/decision.ts';
-import type { RevertedTask } from '../task/reverts.ts';
+import { isRevert, markReverted, type RevertedTask, revertedAmong } from '../task/reverts.ts';
 import { isSettled, noTasks, type StateCounts, type TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
@@ -84,6 +84,8 @@ export interface RunJson {
     /** The machine in whose clone a shared run has landed. */
     readonly machine?: string;
   } | null;
+  /** Its tasks that are reverted now, by itself or by a later run. Absent if there are none. `counts` has them as completed. */
+  readonly revertedTasks?: readonly RevertedTask[];
   /** Present if later runs have reverted some of its tasks. Readers add it, because those runs may be in other logs. */
   readonly reverted?: {
     readonly tasks: readonly RevertedTask[];
@@ -173,7 +175,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     ...present({ reason: run.reason ?? (run.phase === 'running' ? outageAmong(tasks) : undefined) }),
     ...present({ goal: goalOfRun(state, run) }),
     counts: { ...state.index.ofRun(run.id).counts },
-    ...present({ workCounts: countWork(state, run) }),
+    ...present({ workCounts: countWork(state, run), revertedTasks: ownReverts(tasksOfRun(state, run.id)) }),
     usage: run.usage,
     budget: {
       maxTokens: isBound(budget.maxTokens) ? budget.maxTokens : null,
@@ -196,6 +198,10 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     settings: plan.settings,
     ...present({ plannedGoal: plan.goal }),
   };
+}
+
+function ownReverts(tasks: readonly TaskRecord[]): readonly RevertedTask[] | undefined {
+  return tasks.some(({ spec }) => isRevert(spec)) ? revertedAmong(markReverted(tasks.map(toJson))) : undefined;
 }
 
 function countWork(state: MachineState, { id, plan }: RunRecord): StateCounts | undefined {

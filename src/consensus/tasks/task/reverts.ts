@@ -17,13 +17,17 @@ export function revertSourceOf(task: Task): string {
   return `revert:${fullIdOf(task, task.id)}@${task.submittedIndex}`;
 }
 
+export function isRevert({ source }: { readonly source?: string | null }): boolean {
+  return source?.startsWith('revert:') === true;
+}
+
 /**
  * Sets `revertedBy` in each task that has a merged revert among `tasks`, unless that was reverted too. Ids may be bare or full.
  * `known`: what later runs have reverted, if `tasks` are those of one run.
  */
 export function markReverted<T extends Task>(tasks: readonly T[], known: readonly RevertedTask[] = []): readonly T[] {
   const knownRevertOf = (task: T) => task.revertedBy ?? known.find(({ id }) => id === bareId(task.id))?.by;
-  const reverts = tasks.filter((task) => task.merged && task.source?.startsWith('revert:') && !knownRevertOf(task));
+  const reverts = tasks.filter((task) => task.merged && isRevert(task) && !knownRevertOf(task));
   return tasks.map((task) => {
     // Any task can set a source, so the chain could lead back to its start.
     const find = (one: T): T | undefined =>
@@ -32,4 +36,10 @@ export function markReverted<T extends Task>(tasks: readonly T[], known: readonl
     const revertedBy = knownRevertOf(task) ?? (revert && fullIdOf(revert, revert.id));
     return revertedBy === undefined ? task : { ...task, revertedBy };
   });
+}
+
+/** Those of `tasks` that have `revertedBy`. Undefined if there are none. */
+export function revertedAmong(tasks: readonly Task[]): readonly RevertedTask[] | undefined {
+  const reverted = tasks.flatMap(({ id, revertedBy: by }) => (by === undefined ? [] : { id: bareId(id), by }));
+  return reverted.length === 0 ? undefined : reverted;
 }

@@ -38,6 +38,7 @@ function RunRow({ run }: { run: RunEntry }): JSX.Element {
     id === null ? 'tasks without a run' : title !== null && id,
     createdAt !== null && clock(createdAt, now.peek()),
     outcomeOf(run),
+    run.reverted,
   ];
   return (
     <button
@@ -66,8 +67,7 @@ function RunRow({ run }: { run: RunEntry }): JSX.Element {
   );
 }
 
-function outcomeOf({ actions, follow, needsReview, result, reverted }: RunEntry): string {
-  if (reverted !== undefined) return reverted;
+function outcomeOf({ actions, follow, needsReview, result }: RunEntry): string {
   if (needsReview > 0) return `${needsReview} to review`;
   if (result?.into != null) return `landed on ${result.into}`;
   if (follow !== undefined) return `pull request ${followStateText(follow)}`;

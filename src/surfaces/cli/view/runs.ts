@@ -21,7 +21,6 @@ import { incidentFacts } from '#views/incidents.ts';
 import { resumeArguments, runCountsText, shownQueue } from '#views/interruption.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
 import {
-  countReverted,
   isResultEmpty,
   remainingBranch,
   revertedText,
@@ -69,7 +68,7 @@ export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<Run
     { title: 'DONE', value: (run) => `${workCountsOf(run).completed}/${totalOf(workCountsOf(run))}`, align: 'right' },
     { title: 'COST', value: wholeCostCell, align: 'right' },
     { title: 'AGE', value: ({ createdAt }) => durationText(Math.max(1_000, now - createdAt)), align: 'right' },
-    { title: 'RESULT', value: (run) => run.reason ?? resultAndGoal(run), least },
+    { title: 'RESULT', value: (run) => run.reason ?? resultCell(run), least },
   ];
   const { columns = Number.POSITIVE_INFINITY } = options;
   const titles = runs.map(({ goal }) => goal?.title);
@@ -90,21 +89,26 @@ function wholeCostCell(run: RunJson): string {
   return isNothing(usage) ? '-' : costCell(usage);
 }
 
+/** The reverts come first, because the column is cut at its end. */
+function resultCell(run: RunJson): string {
+  const { reverted, revertedTasks } = run;
+  const result = reverted === undefined ? resultAndGoal(run) : deliveryText(run);
+  if (revertedTasks === undefined) return result;
+  const text = `${counted(revertedTasks.length, 'task')} ${reverted?.isDelivered === false ? 'being reverted' : 'reverted'}`;
+  return result === '-' ? text : `${text}; ${result}`;
+}
+
 function resultAndGoal(run: RunJson): string {
-  const { goal, reverted, state } = run;
+  const { goal, state } = run;
   const result = deliveryText(run);
-  // The column is cut at its end.
-  if (reverted !== undefined) {
-    return `${counted(reverted.tasks.length, 'task')} ${reverted.isDelivered ? 'reverted' : 'being reverted'}; ${result}`;
-  }
   if (goal?.isInRepair) return 'goal in repair';
   if (goal === undefined || goal.status === 'off' || state === 'running') return result;
   return `goal ${goal.status}${result === '-' ? '' : `, ${result}`}`;
 }
 
-/** Where the result is, and what was reverted since; `-` if there is nothing to say yet. */
+/** Where the result is, and what was reverted; `-` if there is nothing to say yet. */
 export function resultText(run: RunJson): string {
-  return [deliveryText(run), revertedText(run) ?? []].flat().join('; ');
+  return [deliveryText(run), revertedText(run) ?? '-'].filter((text) => text !== '-').join('; ') || '-';
 }
 
 function deliveryText(run: RunJson): string {
@@ -174,7 +178,7 @@ function factsOf(run: RunJson, tasks: RunHistory['tasks'], now: number): readonl
     ...incidentFacts(incidentsOf(run)),
     ['file', file],
     ['started', `${new Date(createdAt).toISOString()}${runningTime(run, now)}`],
-    ['tasks', `${runCountsText(run, countReverted(tasks)) || 'none'}${uncountedText(tasks)}`],
+    ['tasks', `${runCountsText(run) || 'none'}${uncountedText(tasks)}`],
     ...costFacts(run),
     ['budget', limits === '' ? null : `${limits}${budget.exhausted === null ? '' : ', exhausted'}`],
     ['branch', branch === null || base === null ? null : `${branch}, from ${base.slice(0, 12)}`],

@@ -55,6 +55,7 @@ describe('in a run that has ended', () => {
       run: reverted.runId,
       isDelivered: true,
     });
+    expect(first.run.revertedTasks).toEqual(first.run.reverted?.tasks);
     expect(first.tasks.flatMap(({ id, revertedBy }) => (revertedBy ? id : []))).toEqual(['a']);
   });
 

@@ -5,10 +5,11 @@ import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { laterRevertsAmong } from '#runs/read/later-reverts.ts';
+import { entryOf } from '#surfaces/board/run-list.ts';
 import { agendaLines } from '#surfaces/cli/view/agenda.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
-import { historyLines } from '#surfaces/cli/view/runs.ts';
-import { runAnswer } from '#surfaces/mcp/run-view.ts';
+import { historyLines, runTable } from '#surfaces/cli/view/runs.ts';
+import { listAnswer, runAnswer } from '#surfaces/mcp/run-view.ts';
 import { describeRun } from '#views/history.ts';
 import { RUN } from '../../../support/tasks/ended-task.ts';
 import { mergedTask } from '../../../support/tasks/evidence.ts';
@@ -51,6 +52,28 @@ test.each([
 test('a later run restores a task that was reverted in its own run', () => {
   const tasks = markReverted([PACK, revertOf(PACK, 'r0')], [{ id: 'revert-pack', by: 'r1/undo' }]);
   expect(tasks.map(({ revertedBy }) => revertedBy)).toEqual([undefined, 'r1/undo']);
+});
+
+test('lists flag a revert by the run itself, whose result can still land', () => {
+  const counts = { ...FIRST.counts, completed: 2 };
+  const run = { ...FIRST, counts, result: null, revertedTasks: [{ id: 'pack', by: 'r0/revert-pack' }] };
+  expect(runTable([run], VIEW).join('\n')).toContain('1 task reverted; goal met, not landed');
+  expect(listAnswer([run]).text).toContain('1 reverted');
+  expect(entryOf(run, undefined)).toMatchObject({ reverted: 'pack reverted', actions: ['land'] });
+});
+
+test('each reverted task is named with the run that has reverted it', () => {
+  const revertedTasks = ['r0', 'r2', 'r1'].map((run, at) => ({ id: `t${at}`, by: `${run}/revert` }));
+  const reverted = { tasks: revertedTasks.slice(1), run: 'r2', isDelivered: false };
+  expect(entryOf({ ...FIRST, reverted, revertedTasks }, undefined).reverted).toBe(
+    't0 reverted; t1 reverted in run r2; t2 reverted in run r1; run r2 has not landed',
+  );
+});
+
+test('lists do not give the goal as met after a revert by a later run', async () => {
+  const { run } = await readAfter([REVERT]);
+  expect(entryOf(run, undefined).goalStatus).toBe('unchecked');
+  expect(listAnswer([run]).data).toMatchObject({ runs: [{ goalStatus: 'unchecked' }] });
 });
 
 test('no report of a run with a reverted task says that its goal is met, or has the concerns of that task', async () => {
