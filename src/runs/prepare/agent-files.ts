@@ -65,7 +65,7 @@ export async function reportFoundFiles(run: PlannedRun, context: RunContext): Pr
   if (hasFoundFile && text !== undefined) inform(`roles: ${text}`);
 }
 
-export interface AdviserFile extends RoleFile {
+interface AdviserFile extends RoleFile {
   readonly role: (typeof ADVISER_ROLES)[number];
   /** The executor of the role; undefined if it uses the worker's. */
   readonly executor: string | undefined;
