@@ -7,7 +7,7 @@ import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { hostOf, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { archiveRun, releaseRun } from '../host/clean-up.ts';
 import { keepRunCosts } from '../inspect/costs.ts';
-import { Lander } from '../land/landing.ts';
+import { stepOptionsOf, syncBranches } from '../land/landing-steps.ts';
 import type { NamedRun } from '../project/run.ts';
 import { logStore, type RunStore } from '../read/run-store.ts';
 import type { RunContext } from '../record/context.ts';
@@ -52,6 +52,14 @@ async function followLog(context: RunContext, run: RunJson, store: RunStore): Pr
   const worktrees = worktreesOf(context.project, run);
   if (worktrees === undefined || !existsSync(worktrees.repository)) return;
   const { signal } = new AbortController();
-  const lander = new Lander({ by: { kind: 'host' }, context, onEvent: () => undefined, run, signal, store, worktrees });
-  for (const notice of await lander.follow()) context.warn(notice);
+  const options = stepOptionsOf({
+    by: { kind: 'host' },
+    context,
+    onEvent: () => undefined,
+    run,
+    signal,
+    store,
+    worktrees,
+  });
+  for (const notice of await syncBranches(options)) context.warn(notice);
 }

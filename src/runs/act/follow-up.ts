@@ -2,12 +2,12 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { shellWord } from '#base/values/shell-word.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import { DEFAULT_CHECKS } from '#definitions/task-file/checks.ts';
 import { SHARED_KEYS, writeKeys } from '#definitions/task-file/fields.ts';
+import { landCommand } from '#views/landing-text.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
@@ -70,9 +70,9 @@ export async function addFollowUp(project: Project, request: FollowUpRequest): P
 /** Tells the user if the run `runId`, which continues `earlier`, leaves the landing to them because of the goal. */
 function landingWarnings(context: RunContext, earlier: RunJson, runId: string | null): readonly string[] {
   const into = withheldTarget(context, earlier);
-  if (into === undefined) return [];
+  if (into === undefined || runId === null) return [];
   const cause = `run ${earlier.id} did not land, and a follow-up does not check its goal`;
-  const land = `raft-manager land ${runId} --into ${shellWord(into)}`;
+  const land = landCommand(runId, { into });
   return [`${into} will not be updated: ${cause}; to land both when the follow-up has finished: ${land}`];
 }
 

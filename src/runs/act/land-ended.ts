@@ -4,13 +4,12 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
-import { setupLines } from '#views/run-result.ts';
+import { notLandedText } from '#views/landing-text.ts';
 import { takeRunLock } from '../host/lock.ts';
 import { landOnce, type TryOptions } from '../land/land-once.ts';
-import { type Landing, withOutcomeFirst } from '../land/landing-outcome.ts';
+import { hasLanded, type Landing, type LandingOutcome, landingOf } from '../land/landing-outcome.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { NamedRun } from '../project/run.ts';
-import { followCommandOf } from '../read/following.ts';
 import { checkOutsideRun } from '../record/own-work.ts';
 import { watchStopRequest } from '../record/stop-request.ts';
 import { withStore } from './ended-store.ts';
@@ -23,7 +22,7 @@ export interface LandOptions extends TryOptions {
 
 /** The outcome of one try to land. `agent` is the run that can make the landing succeed, or the reason why there is none. */
 interface Attempt {
-  readonly landing: Landing;
+  readonly outcome: LandingOutcome;
   readonly agent?: PlannedRun | string;
 }
 
@@ -43,14 +42,9 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
   const folder = runFolderOf(context.project, key);
   const stop = watchStopRequest(folder, options.signal);
   try {
-    const landing = await landWithAgent(run, { ...options, signal: stop.signal });
-    const follow = landing.pullRequest === undefined ? undefined : followCommandOf(record);
-    if (follow !== undefined) return { ...landing, lines: [...landing.lines, `to follow it: ${follow}`] };
-    if (landing.into !== null || landing.pullRequest !== undefined) return landing;
-    const lines = withOutcomeFirst(landing);
-    // The error code follows the last line, which must therefore not be a command to copy.
-    if (landing.record !== undefined) lines.push(`the work stays on ${landing.result}`);
-    throw new SwarmError('WRONG_STATE', `run ${id} did not land: ${lines.join('\n')}`);
+    const outcome = await landWithAgent(run, { ...options, signal: stop.signal });
+    if (hasLanded(outcome) || outcome.kind === 'proposed') return landingOf(outcome);
+    throw new SwarmError('WRONG_STATE', notLandedText(outcome));
   } finally {
     stop.close();
     unlock();
@@ -70,26 +64,20 @@ function checkLandable({ branch, id, state }: RunJson): void {
   throw new SwarmError('WRONG_STATE', `run ${id} has unfinished tasks; ${next}; ${cancel}`);
 }
 
-async function landWithAgent(ended: NamedRun, options: LandOptions): Promise<Landing> {
-  const { context } = ended;
-  const attempt = (given: LandOptions) =>
-    withStore(ended, async (store): Promise<Attempt> => {
-      const { landing, mismatch } = await landOnce(context, store, given);
-      if (mismatch === undefined) return { landing };
-      return { landing, agent: await planLandingRun(mismatch, { context, run: await store.run(), store }) };
-    });
-  const { agent, landing } = await attempt(options);
-  if (agent === undefined) return landing;
-  const failed = (reason: string): Landing => ({ ...landing, lines: [...landing.lines, reason] });
-  if (typeof agent === 'string') return failed(`no agent can fix this: ${agent}`);
+async function landWithAgent(ended: NamedRun, options: LandOptions): Promise<LandingOutcome> {
+  const { context, record } = ended;
+  const { agent, outcome } = await withStore(ended, async (store): Promise<Attempt> => {
+    const tried = await landOnce(context, store, { ...options, by: 'user' });
+    if (tried.kind !== 'mismatched') return { outcome: tried };
+    return { outcome: tried, agent: await planLandingRun(tried.mismatch, { context, run: await store.run(), store }) };
+  });
+  if (outcome.kind !== 'mismatched' || agent === undefined) return outcome;
+  if (typeof agent === 'string') return { ...outcome, agent: { kind: 'unavailable', reason: agent } };
   const { run } = await hostLandingRun((await options.beforeAgent?.(agent)) ?? agent, context, options);
-  if (run.result?.into == null) {
-    return failed(`run ${run.id} was started to fix this, and did not land; see "raft-manager runs show ${run.id}"`);
-  }
+  if (run.result?.into == null) return { ...outcome, agent: { kind: 'failed', run: run.id } };
   // The target now contains the result, which remains to be recorded.
-  const { landing: landed } = await attempt({ ...options, into: run.result.into });
-  const lines = [`run ${run.id} reconciled the result with ${run.result.into}`, ...landed.lines];
-  if (ended.record.goal?.status === 'met') lines.unshift('warning: the goal was not checked in the reconciled result');
-  if (landed.setup !== undefined) return { ...landed, lines };
-  return { ...landed, ...present({ setup: run.result.setup }), lines: [...lines, ...setupLines(run.result)] };
+  const { into, setup } = run.result;
+  const landed = await withStore(ended, (store) => landOnce(context, store, { ...options, by: 'user', into }));
+  const isGoalUnchecked = record.goal?.status === 'met';
+  return { ...landed, reconciled: { run: run.id, into, isGoalUnchecked, ...present({ setup }) } };
 }

@@ -3,6 +3,7 @@
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { landCommand } from '#views/landing-text.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
 import { taskAfter } from '../inspect/progress.ts';
@@ -111,7 +112,7 @@ function describe(
 
 function landingError({ id }: TaskDetail, run: RunJson | undefined): string | null {
   if (run?.result?.error == null) return null;
-  return `${id} is merged but did not land: ${run.result.error}; to try again, run: raft-manager land ${run.id}`;
+  return `${id} is merged but did not land: ${run.result.error}; to try again, run: ${landCommand(run.id)}`;
 }
 
 function mergeError({ id, reason, state }: TaskDetail, run: RunJson | undefined): string | null {
@@ -126,5 +127,5 @@ function mergeError({ id, reason, state }: TaskDetail, run: RunJson | undefined)
 function nextStep(worktree: WorktreeSpec, run: RunJson | undefined): string | null {
   if (run?.branch !== resultBranch(worktree.run)) return `to merge the result: ${resultMergeCommand(worktree)}`;
   if (run.result?.pullRequest != null) return `pull request: ${run.result.pullRequest}`;
-  return hasEnded(run.state) ? `to land the result with the revert: raft-manager land ${run.id}` : null;
+  return hasEnded(run.state) ? `to land the result with the revert: ${landCommand(run.id)}` : null;
 }

@@ -8,6 +8,7 @@ import type { Decision } from '#consensus/tasks/task/decision.ts';
 import { isPrompt, type TaskJson } from '#consensus/tasks/task/task.ts';
 import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Overview, Swarm } from '#swarm/port.ts';
+import { landCommand } from '#views/landing-text.ts';
 import { cancelRun } from '../act/cancel.ts';
 import { type Decided, decideTask } from '../act/decide.ts';
 import { type LandOptions, landEndedRun } from '../act/land-ended.ts';
@@ -214,7 +215,7 @@ export class DelegatedRuns {
 function checkGoalSettled(run: RunJson): void {
   const { goal, id, state } = run;
   if (!isGoalOpen(goal)) return;
-  const command = `"${thenFollow(`raft-manager land ${id}`, run)}"${hasEnded(state) ? '' : ' after the run has ended'}`;
+  const command = `"${thenFollow(landCommand(id), run)}"${hasEnded(state) ? '' : ' after the run has ended'}`;
   throw new SwarmError(
     'GOAL_UNMET',
     `the goal of run ${id} is ${goal?.status}; only the user may land it, with ${command}`,

@@ -15,6 +15,7 @@ import { openNotifier } from '#integrations/notifications/notify.ts';
 import { pushRemoteOf } from '#integrations/pull-request/remotes.ts';
 import { hasLiveNode } from '#swarm/data-dir/discovery.ts';
 import { hostLogOf, removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
+import { landCommand } from '#views/landing-text.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';
 import { takeRunLock } from '../host/lock.ts';
 import type { RunHost } from '../host/run-options.ts';
@@ -91,7 +92,7 @@ export async function runToFollow(run: NamedRun): Promise<NamedRun> {
     );
   }
   if (url != null) return run;
-  const land = thenFollow(`raft-manager land ${id} --pr`, record);
+  const land = thenFollow(landCommand(id, { pr: true }), record);
   throw new SwarmError('WRONG_STATE', `run ${id} has no pull request; open one with "${land}"`);
 }
 

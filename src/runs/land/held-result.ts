@@ -35,10 +35,6 @@ export interface ResultOptions {
   readonly place: RunPlace;
   /** The run's worktree settings, with the target of this landing. */
   readonly worktrees: RunWorktrees;
-  /** The command that repeats this landing. */
-  readonly retryCommand: string;
-  /** Extends another `land` command so that it also follows, as `retryCommand` does. */
-  readonly thenFollow: (land: string) => string;
   /** The commits on which this landing has run every check. The log does not record which checks a head has passed. */
   readonly checkedCommits: Set<string>;
   /** The commit at which the run started. */
@@ -125,8 +121,6 @@ function joinNotices(notices: readonly (string | undefined)[]): string | undefin
 export class HeldResult {
   readonly place: RunPlace;
   readonly worktrees: RunWorktrees;
-  readonly retryCommand: string;
-  readonly thenFollow: ResultOptions['thenFollow'];
   readonly checkedCommits: Set<string>;
   readonly base: string;
   readonly #options: ResultOptions;
@@ -137,8 +131,6 @@ export class HeldResult {
   constructor(options: ResultOptions, queue: HeldQueue) {
     this.place = options.place;
     this.worktrees = options.worktrees;
-    this.retryCommand = options.retryCommand;
-    this.thenFollow = options.thenFollow;
     this.checkedCommits = options.checkedCommits;
     this.base = options.base;
     this.#options = options;

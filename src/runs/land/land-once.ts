@@ -3,12 +3,12 @@
 import { ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import { shellWord } from '#base/values/shell-word.ts';
 import { clip } from '#base/values/text.ts';
 import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
+import type { Finding } from '#views/landing-outcome.ts';
 import { checkBranchName, currentBranch, hasCommits, tipOf } from '#work/git/branches.ts';
 import { commitOf, headRef, resultBranch } from '#work/git/place.ts';
 import { hasTaskCommits } from '#work/worktree/result/base-commits.ts';
@@ -20,9 +20,10 @@ import { settingsOf, worktreesOf } from '../record/settings.ts';
 import { checkTargetCurrent, fetchRunResult } from '../result/shared-result.ts';
 import { checkStrict } from '../submit/strict-checks.ts';
 import { findPullRequestTarget } from '../submit/worktree-plan.ts';
-import { Lander } from './landing.ts';
-import type { Mismatch } from './landing-blocker.ts';
-import { type Landing, landingOf } from './landing-outcome.ts';
+import { landResult } from './delivery.ts';
+import { cleanUpAfter } from './landing-clean-up.ts';
+import { factsOf, type LandingOutcome, recordOf } from './landing-outcome.ts';
+import { stepOptionsOf } from './landing-steps.ts';
 
 export interface TryOptions {
   /** The branch to land on. Default: the `into` of the run, else the branch that is checked out. */
@@ -38,24 +39,18 @@ export interface TryOptions {
   readonly onEvent?: RunListener | undefined;
 }
 
-interface Tried {
-  readonly landing: Landing;
-  /** What kept the result from landing, if an agent can fix that. */
-  readonly mismatch?: Mismatch | undefined;
-}
-
-type OnceOptions = TryOptions & { readonly isAutomatic?: true };
+type OnceOptions = TryOptions & { readonly by: 'returned' | 'user' };
 
 /**
- * Tries once to land a run whose lock the caller holds. An automatic try may have no terminal, so the run records its error.
+ * Tries once to land a run whose lock the caller holds. A returning machine may have no terminal, so the run records its error.
  *
  * @throws SwarmError BAD_INPUT for an invalid target; SANDBOX_UNAVAILABLE.
  */
-export async function landOnce(context: RunContext, store: RunStore, options: OnceOptions): Promise<Tried> {
+export async function landOnce(context: RunContext, store: RunStore, options: OnceOptions): Promise<LandingOutcome> {
   try {
     return await tryToLand(context, store, options);
   } catch (error) {
-    if (options.isAutomatic && !options.signal?.aborted) await recordError(store, error).catch(ifSwarmError);
+    if (options.by === 'returned' && !options.signal?.aborted) await recordError(store, error).catch(ifSwarmError);
     throw error;
   }
 }
@@ -66,16 +61,20 @@ async function recordError(store: RunStore, cause: unknown): Promise<void> {
   if (awaitsLanding(run) && run.result?.error !== error) await store.recordResult({ error });
 }
 
-async function tryToLand(context: RunContext, store: RunStore, options: OnceOptions): Promise<Tried> {
-  const { isAutomatic, onEvent = () => undefined, signal = new AbortController().signal } = options;
+async function tryToLand(context: RunContext, store: RunStore, options: OnceOptions): Promise<LandingOutcome> {
+  const { by, onEvent = () => undefined, signal = new AbortController().signal } = options;
   const run = await store.run();
   const stored = worktreesOf(context.project, run);
   if (stored === undefined) throw new SwarmError('DATA_DAMAGED', `the settings of run ${run.id} name no repository`);
   await fetchRunResult(context, run);
   const isDeleted = await isGone(run, stored);
   const earlier = isDeleted ? await landedEarlier(store, stored, options) : undefined;
-  if (earlier?.record !== undefined) await store.recordResult(earlier.record);
-  if (earlier !== undefined) return { landing: earlier };
+  if (earlier !== undefined) {
+    const outcome = { ...factsOf(by, run), ...earlier };
+    const record = recordOf(outcome);
+    if (record !== undefined) await store.recordResult(record);
+    return outcome;
+  }
   const { prePush, withBase } = options;
   const into = isDeleted && !options.pr ? (run.result?.into ?? undefined) : undefined;
   // A user who names a deleted branch wants it back.
@@ -85,17 +84,8 @@ async function tryToLand(context: RunContext, store: RunStore, options: OnceOpti
   // All tasks of a result are strict, or none is.
   const merged = await lastMerged(store);
   await checkStrict(merged === undefined ? [] : [merged], { ...context, repository: stored.repository });
-  const lander = new Lander({
-    by: { kind: isAutomatic ? 'returned' : 'user' },
-    context,
-    onEvent,
-    run,
-    signal,
-    store,
-    worktrees,
-  });
-  const landing = landingOf(await lander.cleanUp(await lander.land('complete'), 'complete'));
-  return { landing, mismatch: lander.mismatch };
+  const steps = stepOptionsOf({ by: { kind: by }, context, onEvent, run, signal, store, worktrees });
+  return cleanUpAfter(steps, await landResult(steps, 'complete'), 'complete');
 }
 
 /**
@@ -115,11 +105,9 @@ async function landedEarlier(
   store: RunStore,
   worktrees: RunWorktrees,
   options: TryOptions,
-): Promise<Landing | undefined> {
-  const result = resultBranch(worktrees.run);
-  const notLanded = (line: string): Landing => ({ result, into: null, lines: [line] });
+): Promise<Finding | undefined> {
   const tasks = (await store.tasks()).filter(({ merged }) => merged);
-  if (tasks.length === 0) return notLanded('nothing was merged');
+  if (tasks.length === 0) return { kind: 'empty' };
   const loggedHead = (await store.queue())?.head;
   const run = await store.run();
   const work = {
@@ -130,14 +118,12 @@ async function landedEarlier(
   const earlier = run.result?.into ?? undefined;
   const into = options.pr ? undefined : (options.into ?? earlier ?? worktrees.into ?? (await currentBranch(worktrees)));
   if (into !== undefined && (await hasWork(worktrees, into, work))) {
-    return { result, into, lines: [`already merged into ${into}`], ...(into !== earlier && { record: { into } }) };
+    return { kind: 'already-landed', into, isRecorded: into === earlier };
   }
-  if (earlier === undefined) return notLanded(`${result} no longer exists`);
-  if (earlier !== into && (await hasWork(worktrees, earlier, work))) {
-    return notLanded(`it has landed on ${earlier}; to merge that branch: git merge ${shellWord(earlier)}`);
-  }
-  if (work.head !== undefined) return undefined;
-  return notLanded(`it landed on ${earlier}, which no longer has its commits, and git has deleted its result`);
+  if (earlier === undefined) return { kind: 'deleted' };
+  if (earlier !== into && (await hasWork(worktrees, earlier, work)))
+    return { kind: 'on-other-branch', branch: earlier };
+  return work.head === undefined ? { kind: 'deleted', landedOn: earlier } : undefined;
 }
 
 interface MergedWork {

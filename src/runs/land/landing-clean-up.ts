@@ -11,20 +11,23 @@ import { reportSharedState } from '#work/worktree/shared-state/guard.ts';
 import type { RunStore } from '../read/run-store.ts';
 import { settingsOf } from '../record/settings.ts';
 import { remainsLines } from '../result/remains.ts';
-import type { Ending, Landing } from './landing-outcome.ts';
-import { withNotices } from './landing-outcome.ts';
+import { type Ending, hasLanded, type LandingOutcome } from './landing-outcome.ts';
 import type { LanderOptions } from './landing-steps.ts';
 
 /**
- * Removes merged worktrees, and the branches unless they are still needed. Adds lines to `landing` that say what
+ * Removes merged worktrees, and the branches unless they are still needed. Adds notices to `outcome` that say what
  * remains, and how to remove it.
  */
-export async function cleanUpAfter(options: LanderOptions, landing: Landing, ending: Ending): Promise<Landing> {
+export async function cleanUpAfter(
+  options: LanderOptions,
+  outcome: LandingOutcome,
+  ending: Ending,
+): Promise<LandingOutcome> {
   const { store, worktrees } = options;
   const { repository, run } = worktrees;
   const tasks = await store.tasks();
   // The branches stay until the result is delivered, even if another branch already has it.
-  const isNeeded = landing.into === null && (ending !== 'complete' || tasks.some(({ merged }) => merged));
+  const isNeeded = !hasLanded(outcome) && (ending !== 'complete' || tasks.some(({ merged }) => merged));
   const open = ending === 'complete' ? [] : tasks.filter(({ state }) => state !== 'completed' && state !== 'cancelled');
   const resumable = new Set(open.map(({ id }) => taskBranch(run, id)));
   // The worktrees of unfinished tasks are expected to stay.
@@ -40,12 +43,12 @@ export async function cleanUpAfter(options: LanderOptions, landing: Landing, end
   const lines = await cleanWorktrees(repository, { run, resumable, superseded, unfinished })
     .then(async (cleaned) => {
       remains.push(
-        ...(isNeeded ? await pullRequestRemains(store, landing, ending) : await remainsLines(repository, run, cleaned)),
+        ...(isNeeded ? await pullRequestRemains(store, outcome, ending) : await remainsLines(repository, run, cleaned)),
       );
       return keptLines(cleaned);
     })
     .catch(cleanUpWarning);
-  const head = remote === undefined || landing.into === null ? undefined : (await store.queue())?.head;
+  const head = remote === undefined || !hasLanded(outcome) ? undefined : (await store.queue())?.head;
   if (remote !== undefined && head !== undefined) {
     lines.push(...(await removeRemoteBranches(worktrees, { head, remote }).then(() => [], cleanUpWarning)));
   }
@@ -57,7 +60,8 @@ export async function cleanUpAfter(options: LanderOptions, landing: Landing, end
   const sharedGitState = await reportSharedState(worktrees);
   const warnings = sharedGitState.map((text) => `warning: ${plain(text)}`);
   return {
-    ...withNotices(landing, [...warnings, ...lines, ...remains]),
+    ...outcome,
+    notices: [...warnings, ...lines, ...remains, ...outcome.notices],
     ...(warnings.length > 0 && { sharedGitState }),
     ...(archived.length > 0 && { archived }),
   };
@@ -69,11 +73,11 @@ export async function cleanUpAfter(options: LanderOptions, landing: Landing, end
  */
 async function pullRequestRemains(
   store: RunStore,
-  { pullRequest }: Landing,
+  { kind }: LandingOutcome,
   ending: Ending,
 ): Promise<readonly string[]> {
   const { follow } = await store.run();
-  if (pullRequest === undefined || ending !== 'complete' || follow !== undefined) return [];
+  if (kind !== 'proposed' || ending !== 'complete' || follow !== undefined) return [];
   return ['to remove the branches once the pull request is merged: git fetch --all && raft-manager worktrees clean'];
 }
 

@@ -1,9 +1,17 @@
-/** What a landing reports. */
+/** Converts the outcome of a landing into what the log records and what reports contain. */
 
+import { present } from '#base/values/present.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { RunResult } from '#consensus/tasks/run/run-result.ts';
+import type { LandingActor, LandingFacts, LandingOutcome, Refusal } from '#views/landing-outcome.ts';
+import { landingError, landingLines } from '#views/landing-text.ts';
+import { resultBranch } from '#work/git/place.ts';
 import type { TaskArchive } from '#work/worktree/files/archive.ts';
+import { followCommandOf } from '../read/following.ts';
 
-/** Where the merged work of a run is. */
+export type { LandingOutcome };
+
+/** Where the merged work of a run is, in the form that `run --json` and the board's API have released. */
 export interface Landing {
   /** The result branch, which has all merged work. */
   readonly result: string;
@@ -33,30 +41,67 @@ export interface Landing {
  */
 export type Ending = 'complete' | 'incomplete' | 'halted';
 
-/** Puts `notices` before the lines of a landing. */
-export function withNotices(landing: Landing, notices: readonly string[]): Landing {
-  if (notices.length === 0) return landing;
-  return {
-    ...landing,
-    lines: [...notices, ...landing.lines],
-    noticeCount: notices.length + (landing.noticeCount ?? 0),
-  };
+/** The facts of a landing that has no notices yet. */
+export function factsOf(by: LandingActor, run: RunJson, target: LandingFacts['target'] = {}): LandingFacts {
+  const { id, into } = run;
+  return { by, run: { id, into }, result: resultBranch(id), target, follow: followCommandOf(run), notices: [] };
 }
-
-/** The lines of a landing for an error: its outcome, and then the notices that precede that in a report. */
-export function withOutcomeFirst({ lines, noticeCount = 0 }: Landing): string[] {
-  return [...lines.slice(noticeCount), ...lines.slice(0, noticeCount)];
-}
-
-/** The outcome of a landing. */
-export type LandingOutcome = Landing & { readonly isInterrupted?: true };
 
 /** Whether the landing gave up because of its signal. */
 export function isInterrupted(outcome: LandingOutcome): boolean {
-  return outcome.isInterrupted === true;
+  return outcome.kind === 'blocked' && outcome.refusal.kind === 'interrupted';
+}
+
+/** Whether a branch has the result. */
+export function hasLanded(outcome: LandingOutcome): outcome is Extract<LandingOutcome, { into: string }> {
+  return outcome.kind === 'landed' || outcome.kind === 'already-landed';
+}
+
+/** The record of an outcome. Undefined if no delivery was attempted, and nothing new was found. */
+export function recordOf(outcome: LandingOutcome): RunResult | undefined {
+  switch (outcome.kind) {
+    case 'landed':
+      return { into: outcome.into, ...present({ setup: outcome.setup }) };
+    case 'already-landed':
+      return outcome.isRecorded ? undefined : { into: outcome.into };
+    case 'proposed':
+      return { pullRequest: outcome.url };
+    case 'blocked':
+    case 'mismatched':
+      return { error: landingError(outcome) };
+    case 'recorded': {
+      const { error, into, pullRequest } = outcome.record ?? {};
+      // With a record, the caller follows the pull request, which must not displace the follower of a stand-in.
+      if (pullRequest != null) return outcome.isFollowed ? undefined : { pullRequest };
+      return into == null && error != null ? { error } : undefined;
+    }
+    default:
+      return undefined;
+  }
 }
 
 /** Converts an outcome into the form that reports have. */
-export function landingOf({ isInterrupted: _isInterrupted, ...landing }: LandingOutcome): Landing {
-  return landing;
+export function landingOf(outcome: LandingOutcome): Landing {
+  const { archived, notices, reconciled, result, sharedGitState } = outcome;
+  const record = recordOf(outcome);
+  const pullRequest = (outcome.kind === 'recorded' ? outcome.record : record)?.pullRequest ?? undefined;
+  return {
+    result,
+    into: hasLanded(outcome) ? outcome.into : null,
+    ...(failsVerify(outcome) && { verified: false }),
+    ...present({ pullRequest, setup: record?.setup ?? reconciled?.setup, sharedGitState, archived, record }),
+    lines: landingLines(outcome),
+    ...(notices.length > 0 && { noticeCount: notices.length }),
+  };
+}
+
+function failsVerify(outcome: LandingOutcome): boolean {
+  if (outcome.kind === 'mismatched') return outcome.mismatch.kind === 'incompatible';
+  return outcome.kind === 'blocked' && isFailedCheck(outcome.refusal);
+}
+
+function isFailedCheck(refusal: Refusal): boolean {
+  if (refusal.kind === 'pull-branch-moved') return refusal.mismatch.kind === 'incompatible';
+  if (refusal.kind === 'base-needed') return refusal.cause.kind === 'failed';
+  return refusal.kind === 'result-fails' || refusal.kind === 'target-fails';
 }

@@ -1,7 +1,32 @@
 /** The rules for what may land. They use no git, so that the simulator can run them. */
 
 import { isGoalOpen } from '#consensus/tasks/goal/goal.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import type { Blocker, LandingActor, Refusal } from '#views/landing-outcome.ts';
+import type { Ending } from './landing-outcome.ts';
+
+/** The checks with which the goal of a run can refuse its landing. */
+export interface LandingVeto {
+  /** Asked before `commit` is verified and replaces the head, so a refusal leaves the result as it is. */
+  beforeUpdate(commit: string): Refusal | undefined;
+  /** Asked when the result is up to date, before the target moves. */
+  beforeLanding(): Promise<Refusal | undefined>;
+}
+
+/** The effects of a landing on a local branch. */
+export interface BranchPort {
+  readRun(): Promise<RunJson>;
+  /** Brings the result up to date with the branch and moves the branch, unless `veto` refuses. Returns why it did not. */
+  moveBranch(veto: LandingVeto): Promise<Blocker | undefined>;
+}
+
+interface Situation {
+  readonly ending: Ending;
+  readonly into: string | undefined;
+  readonly pullRequest: object | undefined;
+  readonly hasMerged: boolean;
+  readonly isAborted: boolean;
+}
 
 /** Whether a machine that returns to a run, which another host has finished, is to deliver the result from its clone. */
 export function isLandingDue(
@@ -11,4 +36,37 @@ export function isLandingDue(
   if (state !== 'finished' || result?.pullRequest != null) return false;
   if (wantsPullRequest) return result?.into == null;
   return into !== null && (result?.into ?? into) === into && !isGoalOpen(goal);
+}
+
+/** Where the result of a closed run goes. Only a pull request receives the work of a run that has tasks left. */
+export function destinationOf(situation: Situation): 'branch' | 'pull-request' | 'none' {
+  const { ending, hasMerged, into, isAborted, pullRequest } = situation;
+  if (pullRequest === undefined) return ending === 'complete' && hasMerged && into !== undefined ? 'branch' : 'none';
+  return ending === 'complete' || (ending === 'incomplete' && !isAborted) ? 'pull-request' : 'none';
+}
+
+/** Lands the result on a local branch if `by` may do that. Returns why the branch was not moved, or undefined on success. */
+export async function landOnBranch(by: LandingActor, run: RunJson, port: BranchPort): Promise<Blocker | undefined> {
+  const veto: LandingVeto = {
+    beforeUpdate: (commit) => (by === 'returned' ? uncheckedRefusal(run, commit) : undefined),
+    beforeLanding: async () => goalRefusal(await port.readRun()),
+  };
+  if (by !== 'stand-in') return port.moveBranch(veto);
+  // No user has asked for the run in the clone of a stand-in, so none of its branches moves.
+  return (await veto.beforeLanding()) ?? { kind: 'left-to-starter', starter: run.sharing?.standsInFor };
+}
+
+/** Why a host must not land the result. A user can, once the run has ended. */
+function goalRefusal({ goal, state }: RunJson): Refusal | undefined {
+  return hasEnded(state) || !isGoalOpen(goal) ? undefined : { kind: 'goal-open', goal };
+}
+
+/**
+ * Why a run that has ended must not land `commit` unasked. No tester is left, so a goal that was met counts only for the
+ * commit that was checked, and for one that a user has already landed in another clone.
+ */
+function uncheckedRefusal({ goal, queue, result }: RunJson, commit: string): Refusal | undefined {
+  const checked = goal?.status === 'met' ? goal.check?.commit : undefined;
+  if (checked === undefined || commit === checked || (result?.into != null && commit === queue?.head)) return undefined;
+  return { kind: 'goal-outdated', checked };
 }

@@ -8,12 +8,12 @@ import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { unusedId } from '#consensus/tasks/task/task-id.ts';
+import type { Mismatch } from '#views/landing-outcome.ts';
 import { lockFilesLast } from '#work/worktree/conflicts/lock-tools.ts';
 import { mergedSpecs, type RunStore } from '../read/run-store.ts';
 import type { RunContext } from '../record/context.ts';
 import { settingsOf } from '../record/settings.ts';
 import { isLandingTask } from '../result/result-work.ts';
-import type { Mismatch } from './landing-blocker.ts';
 import { reworkSettings, whyNoPrompts } from './rework.ts';
 
 /** The most landing tasks that one run gets. */

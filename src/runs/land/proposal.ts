@@ -2,60 +2,57 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { openerFor } from '#integrations/forges.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan } from '#integrations/pull-request/port.ts';
+import { type Blocker, type Delivery, isMismatch } from '#views/landing-outcome.ts';
 import { resultBranch } from '#work/git/place.ts';
-import type { LogEntry } from '#work/worktree/record/task-start.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
 import { revertsInOf } from '../read/later-reverts.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { fetchBase } from '../result/landing-base.ts';
 import { continuedRuns, describedWork } from '../result/result-work.ts';
-import type { Ending, Landing } from './landing-outcome.ts';
-import type { Failure, LandingSteps } from './landing-steps.ts';
-import { catchUpWithPullBranch, prepareProposal, withoutAgent } from './result-update.ts';
+import type { Ending } from './landing-outcome.ts';
+import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions } from './landing-steps.ts';
+import { catchUpWithPullBranch, prepareProposal } from './result-update.ts';
 
-type Proposal = Omit<Landing, 'into' | 'result'>;
+const INTERRUPTED: Blocker = { kind: 'interrupted' };
 
 /**
  * Opens the run's pull request, or adds the result to the open one. Returns undefined if there is no pull request to
  * open or add to.
  */
 export async function propose(
-  steps: LandingSteps,
-  tasks: readonly TaskJson[],
-  ending: Ending,
-): Promise<Proposal | undefined> {
-  const { run, signal, standIn, store, worktrees } = steps.options;
+  options: StepOptions,
+  { ending, hasMerged }: { readonly ending: Ending; readonly hasMerged: boolean },
+): Promise<Noted<Delivery> | undefined> {
+  const { by, run, store, worktrees } = options;
   const { pullRequest } = worktrees;
-  if (pullRequest === undefined || ending === 'halted' || (ending !== 'complete' && signal.aborted)) return undefined;
+  if (pullRequest === undefined) return undefined;
   const isNew = pullRequest.branch === undefined;
   // A task without changes may have merged the base.
-  const hasWork = isNew ? tasks.some(({ merged }) => merged) : ((await store.queue())?.head ?? run.base) !== run.base;
+  const hasWork = isNew ? hasMerged : ((await store.queue())?.head ?? run.base) !== run.base;
   if (!hasWork) return undefined;
-  const refused = await standIn?.refusal();
-  if (refused !== undefined) return refusal(steps, isNew ? 'open a pull request' : 'update the pull request', refused);
-  return isNew ? open(steps, pullRequest, ending) : add(steps, pullRequest);
+  const reason = by.kind === 'stand-in' ? await by.whyOtherLogin() : undefined;
+  if (reason === undefined) return isNew ? open(options, pullRequest, ending) : add(options, pullRequest);
+  return { notices: [], value: await failedAt(isNew ? 'open' : 'add', { kind: 'other-login', reason }, worktrees) };
 }
 
-async function open(steps: LandingSteps, plan: PullRequestPlan, ending: Ending): Promise<Proposal> {
-  const { signal, store, worktrees } = steps.options;
-  let baseCommits: readonly LogEntry[] = [];
-  const failure = await steps.attempt(signal, async (held) => {
+async function open(options: StepOptions, plan: PullRequestPlan, ending: Ending): Promise<Noted<Delivery>> {
+  const { context, signal, store, worktrees } = options;
+  const { notices, value } = await attempt(options, async (held) => {
     const base = await fetchBase(worktrees, plan, signal);
     const blocker = await prepareProposal(held, { base, isFinal: ending === 'complete' });
-    baseCommits = await steps.baseLackedBy(base);
-    return blocker;
+    return blocker ?? ({ kind: 'ready', baseCommits: await baseLackedBy(options, base) } as const);
   });
-  const refused = await refusal(steps, 'open a pull request', failure);
-  if (refused !== undefined) return refused;
+  if (value.kind !== 'ready') return { notices, value: await failedAt('open', value, worktrees) };
+  if (signal.aborted) return { notices, value: await failedAt('open', INTERRUPTED, worktrees) };
+  const { baseCommits } = value;
   const { prePush, repository, root, run } = worktrees;
   const place = { repository, root, run, head: (await store.queue())?.head };
-  if (baseCommits.length > 0) steps.notices.add(`the result includes ${lackedText(baseCommits, plan.base)}`);
+  const included = baseCommits.length > 0 ? [`the result includes ${lackedText(baseCommits, plan.base)}`] : [];
   const isFollowed = (await store.run()).follow !== undefined;
   const work = {
-    ...(await describedWork(steps.options.context, store)),
+    ...(await describedWork(context, store)),
     baseCommits,
     isFollowed,
     place,
@@ -63,63 +60,44 @@ async function open(steps: LandingSteps, plan: PullRequestPlan, ending: Ending):
     prePush,
     signal,
   };
-  return publish(steps, (opener) => opener.open(work));
+  return { notices: [...notices, ...included], value: await publish(options, (opener) => opener.open(work)) };
 }
 
-async function add(steps: LandingSteps, plan: PullRequestPlan): Promise<Proposal> {
-  const { run, signal, worktrees } = steps.options;
-  let addition: Addition | undefined;
-  const failure = await steps.attempt(signal, async (result) => {
+async function add(options: StepOptions, plan: PullRequestPlan): Promise<Noted<Delivery>> {
+  const { run, signal, worktrees } = options;
+  const { notices, value } = await attempt(options, async (result) => {
     const update = await catchUpWithPullBranch(result, { signal, start: run.base });
-    if (update.kind !== 'current') return withoutAgent(update, result);
-    const work = await workAfterRevert(steps, plan);
-    addition = { ...update, work, place: result.place, prePush: worktrees.prePush, signal };
-    return undefined;
+    // The agents of the run have had their turn, and no further run is started for the branch of a pull request.
+    if (isMismatch(update)) return { kind: 'pull-branch-moved', mismatch: update } as const;
+    if (update.kind !== 'current') return update;
+    const work = await workAfterRevert(options, plan);
+    return { ...update, work, place: result.place, prePush: worktrees.prePush, signal };
   });
-  const refused = await refusal(steps, 'update the pull request', failure);
-  return refused ?? publish(steps, (opener) => opener.add(addition as Addition));
+  if (value.kind !== 'current') return { notices, value: await failedAt('add', value, worktrees) };
+  if (signal.aborted) return { notices, value: await failedAt('add', INTERRUPTED, worktrees) };
+  return { notices, value: await publish(options, (opener) => opener.add(value)) };
 }
 
 /**
  * The work to describe after a revert, so that the pull request no longer lists the task or closes its issue. Undefined for
  * other additions, and for the revert of a repair, whose run does not continue the one that is described.
  */
-async function workAfterRevert(steps: LandingSteps, plan: PullRequestPlan): Promise<Addition['work']> {
-  const { context, run, signal, store, worktrees } = steps.options;
+async function workAfterRevert(options: StepOptions, plan: PullRequestPlan): Promise<Addition['work']> {
+  const { context, run, signal, store, worktrees } = options;
   const continued = revertsInOf(run) === undefined ? [] : await continuedRuns(context, run);
   if (!continued.some((id) => resultBranch(id) === plan.branch)) return undefined;
-  const baseCommits = await steps.baseLackedBy(await fetchBase(worktrees, plan, signal));
+  const baseCommits = await baseLackedBy(options, await fetchBase(worktrees, plan, signal));
   return { ...(await describedWork(context, store)), baseCommits };
 }
 
-/**
- * Records a failure or an interrupt in `steps`, and returns the outcome that explains it. Returns undefined if the
- * result can be pushed.
- */
-async function refusal(
-  steps: LandingSteps,
-  action: string,
-  failure: Failure | undefined,
-): Promise<Proposal | undefined> {
-  steps.failure = failure ?? (steps.options.signal.aborted ? { kind: 'interrupted' } : undefined);
-  if (steps.failure === undefined) return undefined;
-  const { advice, reason, ...rest } = await steps.explain(steps.failure);
-  const error = `failed to ${action}: ${reason}`;
-  return { lines: [error, ...advice], record: { error }, ...rest };
-}
-
-async function publish(steps: LandingSteps, push: (opener: Opener) => Promise<PullRequest>): Promise<Proposal> {
-  const { onEvent, signal, worktrees } = steps.options;
+async function publish(options: StepOptions, push: (opener: Opener) => Promise<PullRequest>): Promise<Delivery> {
+  const { onEvent, signal, worktrees } = options;
   const opener = await openerFor(worktrees, { onRetry: (text) => onEvent({ type: 'warning', text }), signal });
   try {
-    const { change, url } = await waitOutOutage(() => push(opener), hostWaitOptions(steps.options));
-    return { pullRequest: url, lines: [`${change} pull request ${url}`], record: { pullRequest: url } };
+    const { change, url } = await waitOutOutage(() => push(opener), hostWaitOptions(options));
+    return { kind: 'proposed', change, url };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    if (steps.options.signal.aborted) steps.failure = { kind: 'interrupted' };
-    const { advice } = steps.failure
-      ? await steps.explain(steps.failure)
-      : { advice: [`to try again: ${steps.retryCommand}`] };
-    return { lines: [error.message, ...advice], record: { error: error.message } };
+    return failedAt('push', { kind: signal.aborted ? 'interrupted' : 'error', reason: error.message }, worktrees);
   }
 }

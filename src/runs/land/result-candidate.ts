@@ -1,14 +1,14 @@
 /** Builds the commit that would land on a target. Only creates objects. The caller holds the merge queue. */
-import { haveSameFiles } from '#work/git/branches.ts';
-import { isMergedInto } from '#work/git/place.ts';
+import type { BaseRefusal } from '#views/landing-outcome.ts';
+import { haveSameFiles, switchCommand } from '#work/git/branches.ts';
+import { isMergedInto, resultBranch } from '#work/git/place.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { readLog } from '#work/worktree/record/task-start.ts';
 import { type Division, divideResult, hasTaskCommits, lackedText } from '#work/worktree/result/base-commits.ts';
 import { type ResultUpdate, updateResult } from '#work/worktree/result/stack.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
-import { baseChoices, fateOfBase, landCommand, type NamedCommit } from '../result/landing-base.ts';
+import { fateOfBase, hasDiscarded, type NamedCommit } from '../result/landing-base.ts';
 import type { HeldResult } from './held-result.ts';
-import { filesText, type Refusal } from './landing-blocker.ts';
 
 /** Commits that the result builds on and the target lacks. `text` names them. */
 interface LackedBase {
@@ -23,7 +23,7 @@ export interface Candidate extends Extract<ResultUpdate, { kind: 'updated' }> {
 }
 
 /** The outcome of building a candidate. `contained` means that the target already has the work. */
-export type Built = Candidate | Extract<ResultUpdate, { kind: 'conflict' }> | Refusal | typeof CONTAINED;
+export type Built = Candidate | Extract<ResultUpdate, { kind: 'conflict' }> | BaseRefusal | typeof CONTAINED;
 
 const CONTAINED = { kind: 'contained' } as const;
 
@@ -76,9 +76,7 @@ async function withLackedBase(result: HeldResult, move: Move, base: LackedBase):
     const updated = await update(result, { ...move, history: 'merge' });
     return updated.kind === 'updated' ? { ...updated, included: base } : updated;
   }
-  const refusal = await refuseBase(result, base, 'your history has changed since --with-base was given');
-  const land = result.thenFollow(`${landCommand(worktrees)} --no-with-base`);
-  return { ...refusal, advice: `to land only the work: ${land}\n${refusal.advice}` };
+  return refuseBase(result, base, { kind: 'history-changed' });
 }
 
 async function withoutBase(result: HeldResult, onto: string, base: LackedBase): Promise<Built> {
@@ -88,19 +86,24 @@ async function withoutBase(result: HeldResult, onto: string, base: LackedBase): 
   if (isOnlyTasks && (await hasTaskCommits(result.place, { bases, target: onto }, tasks))) return CONTAINED;
   const copy = await transplant(result.place, base.division, onto);
   if (copy.kind === 'updated') return { ...copy, omitted: base };
-  const cause =
-    copy.kind === 'conflict'
-      ? `without them its work conflicts in ${filesText(copy.files)}`
-      : 'its work cannot be separated from them';
-  return refuseBase(result, base, cause);
+  return refuseBase(result, base, copy.kind === 'conflict' ? copy : { kind: 'entangled' });
 }
 
-/** Explains that the work cannot land without its base. */
+/** The refusal to land the work without its base, with the facts for the user's choices. */
 export async function refuseBase(
-  { thenFollow, worktrees }: HeldResult,
-  base: LackedBase,
-  cause: string,
-): Promise<Refusal> {
-  const reason = `the result builds on ${base.text}, and ${cause}`;
-  return { kind: 'obstacle', reason, advice: await baseChoices(worktrees, base.division, thenFollow) };
+  { worktrees }: HeldResult,
+  { division, text }: LackedBase,
+  cause: BaseRefusal['cause'],
+): Promise<BaseRefusal> {
+  const { branch, into, pullRequest, run } = worktrees;
+  const range = [resultBranch(run), '--not', ...division.baseTips.map((id) => id.slice(0, 12)), 'HEAD'].join(' ');
+  const prefix = into === undefined || pullRequest !== undefined ? '' : `${await switchCommand(worktrees, into)} && `;
+  return {
+    kind: 'base-needed',
+    commits: text,
+    cause,
+    isDiscarded: await hasDiscarded(worktrees, division),
+    otherBranch: branch === into ? undefined : branch,
+    cherryPick: division.isEntangled ? undefined : `${prefix}git cherry-pick --no-merges ${range}`,
+  };
 }

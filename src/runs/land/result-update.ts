@@ -1,15 +1,15 @@
 /** Brings the result of a run up to date with its target, and moves the target. The caller holds the merge queue. */
 
 import { invariant } from '#base/errors/errors.ts';
-import { shellWord } from '#base/values/shell-word.ts';
+import { type Blocker, isMismatch, type Refusal } from '#views/landing-outcome.ts';
 import { advanceBranch, currentBranch, mergeCommand, tipOf } from '#work/git/branches.ts';
 import { operationOn } from '#work/git/operation.ts';
-import { isAncestor, isMergedInto, resultBranch } from '#work/git/place.ts';
+import { isAncestor, isMergedInto } from '#work/git/place.ts';
 import { divideResult, lackedText } from '#work/worktree/result/base-commits.ts';
 import { hasDiscarded, localBranch, type NamedCommit } from '../result/landing-base.ts';
 import { fetchPullBranch } from '../result/pull-branch.ts';
 import type { HeldResult } from './held-result.ts';
-import { type Blocker, isMismatch, mismatchText, type Refusal } from './landing-blocker.ts';
+import type { LandingVeto } from './landing-rule.ts';
 import { type Built, buildCandidate, type Candidate, refuseBase } from './result-candidate.ts';
 import { type FailedCheck, needsWork, pinUnreconciled, verifyAll } from './result-checks.ts';
 
@@ -22,14 +22,6 @@ type Update = Ready | { readonly kind: 'contained' } | { readonly kind: 'stale' 
 interface Ready extends Pick<Candidate, 'included'> {
   readonly kind: 'ready';
   readonly head: string;
-}
-
-/** The checks with which the goal of a run can refuse its landing. */
-export interface LandingVeto {
-  /** Asked before `commit` is verified and replaces the head, so a refusal leaves the result as it is. */
-  beforeUpdate(commit: string): Refusal | undefined;
-  /** Asked when the result is up to date, before the target moves. */
-  beforeLanding(): Promise<Refusal | undefined>;
 }
 
 interface Round extends Partial<Pick<LandingVeto, 'beforeUpdate'>> {
@@ -57,10 +49,8 @@ export function landInto(result: HeldResult, into: string, veto: LandingVeto): P
     await result.decideLanding(into, head);
     const outcome = await advanceBranch(result.place, into, { from: target, to: head });
     if (outcome === 'stale') return outcome;
-    if (outcome !== 'moved') {
-      const advice = `commit, stash or move these files, then run: ${result.retryCommand}`;
-      return (await whileBusy(result, into)) ?? { kind: 'obstacle', reason: outcome.reason, advice };
-    }
+    if (outcome !== 'moved')
+      return (await whileBusy(result, into)) ?? { kind: 'files-in-the-way', reason: outcome.reason };
     if (included !== undefined) result.notify(`included ${included.text}`);
     return undefined;
   };
@@ -78,13 +68,10 @@ export async function prepareProposal(
   const discarded = await discardedBase(result, base);
   if (discarded === undefined && result.edit === undefined) return undefined;
   // The unfinished tasks would bring the commit back.
-  if (discarded !== undefined && !isFinal) {
-    const reason = `the result builds on ${discarded}, and your branches no longer have all of them`;
-    return { kind: 'obstacle', reason, advice: 'they are left out when the run finishes' };
-  }
+  if (discarded !== undefined && !isFinal) return { kind: 'base-discarded', commits: discarded };
   const onto = discarded === undefined ? undefined : base;
   const update = await updateOnce(result, { onto, isStale: async () => false });
-  if (update.kind === 'contained') return landedElsewhere(onto);
+  if (update.kind === 'contained') return { kind: 'landed-without-base', branch: onto?.name };
   return update.kind === 'ready' || update.kind === 'stale' ? undefined : update;
 }
 
@@ -104,28 +91,14 @@ export async function catchUpWithPullBranch(
   for (let round = 0; round < MAX_ROUNDS; round += 1) {
     const onto = await fetch();
     // Merging would bring back the commits that were dropped.
-    if (onto === undefined || !(await isMergedInto(place, start, onto.commit))) {
-      const reason = `${branch} was ${onto === undefined ? 'deleted' : 'rewritten'} in ${remote}`;
-      const advice = `the work stays on ${resultBranch(place.run)}\nto open another pull request: raft-manager land ${place.run} --pr`;
-      return { kind: 'obstacle', reason, advice };
-    }
+    if (onto === undefined || !(await isMergedInto(place, start, onto.commit)))
+      return { kind: 'pull-branch-lost', ...source, how: onto === undefined ? 'deleted' : 'rewritten' };
     const update = await updateOnce(result, { onto, isStale: async () => (await fetch())?.commit !== onto.commit });
     if (update.kind === 'ready' || update.kind === 'contained')
       return { kind: 'current', ...source, commit: (await result.read()).head, tip: onto.commit };
     if (update.kind !== 'stale') return update;
   }
-  return keptMoving(result);
-}
-
-/**
- * Turns a mismatch into a blocker that the user must remove. The result's agents have had their turn, and no further
- * run is started for the branch of a pull request.
- */
-export function withoutAgent(blocker: Blocker, { place, retryCommand }: HeldResult): Blocker {
-  if (!isMismatch(blocker)) return blocker;
-  const advice = `merge them into ${resultBranch(place.run)}, then run: ${retryCommand}`;
-  const kind = blocker.kind === 'conflict' ? 'obstacle' : 'failing';
-  return { kind, reason: `${blocker.into} has moved: ${mismatchText(blocker)}`, advice };
+  return { kind: 'kept-moving', rounds: MAX_ROUNDS };
 }
 
 /** Names the commits that the result builds on and `branch` lacks, if one of them must not be delivered anywhere. */
@@ -146,12 +119,7 @@ async function untilStable(result: HeldResult, into: string, hooks: RoundHooks):
     const outcome = (await whileBusy(result, into)) ?? (await runRound(result, into, hooks));
     if (outcome !== 'stale') return outcome;
   }
-  return keptMoving(result);
-}
-
-function keptMoving(result: HeldResult): Refusal {
-  const reason = `it moved ${MAX_ROUNDS} times while the result was being verified`;
-  return { kind: 'obstacle', reason, advice: `to try again: ${result.retryCommand}` };
+  return { kind: 'kept-moving', rounds: MAX_ROUNDS };
 }
 
 async function runRound(result: HeldResult, into: string, { onReady, ...hooks }: RoundHooks): ReturnType<OnReady> {
@@ -161,15 +129,15 @@ async function runRound(result: HeldResult, into: string, { onReady, ...hooks }:
   const onto = target ?? (await startOfNewBranch(result));
   const update = await updateOnce(result, { ...hooks, onto, isStale });
   if (update.kind === 'stale') return 'stale';
-  if (update.kind === 'contained') return target === undefined ? landedElsewhere(onto) : undefined;
+  if (update.kind === 'contained')
+    return target === undefined ? { kind: 'landed-without-base', branch: onto?.name } : undefined;
   if (isMismatch(update)) await pinUnreconciled(result);
   return update.kind === 'ready' ? onReady(update, target?.commit) : update;
 }
 
-async function whileBusy({ place, retryCommand }: HeldResult, into: string): Promise<Refusal | undefined> {
+async function whileBusy({ place }: HeldResult, into: string): Promise<Refusal | undefined> {
   const reason = await operationOn(place, into);
-  if (reason === undefined) return undefined;
-  return { kind: 'obstacle', reason, advice: `finish or abort it, then run: ${retryCommand}` };
+  return reason === undefined ? undefined : { kind: 'target-busy', reason };
 }
 
 /**
@@ -177,14 +145,9 @@ async function whileBusy({ place, retryCommand }: HeldResult, into: string): Pro
  * look for the work on it.
  */
 async function targetDeleted({ place }: HeldResult, into: string): Promise<Refusal> {
-  const landOn = (branch: string): string => `raft-manager land ${place.run} --into ${shellWord(branch)}`;
   const current = await currentBranch(place);
   const isUsable = current !== undefined && current !== into && !current.startsWith('raft/');
-  const advice = [
-    ...(isUsable ? [`to land on ${current}: ${landOn(current)}`] : []),
-    `to create ${into} again: ${landOn(into)}`,
-  ];
-  return { kind: 'obstacle', reason: 'it has been deleted since the run started', advice: advice.join('\n') };
+  return { kind: 'target-deleted', into, ...(isUsable && { current }) };
 }
 
 /**
@@ -194,11 +157,6 @@ async function targetDeleted({ place }: HeldResult, into: string): Promise<Refus
 async function startOfNewBranch(result: HeldResult): Promise<NamedCommit | undefined> {
   const branch = await localBranch(result.place, result.worktrees.branch);
   return (await discardedBase(result, branch)) === undefined ? undefined : branch;
-}
-
-function landedElsewhere(branch: NamedCommit | undefined): Refusal {
-  const reason = `${branch?.name} already has the work, and the result builds on commits that you have discarded`;
-  return { kind: 'obstacle', reason, advice: `use ${branch?.name} instead` };
 }
 
 async function updateOnce(result: HeldResult, round: Round): Promise<Update> {
@@ -211,8 +169,9 @@ async function updateOnce(result: HeldResult, round: Round): Promise<Update> {
     if (start !== head) await result.decide({ from: head, to: start, rewritten: [], verified: false });
     return built;
   }
-  if (result.edit?.kind === 'rewritten') return rewrittenByUser(result, head);
-  if (built.kind === 'obstacle') return built;
+  // Landing the head would undo the user's edit, and landing the branch could drop completed tasks.
+  if (result.edit?.kind === 'rewritten') return { kind: 'result-rewritten', head };
+  if (built.kind === 'base-needed') return built;
   if (built.kind === 'conflict') {
     invariant(onto !== undefined, 'only a target can conflict');
     return { ...built, into: onto.name, target: onto.commit };
@@ -226,8 +185,7 @@ async function whyBaseIsGone(result: HeldResult, { commit, included }: Candidate
   const { base } = (await result.work()).origin;
   if (result.worktrees.withBase !== true || included !== undefined || base === null) return undefined;
   if (await isAncestor(result.place, base, commit)) return undefined;
-  const advice = `to land the base, merge it into the target first: git merge ${base.slice(0, 12)}`;
-  return { kind: 'obstacle', reason: 'an earlier landing has removed the base from the result', advice };
+  return { kind: 'base-removed', base };
 }
 
 /** Verifies a candidate and makes it the head. `start`: the commit from which it was built. */
@@ -248,7 +206,7 @@ async function accept(
   const moved = commit !== start || isPartlyChecked ? onto : undefined;
   if (verdict.kind === 'failed') {
     if (omitted === undefined) return blame(result, verdict, moved);
-    return { ...(await refuseBase(result, omitted, `without them, ${verdict.reason}`)), kind: 'failing' };
+    return refuseBase(result, omitted, { kind: 'failed', reason: verdict.reason });
   }
   const notices = [...(omitted === undefined ? [] : [`left out ${omitted.text}`]), ...verdict.notices];
   const change = { from: head, to: commit, rewritten, verified: verdict.kind === 'passed', flaky: verdict.flaky };
@@ -269,30 +227,13 @@ async function isMovedByQueue(result: HeldResult, head: string, onto: NamedCommi
  * failure may be due to its new commits.
  */
 async function blame(result: HeldResult, failure: FailedCheck, moved: NamedCommit | undefined): Promise<Blocker> {
-  const { place, retryCommand } = result;
-  if (moved === undefined) {
-    const advice = `fix the failure on ${resultBranch(place.run)}, then run: ${retryCommand}`;
-    return { kind: 'failing', reason: failure.reason, advice };
-  }
+  if (moved === undefined) return { kind: 'result-fails', reason: failure.reason };
   const { commit: target, name: into } = moved;
   result.say(`verifying ${into} without the result`);
   const alone = await result.verify(target, failure.check);
   if (alone.kind !== 'failed' || (await needsWork(result, failure.check))) {
     return { ...failure, kind: 'incompatible', into, target };
   }
-  const advice = `fix ${into}, then run: ${retryCommand}\nto merge the result without verifying it: ${await mergeCommand(place, into, await result.name())}`;
-  return { kind: 'failing', reason: `it fails without the work of this run: ${alone.reason}`, advice };
-}
-
-/**
- * The refusal to land a result whose branch the user has rewritten. Landing the head would undo the user's edit, and
- * landing the branch could drop completed tasks.
- */
-function rewrittenByUser({ place }: HeldResult, head: string): Blocker {
-  const branch = resultBranch(place.run);
-  return {
-    kind: 'obstacle',
-    reason: `${branch} was rewritten after the run ended, and no longer contains its result`,
-    advice: `to take the branch as it is: git merge ${branch}\nto restore the result: git branch --force ${branch} ${head}`,
-  };
+  const merge = await mergeCommand(result.place, into, await result.name());
+  return { kind: 'target-fails', into, reason: alone.reason, merge };
 }

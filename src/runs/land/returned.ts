@@ -1,14 +1,11 @@
 /** The landing of a machine that returns to a run which has stopped or ended under another host. */
 
-import { present } from '#base/values/present.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { resultBranch } from '#work/git/place.ts';
-import { thenFollow } from '../read/following.ts';
+import { hasEnded } from '#consensus/tasks/run/run.ts';
 import type { RunStore } from '../read/run-store.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunListener } from '../record/events.ts';
 import { type RunSettings, worktreesOf } from '../record/settings.ts';
-import type { Landing, LandingOutcome } from './landing-outcome.ts';
+import { factsOf, type LandingOutcome } from './landing-outcome.ts';
 import { isLandingDue } from './landing-rule.ts';
 
 interface ReturnOptions {
@@ -27,29 +24,12 @@ export async function landOnReturn(
   const run = await store.run();
   const { prePush, pullRequest } = settings.worktrees ?? {};
   const wantsPullRequest = pullRequest !== undefined;
-  if (!isLandingDue(run, { wantsPullRequest })) return recordedLanding(run);
+  if (!isLandingDue(run, { wantsPullRequest })) {
+    const facts = { record: run.result, hasEnded: hasEnded(run.state), isFollowed: run.follow !== undefined };
+    return { ...factsOf('returned', run), kind: 'recorded', ...facts };
+  }
   const isAsStored = wantsPullRequest === (worktreesOf(context.project, run)?.pullRequest !== undefined);
   const pr = isAsStored ? undefined : wantsPullRequest;
   const { landOnce } = await import('./land-once.ts');
-  const { landing, mismatch } = await landOnce(context, store, { isAutomatic: true, onEvent, pr, prePush, signal });
-  if (mismatch === undefined) return landing;
-  const land = thenFollow(`raft-manager land ${run.id}`, run);
-  return { ...landing, lines: [...landing.lines, `to let an agent fix this: ${land}`] };
-}
-
-function recordedLanding(run: RunJson): Landing {
-  const { follow, id, result, state } = run;
-  const { error, into, machine, pullRequest } = result ?? {};
-  const branch = resultBranch(id);
-  const landing = { result: branch, into: null, ...present({ pullRequest: pullRequest ?? undefined }) };
-  if (pullRequest != null) {
-    // With a `record`, the caller follows the pull request, which must not displace the follower of a stand-in.
-    const record = follow === undefined ? { pullRequest } : undefined;
-    return { ...landing, lines: [`opened pull request ${pullRequest}`], ...present({ record }) };
-  }
-  if (into != null) return { ...landing, lines: [`merged into ${into} on ${machine}`] };
-  const land = thenFollow(`raft-manager land ${id}`, run);
-  const advice = state === 'finished' || state === 'cancelled' ? [`to land it as it is: ${land}`] : [];
-  const lines = [error ?? `the merged work is on ${branch}`, ...advice];
-  return { ...landing, lines, ...(error != null && { record: { error } }) };
+  return landOnce(context, store, { by: 'returned', onEvent, pr, prePush, signal });
 }

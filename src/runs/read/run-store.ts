@@ -10,25 +10,34 @@ import { bareId, qualifiedId, renameTask } from '#consensus/tasks/task/task-id.t
 import { findRun } from '#swarm/client/run-scope.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { PATIENT } from '../record/host-wait.ts';
-import { type HeldQueue, liveLog, type RunLog } from './run-log.ts';
+import { type HeldQueue, type LogReader, liveLog, type RunLog } from './run-log.ts';
 
 /** A `RunLog` that is bound to one run. Task ids are bare, except in `QueueRecord`. */
 export type RunStore = ReturnType<typeof storeOf>;
 
 export function storeOf(log: RunLog, runId: string) {
+  const { spec, tasks } = readerOf(log, runId);
   return {
     run: async (): Promise<RunJson> => findRun(await log.runs(runId), runId),
-    tasks: async (): Promise<readonly TaskJson<BareId>[]> =>
-      markReverted(await log.tasks(runId)).map((task) => renameTask(task, bareId)),
-    async spec(id: TaskId): Promise<TaskSpec | null> {
-      const spec = await log.spec(qualifiedId(runId, id));
-      return spec && renameTask(spec, bareId);
-    },
+    tasks: async () => markReverted(await tasks()),
+    spec,
     queue: (): Promise<QueueRecord | undefined> => log.queue(runId),
     startQueue: (head: string): Promise<void> => log.startQueue(runId, head),
     hold: <T>(use: (queue: HeldQueue) => Promise<T>): Promise<T> => log.hold(runId, use),
     recordResult: (result: RunResult): Promise<void> => log.recordResult(runId, result),
     recordFollow: (follow: FollowRecord): Promise<void> => log.recordFollow(runId, follow),
+  };
+}
+
+/** Reads the tasks of one run with bare ids. It does not mark reverted tasks, because a later run may have undone a revert. */
+export function readerOf(log: LogReader, runId: string) {
+  return {
+    tasks: async (): Promise<readonly TaskJson<BareId>[]> =>
+      (await log.tasks(runId)).map((task) => renameTask(task, bareId)),
+    async spec(id: TaskId): Promise<TaskSpec | null> {
+      const spec = await log.spec(qualifiedId(runId, id));
+      return spec && renameTask(spec, bareId);
+    },
   };
 }
 

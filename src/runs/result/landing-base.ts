@@ -2,11 +2,10 @@
 
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { shellWord } from '#base/values/shell-word.ts';
 import { baseRemoteOf } from '#integrations/pull-request/remotes.ts';
 import type { BaseApproval, RunWorktrees } from '#swarm/data-dir/run-folder.ts';
-import { switchCommand, tipOf } from '#work/git/branches.ts';
-import { commitOf, isAncestor, type RunPlace, resultBranch } from '#work/git/place.ts';
+import { tipOf } from '#work/git/branches.ts';
+import { commitOf, isAncestor, type RunPlace } from '#work/git/place.ts';
 import { fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
 import { readLog } from '#work/worktree/record/task-start.ts';
 import { type Division, lackedText } from '#work/worktree/result/base-commits.ts';
@@ -114,31 +113,4 @@ export async function fateOfBase(
   const branch = await localBranch(place, withBase.branch);
   const isRewritten = branch !== undefined && !(await isAncestor(place, withBase.base, branch.commit));
   return isRewritten || base.some(({ id }) => !approved.has(id)) ? 'undecided' : 'included';
-}
-
-/** The command that repeats a landing with the same target. */
-export function landCommand({ into, pullRequest, run }: RunWorktrees): string {
-  if (pullRequest?.branch !== undefined) return `raft-manager land ${run}`;
-  const branch = pullRequest?.base ?? into;
-  const target = branch === undefined ? '' : ` --into ${shellWord(branch)}`;
-  return `raft-manager land ${run}${pullRequest === undefined ? '' : ' --pr'}${target}`;
-}
-
-/** The user's choices if the work cannot land without its base, one per line. `thenFollow` extends the one that keeps the target. */
-export async function baseChoices(
-  worktrees: RunWorktrees,
-  division: Division,
-  thenFollow: (land: string) => string,
-): Promise<string> {
-  const { baseTips, isEntangled } = division;
-  const { branch, into, pullRequest, run } = worktrees;
-  const caveat = (await hasDiscarded(worktrees, division)) ? ', including what you have amended or dropped' : '';
-  const otherBranch = branch === undefined || branch === into ? 'BRANCH' : shellWord(branch);
-  const commits = [resultBranch(run), '--not', ...baseTips.map((id) => id.slice(0, 12)), 'HEAD'].join(' ');
-  const prefix = into === undefined || pullRequest !== undefined ? '' : `${await switchCommand(worktrees, into)} && `;
-  return [
-    `to land the work on another branch: raft-manager land ${run} --into ${otherBranch} --no-with-base`,
-    `to land it with these commits${caveat}: ${thenFollow(`${landCommand(worktrees)} --with-base`)}`,
-    ...(isEntangled ? [] : [`to apply it by hand, unverified: ${prefix}git cherry-pick --no-merges ${commits}`]),
-  ].join('\n');
 }

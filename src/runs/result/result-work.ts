@@ -6,11 +6,11 @@ import { checkKey } from '#consensus/tasks/queue/check-key.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId, qualifiedId, renameTask } from '#consensus/tasks/task/task-id.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
 import type { Authorship } from '#work/worktree/result/base-commits.ts';
 import { Catalog, type RunEntry } from '../read/catalog.ts';
-import { mergedSpecs, type RunStore } from '../read/run-store.ts';
+import { mergedSpecs, type RunStore, readerOf } from '../read/run-store.ts';
 import type { ReadContext } from '../record/context.ts';
 import { settingsOf } from '../record/settings.ts';
 
@@ -53,20 +53,13 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   const earlier = await entriesOf(context, await continuedRuns(context, run));
   const tasks: TaskJson[] = [];
   const verify = new Set<string>();
-  for (const one of [...earlier.toReversed().map(storeOfEntry), store]) {
+  for (const one of [...earlier.toReversed().map((entry) => readerOf(entry.log, entry.run.id)), store]) {
     tasks.push(...(await one.tasks()));
     for (const { worktree } of await mergedSpecs(one)) if (worktree?.verify !== undefined) verify.add(worktree.verify);
   }
   const inherited = earlier.find((entry) => entry.run.goal !== undefined)?.run.goal;
   const goal = run.goal ?? (inherited && { ...inherited, isOutdated: true });
   return { goal, tasks: markReverted(tasks), verify: [...verify] };
-}
-
-function storeOfEntry({ log, run }: RunEntry): Pick<RunStore, 'spec' | 'tasks'> {
-  return {
-    tasks: async () => (await log.tasks(run.id)).map((task) => renameTask(task, bareId)),
-    spec: (id) => log.spec(qualifiedId(run.id, id)),
-  };
 }
 
 /** The runs with these ids that are still in the history, newest first. */

@@ -83,6 +83,15 @@ export const LANDING_MUTANTS: readonly Mutant[] = [
     test: 'put on the result branch during the run',
   },
   {
+    id: 'returning-machine-lands-unchecked',
+    bug: 'a returning machine lands on a target that has moved since the goal was checked',
+    file: 'runs/land/landing-rule.ts',
+    find: "by === 'returned' ? uncheckedRefusal",
+    replace: "by === 'host' ? uncheckedRefusal",
+    killedBy: 'unit/runs/land/automatic.gate.test.ts',
+    test: 'a result stays as it was checked',
+  },
+  {
     id: 'landing-overwrites-ignored-file',
     bug: 'landing overwrites an ignored file in the checkout of the user',
     file: 'work/git/branches.ts',

@@ -5,6 +5,7 @@ import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import { addFollowUp } from '#runs/act/follow-up.ts';
 import { landEndedRun } from '#runs/act/land-ended.ts';
 import { landOnce } from '#runs/land/land-once.ts';
+import { landingOf } from '#runs/land/landing-outcome.ts';
 import { keepsTarget } from '#runs/prepare/continuation.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type MergedRun, mergedRun, onFeature, type Plan, RESULT } from './merged-run.ts';
@@ -31,7 +32,7 @@ async function checkedRun(plan: Plan = {}): Promise<MergedRun> {
   return run;
 }
 
-const landUnasked = async (run: MergedRun) => (await landOnce(run.context, run.store, { isAutomatic: true })).landing;
+const landUnasked = async (run: MergedRun) => landingOf(await landOnce(run.context, run.store, { by: 'returned' }));
 
 function commitOnResult(run: MergedRun): void {
   run.git('switch', '--quiet', RESULT);
@@ -67,7 +68,7 @@ test('the commit that was checked lands', async () => {
 
 test('an error before the landing begins is recorded for the user', async () => {
   const run = await checkedRun();
-  await expect(landOnce(run.context, run.store, { into: RESULT, isAutomatic: true })).rejects.toThrow('result itself');
+  await expect(landOnce(run.context, run.store, { into: RESULT, by: 'returned' })).rejects.toThrow('result itself');
   expect((await run.store.run()).result?.error).toContain('result itself');
 });
 

@@ -2,6 +2,7 @@ import { chmodSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { runToFollow } from '#runs/follow/start.ts';
+import { landingOf } from '#runs/land/landing-outcome.ts';
 import { Project } from '#runs/project/project.ts';
 import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { write } from '../../../support/worktree/repository.ts';
@@ -60,7 +61,7 @@ test('a cancel leaves the target alone, and the user can land the merged work', 
   const lander = await run.lander();
   signal.addEventListener('abort', () => run.swarm.log.ok({ kind: 'cancel-run', runId: 'r1' }));
   await lander.prepare(signal);
-  const { lines } = await lander.cleanUp(await lander.land('halted'), 'halted');
+  const { lines } = landingOf(await lander.cleanUp(await lander.land('halted'), 'halted'));
   expect([run.history(), lines.at(-1)]).toEqual([['user'], 'to land the merged work: raft-manager land r1']);
   run.setFlag('go', 'on');
   await run.land();
@@ -72,7 +73,9 @@ test('the advice to land a cancelled run keeps following, if the run was asked t
   const lander = await run.lander();
   run.swarm.log.ok({ kind: 'cancel-run', runId: 'r1' });
   const follow = 'raft-manager runs follow r1 --detach';
-  expect((await lander.land('halted')).lines.at(-1)).toBe(`to land the merged work: raft-manager land r1 && ${follow}`);
+  expect(landingOf(await lander.land('halted')).lines.at(-1)).toBe(
+    `to land the merged work: raft-manager land r1 && ${follow}`,
+  );
   await run.archive();
   await expect(runToFollow(await new Project(run.context).run('r1'))).rejects.toThrow(`land r1 --pr && ${follow}"`);
 });
@@ -91,14 +94,18 @@ test('a git that is killed during the clean-up does not hide that the result has
   const run = await mergedRun();
   const { folder, top } = run.repository;
   const lander = await run.lander();
-  const landing = await lander.land('complete');
+  const outcome = await lander.land('complete');
+  const landing = landingOf(outcome);
   const { PATH } = process.env;
   const git = `#!/bin/sh\ncase "$*" in *'refs/heads/raft refs/raft-manager') kill -KILL $$ ;; esac\nPATH='${PATH}' exec git "$@"`;
   write(folder, { 'bin/git': git });
   chmodSync(join(folder, 'bin/git'), 0o755);
   vi.stubEnv('PATH', `${folder}/bin:${PATH}`);
   const warning = expect.stringMatching(/warning: cannot clean up: git for-each-ref .* was killed by SIGKILL/);
-  expect(await lander.cleanUp(landing, 'complete')).toMatchObject({ into: 'main', lines: [warning, ...landing.lines] });
+  expect(landingOf(await lander.cleanUp(outcome, 'complete'))).toMatchObject({
+    into: 'main',
+    lines: [warning, ...landing.lines],
+  });
 
   vi.stubEnv('PATH', PATH);
   await cleanWorktrees(top);

@@ -1,0 +1,138 @@
+/** The one path on which a result lands, for a host, a stand-in, a returning machine and `land`. */
+
+import { ifSwarmError } from '#base/errors/errors.ts';
+import { machineName } from '#base/shell/machine-name.ts';
+import { present } from '#base/values/present.ts';
+import { validNotices } from '#consensus/tasks/queue/queue-record.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { AgentFailure, Blocker, Delivery, LandingOutcome } from '#views/landing-outcome.ts';
+import { countReverted } from '#views/run-result.ts';
+import { currentBranch, mergeCommand, tipOf } from '#work/git/branches.ts';
+import { resultBranch } from '#work/git/place.ts';
+import { lackedText } from '#work/worktree/result/base-commits.ts';
+import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
+import { localBranch } from '../result/landing-base.ts';
+import { isLandingTask } from '../result/result-work.ts';
+import { goalWarnings } from './goal-check.ts';
+import { type Ending, factsOf, recordOf } from './landing-outcome.ts';
+import { destinationOf, type LandingVeto, landOnBranch } from './landing-rule.ts';
+import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions, syncBranches } from './landing-steps.ts';
+import { neededSetup } from './needed-setup.ts';
+import { propose } from './proposal.ts';
+import { landInto } from './result-update.ts';
+
+/** What a host has found out while it prepared the result, before it closed the run. */
+export interface Preparation {
+  readonly notices: readonly string[];
+  /** The latest update with the target branch, so that the landing does not verify commits that have already failed. */
+  readonly tried?: { readonly commits: string; readonly blocker: Blocker | undefined };
+  /** Why no task was added to fix the latest mismatch. */
+  readonly agent?: AgentFailure | undefined;
+}
+
+/**
+ * Lets the branches follow the log, delivers the result, and records the outcome. What lands is the head in the log, and
+ * the log records each step, so a successor can continue.
+ */
+export async function landResult(
+  options: StepOptions,
+  ending: Ending,
+  preparation: Preparation = { notices: [] },
+): Promise<LandingOutcome> {
+  const { by, context, hasEnded, run, store, worktrees } = options;
+  const shown = new Set(hasEnded ? (await store.queue())?.notices : []);
+  const tasks = await store.tasks();
+  const { notices, value } = await deliver(options, { ending, preparation, tasks });
+  const tally = {
+    merged: tasks.filter(({ merged }) => merged).length,
+    reverted: countReverted(tasks),
+    total: tasks.filter(({ role }) => role === undefined).length,
+  };
+  const delivery = value.kind === 'mismatched' ? { ...value, ...present({ agent: preparation.agent }) } : value;
+  const outcome = { ...factsOf(by.kind, run, worktrees), ...delivery, tally };
+  const record = recordOf(outcome);
+  const machine = outcome.kind === 'landed' && run.sharing ? machineName() : undefined;
+  if (record !== undefined) await store.recordResult({ ...record, ...present({ machine }) });
+  const logged = validNotices((await store.queue()) ?? { notices: [] }).filter((one) => !shown.has(one));
+  const warnings = hasEnded && outcome.kind === 'landed' ? await goalWarnings(context, await store.run()) : [];
+  return { ...outcome, notices: [...new Set([...logged, ...preparation.notices, ...notices, ...warnings])] };
+}
+
+/** A key for the current head and the current tip of the branch `into`. */
+export async function commitsOf({ store, worktrees }: StepOptions, into: string): Promise<string> {
+  return `${(await store.queue())?.head} ${await tipOf(worktrees, into)}`;
+}
+
+interface ClosedRun {
+  readonly ending: Ending;
+  readonly preparation: Preparation;
+  readonly tasks: readonly TaskJson[];
+}
+
+async function deliver(options: StepOptions, closed: ClosedRun): Promise<Noted<Delivery>> {
+  const { ending, preparation, tasks } = closed;
+  const { into, pullRequest } = options.worktrees;
+  const hasMerged = tasks.some(({ merged }) => merged);
+  const destination = destinationOf({ ending, hasMerged, into, isAborted: options.signal.aborted, pullRequest });
+  if (destination === 'branch' && into !== undefined) return deliverToBranch(options, into, preparation);
+  const proposal = destination === 'pull-request' ? await propose(options, { ending, hasMerged }) : undefined;
+  if (proposal !== undefined) return proposal;
+  const notices = await syncBranches(options);
+  return { notices, value: hasMerged ? await undelivered(options, closed) : { kind: 'empty' } };
+}
+
+async function deliverToBranch(options: StepOptions, into: string, { tried }: Preparation): Promise<Noted<Delivery>> {
+  const { by, run, store, worktrees } = options;
+  const previousTip = await tipOf(worktrees, into);
+  const notices: string[] = [];
+  const moveBranch = async (veto: LandingVeto): Promise<Blocker | undefined> => {
+    if (tried?.blocker !== undefined && tried.commits === (await commitsOf(options, into))) return tried.blocker;
+    const moved = await attempt(options, (held) => landInto(held, into, veto));
+    notices.push(...moved.notices);
+    return moved.value;
+  };
+  const blocker = await landOnBranch(by.kind, run, { moveBranch, readRun: store.run });
+  if (blocker !== undefined) return { notices, value: await failedAt('branch', blocker, worktrees) };
+  if (previousTip === undefined) notices.push(`created branch ${into}`);
+  const setup = await setupAfter(options, { into, previousTip }).catch(ifSwarmError);
+  return { notices, value: { kind: 'landed', into, ...present({ setup }) } };
+}
+
+async function setupAfter(
+  { run, store, worktrees }: StepOptions,
+  { into, previousTip }: { readonly into: string; readonly previousTip: string | undefined },
+): Promise<string | undefined> {
+  const tip = await tipOf(worktrees, into);
+  // The target may be new, or have the result already, as after a crash.
+  const hasMoved = previousTip !== undefined && previousTip !== tip;
+  const [from, to] = hasMoved ? [previousTip, tip] : [run.base, (await store.queue())?.head];
+  if (from === null || to === undefined) return undefined;
+  return neededSetup({ from, repository: worktrees.repository, to }, store);
+}
+
+/** The outcome for a run that has merged work, but has no target or was stopped or cancelled. */
+async function undelivered(options: StepOptions, { ending, tasks }: ClosedRun): Promise<Delivery> {
+  const { store, worktrees } = options;
+  const { into, pullRequest, run } = worktrees;
+  const open = tasks.find((task) => isLandingTask(task) && task.state !== 'completed');
+  if (open !== undefined && into !== undefined && ending === 'incomplete') {
+    const merge = await mergeCommand(worktrees, into, resultBranch(run));
+    return { kind: 'blocked', step: 'branch', refusal: { kind: 'task-open', task: open.id, state: open.state, merge } };
+  }
+  if (into !== undefined || pullRequest !== undefined)
+    return { kind: 'stopped', isCancelled: (await store.run()).state === 'cancelled' };
+  const lacked = await lackedByCheckout(options).catch(ifSwarmError);
+  return {
+    kind: 'kept',
+    isComplete: ending === 'complete',
+    merge: resultMergeCommand({ run }),
+    ...present({ lacked }),
+  };
+}
+
+/** Names the commits that the result builds on and the current branch lacks. Unlike landing, `git merge` takes them too. */
+async function lackedByCheckout(options: StepOptions): Promise<string | undefined> {
+  const branch = await localBranch(options.worktrees, await currentBranch(options.worktrees));
+  const commits = await baseLackedBy(options, branch);
+  return branch === undefined || commits.length === 0 ? undefined : lackedText(commits, branch.name);
+}

@@ -1,0 +1,121 @@
+/** The outcome of a landing, as data. `landing-text.ts` turns it into lines and advice. */
+
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { ArchivedFiles } from '#consensus/tasks/task/worktree.ts';
+
+export type LandingOutcome = LandingFacts & ((Delivery & { readonly tally: Tally }) | Finding);
+
+/**
+ * Who lands a result: the run's own host, a host that stands in for it, the machine of the user when it returns to a run that
+ * a stand-in has finished, or a user with `land`.
+ */
+export type LandingActor = 'host' | 'stand-in' | 'returned' | 'user';
+
+/** The facts that every outcome has. */
+export interface LandingFacts {
+  readonly by: LandingActor;
+  readonly run: Pick<RunJson, 'id' | 'into'>;
+  /** The result branch. */
+  readonly result: string;
+  /** The target of this landing, which may differ from the one that the run stores. */
+  readonly target: {
+    readonly into?: string;
+    readonly pullRequest?: { readonly base: string; readonly branch?: string };
+    readonly withBase?: boolean | object;
+  };
+  /** The command that starts following, if the run was asked to follow and has not begun. */
+  readonly follow: string | undefined;
+  /** What the user must know besides the outcome. Some notices come from the log, so they are text. */
+  readonly notices: readonly string[];
+  /** What happened to the git state that all worktrees share. */
+  readonly sharedGitState?: readonly string[];
+  /** The archives of the ignored files that agents wrote. */
+  readonly archived?: readonly (ArchivedFiles & { readonly task: string })[];
+  /** The further run in which an agent has reconciled the result with the target, and landed it. */
+  readonly reconciled?: Readonly<{ run: string; into: string; setup?: string; isGoalUnchecked: boolean }>;
+}
+
+/** The numbers of a run's tasks. `total` leaves out those of the tester and the planner. */
+export type Tally = Readonly<Record<'merged' | 'reverted' | 'total', number>>;
+
+/** What a landing has done with the merged work. */
+export type Delivery = Readonly<
+  /** `setup` is the script that the user should run, because dependency files have changed. */
+  | { kind: 'landed'; into: string; setup?: string }
+  | { kind: 'proposed'; url: string; change: 'opened' | 'updated' }
+  | { kind: 'blocked'; step: DeliveryStep; refusal: Refusal }
+  | { kind: 'mismatched'; step: DeliveryStep; mismatch: Mismatch; merge: string; agent?: AgentFailure }
+  /** The run has no target. `lacked` names the commits that the command `merge` would bring besides the work. */
+  | { kind: 'kept'; isComplete: boolean; merge: string; lacked?: string }
+  /** The run has a target, but was stopped or cancelled. */
+  | { kind: 'stopped'; isCancelled: boolean }
+  | { kind: 'empty' }
+>;
+
+/** The step at which a delivery has failed: moving a branch, preparing a new pull request or an addition to one, or pushing. */
+export type DeliveryStep = 'branch' | 'open' | 'add' | 'push';
+
+/** Why no agent has removed a mismatch: none can be started, or its run did not land. */
+export type AgentFailure = Readonly<{ kind: 'unavailable'; reason: string } | { kind: 'failed'; run: string }>;
+
+/** What a landing has found out about a result that it does not deliver, because it is gone or not due. */
+export type Finding = Readonly<
+  | { kind: 'already-landed'; into: string; isRecorded: boolean }
+  | { kind: 'on-other-branch'; branch: string }
+  /** `landedOn` is the branch that has since lost the result. */
+  | { kind: 'deleted'; landedOn?: string }
+  /** Another host has stopped or ended the run, and `record` is what it has logged. */
+  | { kind: 'recorded'; record: RunJson['result']; hasEnded: boolean; isFollowed: boolean }
+  | { kind: 'empty' }
+>;
+
+/** Why a result does not land. */
+export type Blocker = Mismatch | Refusal;
+
+/** A result that does not work together with the commit `target` of the branch `into`. An agent can fix that. */
+export type Mismatch = Readonly<
+  | { kind: 'conflict'; into: string; target: string; files: readonly string[] }
+  | { kind: 'incompatible'; into: string; target: string; check: TaskSpec; reason: string; output: string }
+>;
+
+/** A reason not to land that no agent can remove. `reason` is the text of git, the forge or a failed check. */
+export type Refusal = Readonly<
+  | { kind: 'interrupted'; reason?: string }
+  | { kind: 'error' | 'files-in-the-way' | 'target-busy' | 'other-login' | 'result-fails'; reason: string }
+  | { kind: 'goal-open'; goal: RunJson['goal'] }
+  | { kind: 'goal-outdated'; checked: string }
+  | { kind: 'left-to-starter'; starter: string | undefined }
+  | { kind: 'task-open'; task: string; state: string; merge: string }
+  | { kind: 'target-fails'; into: string; reason: string; merge: string }
+  | { kind: 'target-deleted'; into: string; current?: string }
+  | { kind: 'kept-moving'; rounds: number }
+  | { kind: 'result-rewritten'; head: string }
+  | { kind: 'pull-branch-lost'; branch: string; remote: string; how: 'deleted' | 'rewritten' }
+  | { kind: 'pull-branch-moved'; mismatch: Mismatch }
+  | { kind: 'base-discarded'; commits: string }
+  | { kind: 'base-removed'; base: string }
+  | { kind: 'landed-without-base'; branch: string | undefined }
+  | BaseRefusal
+>;
+
+/** The refusal to land work without the commits that it builds on and the target lacks, which `commits` names. */
+export interface BaseRefusal {
+  readonly kind: 'base-needed';
+  readonly commits: string;
+  readonly cause: Readonly<
+    | { kind: 'history-changed' | 'entangled' }
+    | { kind: 'conflict'; files: readonly string[] }
+    | { kind: 'failed'; reason: string }
+  >;
+  /** Whether the user has amended or dropped one of the commits. */
+  readonly isDiscarded: boolean;
+  /** The branch on which the run started, unless that is the target. */
+  readonly otherBranch: string | undefined;
+  /** The command that applies the work by hand, if it can be separated. */
+  readonly cherryPick: string | undefined;
+}
+
+export function isMismatch(outcome: { readonly kind: string } | undefined): outcome is Mismatch {
+  return outcome?.kind === 'conflict' || outcome?.kind === 'incompatible';
+}

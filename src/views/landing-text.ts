@@ -1,0 +1,277 @@
+/** The lines that describe the outcome of a landing, and the advice on what to run next. */
+
+import { shellWord } from '#base/values/shell-word.ts';
+import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { BaseRefusal, LandingFacts, LandingOutcome, Mismatch, Refusal, Tally } from './landing-outcome.ts';
+import { setupLines } from './run-result.ts';
+
+const MAX_NAMED_FILES = 5;
+
+interface LandFlags {
+  readonly into?: string | undefined;
+  readonly pr?: boolean;
+}
+
+type OutcomeOf<Kind> = Extract<LandingOutcome, { readonly kind: Kind }>;
+type Failed = OutcomeOf<'blocked' | 'mismatched'>;
+
+/** Why a landing has failed, followed by one line for each choice that the user has. */
+type Explanation = readonly [reason: string, ...advice: string[]];
+
+/** The command that lands a run. */
+export function landCommand(runId: string, { into, pr }: LandFlags = {}): string {
+  return `raft-manager land ${runId}${pr ? ' --pr' : ''}${into === undefined ? '' : ` --into ${shellWord(into)}`}`;
+}
+
+/** The lines of a report. The notices come first, so that the advice is last. */
+export function landingLines(outcome: LandingOutcome): string[] {
+  const { by, follow, kind, notices } = outcome;
+  const toFollow = by === 'user' && kind === 'proposed' && follow !== undefined ? [`to follow it: ${follow}`] : [];
+  return [...reconciledLines(outcome), ...notices, ...outcomeLines(outcome), ...lateSetupLines(outcome), ...toFollow];
+}
+
+/** The message of the error with which `land` fails. Unlike a report, it starts with the outcome. */
+export function notLandedText(outcome: LandingOutcome): string {
+  const lines = [...reconciledLines(outcome), ...outcomeLines(outcome), ...lateSetupLines(outcome), ...outcome.notices];
+  // The error code follows the last line, which must therefore not be a command to copy.
+  if (outcome.kind === 'blocked' || outcome.kind === 'mismatched') lines.push(`the work stays on ${outcome.result}`);
+  return `run ${outcome.run.id} did not land: ${lines.join('\n')}`;
+}
+
+/** The sentence that the log keeps about a failed landing. */
+export function landingError(outcome: Failed): string {
+  const [reason] = explain(outcome);
+  return {
+    branch: `${outcome.target.into} was not updated: ${reason}`,
+    open: `failed to open a pull request: ${reason}`,
+    add: `failed to update the pull request: ${reason}`,
+    push: reason,
+  }[outcome.step];
+}
+
+/** Why the goal of a run does not vouch for its result. */
+export function goalDoubt(goal: RunJson['goal']): string {
+  if (goal?.check == null) return 'the goal was not checked';
+  if (goal.criteria.some(({ status }) => status !== 'met')) return 'the goal was not met in its latest check';
+  return `the goal was met in ${goal.check.commit.slice(0, 12)}, but the result has changed since`;
+}
+
+function reconciledLines({ reconciled }: LandingFacts): readonly string[] {
+  if (reconciled === undefined) return [];
+  const warning = reconciled.isGoalUnchecked ? ['warning: the goal was not checked in the reconciled result'] : [];
+  return [...warning, `run ${reconciled.run} reconciled the result with ${reconciled.into}`];
+}
+
+/** The request for the setup that a reconciling run has made necessary, unless the outcome has its own. */
+function lateSetupLines(outcome: LandingOutcome): readonly string[] {
+  return outcome.kind === 'landed' && outcome.setup !== undefined ? [] : setupLines(outcome.reconciled ?? null);
+}
+
+function outcomeLines(outcome: LandingOutcome): readonly string[] {
+  const { result } = outcome;
+  switch (outcome.kind) {
+    case 'landed':
+      return [mergedText(outcome.tally, outcome.into), ...setupLines(outcome)];
+    case 'proposed':
+      return [mergedText(outcome.tally, result), `${outcome.change} pull request ${outcome.url}`];
+    case 'blocked':
+    case 'mismatched': {
+      const [merged, error] = [mergedText(outcome.tally, result), landingError(outcome)];
+      const [, ...advice] = explain(outcome);
+      return outcome.step === 'branch' ? [`${merged}, but ${error}`, ...advice] : [merged, error, ...advice];
+    }
+    case 'kept':
+      return [
+        mergedText(outcome.tally, result),
+        ...(outcome.isComplete ? [`to land it on the current branch and clean up: ${commandFor(outcome)}`] : []),
+        ...(outcome.lacked === undefined ? [] : [`warning: git merge would also bring ${outcome.lacked}`]),
+        `to merge the result: ${outcome.merge}`,
+      ];
+    case 'stopped':
+      return stoppedLines(outcome);
+    case 'empty':
+      return ['nothing was merged'];
+    case 'already-landed':
+      return [`already merged into ${outcome.into}`];
+    case 'on-other-branch':
+      return [`it has landed on ${outcome.branch}; to merge that branch: git merge ${shellWord(outcome.branch)}`];
+    case 'deleted':
+      if (outcome.landedOn === undefined) return [`${result} no longer exists`];
+      return [`it landed on ${outcome.landedOn}, which no longer has its commits, and git has deleted its result`];
+    case 'recorded':
+      return recordedLines(outcome);
+  }
+}
+
+function mergedText({ merged, reverted, total }: Tally, branch: string): string {
+  return `merged ${merged} of ${total} tasks${reverted === 0 ? '' : ` (${reverted} reverted)`} into ${branch}`;
+}
+
+function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly string[] {
+  const { isCancelled, result, run, tally, target } = outcome;
+  const missed = target.pullRequest ? 'no pull request was opened or updated' : `${target.into} was not updated`;
+  const [fact, land] = [`${mergedText(tally, result)}, but ${missed}`, commandFor(outcome)];
+  if (isCancelled) return [`${fact}: the run was cancelled`, `to land the merged work: ${land}`];
+  const advice = `to land only the merged work: raft-manager runs cancel ${run.id} && ${land}`;
+  return [`${fact}: the run lands when it finishes`, advice];
+}
+
+function recordedLines(outcome: OutcomeOf<'recorded'>): readonly string[] {
+  const { error, into, machine, pullRequest } = outcome.record ?? {};
+  if (pullRequest != null) return [`opened pull request ${pullRequest}`];
+  if (into != null) return [`merged into ${into} on ${machine}`];
+  const advice = outcome.hasEnded ? [`to land it as it is: ${storedCommand(outcome)}`] : [];
+  return [error ?? `the merged work is on ${outcome.result}`, ...advice];
+}
+
+function explain(outcome: Failed): Explanation {
+  if (outcome.kind === 'blocked') return explainRefusal(outcome.refusal, outcome);
+  const { agent, by, mismatch } = outcome;
+  const [reason, merge] = [mismatchText(mismatch), `to merge the result: ${outcome.merge}`];
+  if (agent?.kind === 'failed') {
+    const see = `see "raft-manager runs show ${agent.run}"`;
+    return [reason, merge, `run ${agent.run} was started to fix this, and did not land; ${see}`];
+  }
+  const land = by === 'returned' ? storedCommand(outcome) : retryCommand(outcome);
+  const fix = agent === undefined ? `to let an agent fix this: ${land}` : `no agent can fix this: ${agent.reason}`;
+  if (by === 'host' || by === 'stand-in') return [reason, fix, merge];
+  // `land` starts the agent itself.
+  return by === 'user' && agent === undefined ? [reason, merge] : [reason, merge, fix];
+}
+
+function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
+  const { by, result, run } = facts;
+  const retry = retryCommand(facts);
+  switch (refusal.kind) {
+    case 'interrupted': {
+      const command = by === 'host' || by === 'stand-in' ? `raft-manager runs resume ${run.id}` : retry;
+      return [refusal.reason ?? 'interrupted', `to continue: ${command}`];
+    }
+    case 'error':
+      return [refusal.reason, `to try again: ${retry}`];
+    case 'files-in-the-way':
+      return [refusal.reason, `commit, stash or move these files, then run: ${retry}`];
+    case 'target-busy':
+      return [refusal.reason, `finish or abort it, then run: ${retry}`];
+    case 'other-login':
+      return [refusal.reason, `to do it from any clone: ${storedCommand(facts)}`];
+    case 'result-fails':
+      return [refusal.reason, `fix the failure on ${result}, then run: ${retry}`];
+    case 'goal-open':
+      return [goalDoubt(refusal.goal), `to land it as it is: ${retry}`];
+    case 'goal-outdated':
+      return [
+        `the goal was met in ${refusal.checked.slice(0, 12)}, but the target or the result has changed since`,
+        `to land it without checking the goal again: ${retry}`,
+      ];
+    case 'left-to-starter':
+      return [`${refusal.starter} lands it when it returns`, `to land it now from any clone: ${storedCommand(facts)}`];
+    case 'task-open':
+      return [
+        `it has new commits, and task ${refusal.task} is ${refusal.state}`,
+        `to merge the result: ${refusal.merge}`,
+      ];
+    case 'target-fails':
+      return [
+        `it fails without the work of this run: ${refusal.reason}`,
+        `fix ${refusal.into}, then run: ${retry}`,
+        `to merge the result without verifying it: ${refusal.merge}`,
+      ];
+    case 'target-deleted': {
+      const { current, into } = refusal;
+      const other = current === undefined ? [] : [`to land on ${current}: ${landCommand(run.id, { into: current })}`];
+      const again = `to create ${into} again: ${landCommand(run.id, { into })}`;
+      return ['it has been deleted since the run started', ...other, again];
+    }
+    case 'kept-moving':
+      return [`it moved ${refusal.rounds} times while the result was being verified`, `to try again: ${retry}`];
+    case 'result-rewritten':
+      return [
+        `${result} was rewritten after the run ended, and no longer contains its result`,
+        `to take the branch as it is: git merge ${result}`,
+        `to restore the result: git branch --force ${result} ${refusal.head}`,
+      ];
+    case 'pull-branch-lost':
+      return [
+        `${refusal.branch} was ${refusal.how} in ${refusal.remote}`,
+        `the work stays on ${result}`,
+        `to open another pull request: ${landCommand(run.id, { pr: true })}`,
+      ];
+    case 'pull-branch-moved': {
+      const { mismatch } = refusal;
+      return [`${mismatch.into} has moved: ${mismatchText(mismatch)}`, `merge them into ${result}, then run: ${retry}`];
+    }
+    case 'base-discarded':
+      return [
+        `the result builds on ${refusal.commits}, and your branches no longer have all of them`,
+        'they are left out when the run finishes',
+      ];
+    case 'base-removed':
+      return [
+        'an earlier landing has removed the base from the result',
+        `to land the base, merge it into the target first: git merge ${refusal.base.slice(0, 12)}`,
+      ];
+    case 'landed-without-base':
+      return [
+        `${refusal.branch} already has the work, and the result builds on commits that you have discarded`,
+        `use ${refusal.branch} instead`,
+      ];
+    case 'base-needed':
+      return explainBase(refusal, facts);
+  }
+}
+
+function explainBase(refusal: BaseRefusal, facts: LandingFacts): Explanation {
+  const { cause, cherryPick, commits, isDiscarded, otherBranch = 'BRANCH' } = refusal;
+  const land = (flag: string): string => commandFor(facts, `${targetCommand(facts)} ${flag}`);
+  const caveat = isDiscarded ? ', including what you have amended or dropped' : '';
+  return [
+    `the result builds on ${commits}, and ${causeText(cause)}`,
+    ...(cause.kind === 'history-changed' ? [`to land only the work: ${land('--no-with-base')}`] : []),
+    `to land the work on another branch: ${landCommand(facts.run.id, { into: otherBranch })} --no-with-base`,
+    `to land it with these commits${caveat}: ${land('--with-base')}`,
+    ...(cherryPick === undefined ? [] : [`to apply it by hand, unverified: ${cherryPick}`]),
+  ];
+}
+
+function causeText(cause: BaseRefusal['cause']): string {
+  if (cause.kind === 'conflict') return `without them its work conflicts in ${filesText(cause.files)}`;
+  if (cause.kind === 'failed') return `without them, ${cause.reason}`;
+  if (cause.kind === 'entangled') return 'its work cannot be separated from them';
+  return 'your history has changed since --with-base was given';
+}
+
+/** Describes a mismatch, in a clause that continues a sentence about the target. */
+function mismatchText(mismatch: Mismatch): string {
+  if (mismatch.kind === 'incompatible') return `with its new commits, ${mismatch.reason}`;
+  return `its new commits conflict with the result in ${filesText(mismatch.files)}`;
+}
+
+/** Names the first files, and counts the others. */
+function filesText(files: readonly string[]): string {
+  const more = files.length > MAX_NAMED_FILES ? ` and ${files.length - MAX_NAMED_FILES} more files` : '';
+  return `${files.slice(0, MAX_NAMED_FILES).join(', ')}${more}`;
+}
+
+/** The command that lands the run with its stored options, and then follows it if it was asked to. */
+function storedCommand({ follow, run }: LandingFacts): string {
+  return follow === undefined ? landCommand(run.id) : `${landCommand(run.id)} && ${follow}`;
+}
+
+/** Extends the command `land` so that it also follows, if this landing leads to a pull request that is to be followed. */
+function commandFor({ follow, run, target }: LandingFacts, land = landCommand(run.id)): string {
+  return follow === undefined || target.pullRequest === undefined ? land : `${land} && ${follow}`;
+}
+
+/** The command that names the target of this landing. An open pull request needs no flag, because the run stores it. */
+function targetCommand({ run, target: { into, pullRequest } }: LandingFacts): string {
+  if (pullRequest === undefined) return landCommand(run.id, { into });
+  return landCommand(run.id, pullRequest.branch === undefined ? { into: pullRequest.base, pr: true } : {});
+}
+
+/** The command that repeats this landing, with the options that the run does not store. */
+function retryCommand(facts: LandingFacts): string {
+  const { into = null, pullRequest, withBase } = facts.target;
+  const land = pullRequest === undefined && into === facts.run.into ? landCommand(facts.run.id) : targetCommand(facts);
+  return commandFor(facts, typeof withBase === 'boolean' ? `${land} --${withBase ? '' : 'no-'}with-base` : land);
+}
