@@ -4,7 +4,7 @@ import { isCode, SwarmError } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { lockRun, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
-import { stillRunning } from '../prepare/resume.ts';
+import { stillRunning } from '../prepare/stored-run.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { ReadContext } from '../record/context.ts';
 import { stopHost } from '../record/stop-request.ts';

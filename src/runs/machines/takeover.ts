@@ -11,6 +11,7 @@ import type { FollowJob } from '../follow/detach.ts';
 import { whyOtherLogin } from '../host/stand-in.ts';
 import { notifyTargetIn } from '../prepare/file-options.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
+import { storedRun } from '../prepare/stored-run.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { RunContext } from '../record/context.ts';
 import { settingsOf } from '../record/settings.ts';
@@ -34,12 +35,9 @@ const OTHER_LOGIN_DELAY_MS: Millis = 20_000;
 export async function planTakeover({ key, takeover }: TakeoverJob, context: RunContext): Promise<PlannedRun> {
   const { log, run } = await new Catalog(context).run(key);
   const settings = settingsOf(context.project, run);
-  const planned: PlannedRun = {
-    ...{ key, name: run.id, resumedIn: log.folder.root, settings, staleFence: takeover.fence, duty: takeover.duty },
-    tasks: readRunOrder(runFolderOf(context.project, key))?.tasks ?? [],
-    changed: [],
-    ...present({ base: run.base ?? undefined, goal: run.plannedGoal, into: run.into ?? undefined }),
-  };
+  const tasks = readRunOrder(runFolderOf(context.project, key))?.tasks ?? [];
+  const stored = storedRun(run, { resumedIn: log.folder.root, settings, tasks });
+  const planned = { ...stored, staleFence: takeover.fence, duty: takeover.duty };
   if (takeover.duty !== 'stand-in') return planned;
   const keys = await loadAllowedKeys(context);
   await fetchRunResult(context, run);

@@ -4,10 +4,9 @@ import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '#base/errors/errors.ts';
-import { otherMachine } from '#base/shell/machine-name.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
@@ -34,6 +33,7 @@ import { withFollow } from './follow-options.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 import { rereadTaskFile } from './reread.ts';
 import { lostCheckWarnings, withGoal, withTester } from './resumed-goal.ts';
+import { checkResumable, checkSubmitted, isLeftToLand, lacksOwnHost, storedRun } from './stored-run.ts';
 
 /** A run by name, or the latest stopped run of a task file. Default: the latest stopped run. */
 export interface ResumeChoice {
@@ -80,19 +80,13 @@ export async function planResume(
   const retentionMs = chooseRetention(options, { ...roster, isNew: false }, environment);
   const workforce = await workforceFor(run, settings, context);
   const file = taskFileOf(project, run);
-  const planned: PlannedRun = {
-    key: run.key,
-    name: run.id,
-    resumedIn: log.folder.root,
-    ...(run.endedAt === null && { staleFence: run.fence }),
-    settings,
-    tasks: readRunOrder(runFolderOf(project, run.key))?.tasks ?? [],
-    changed: [],
-    ...present({ goal: run.plannedGoal }),
-    ...present({ base: run.base ?? undefined, file, into: run.into ?? undefined, retentionMs }),
+  const tasks = readRunOrder(runFolderOf(project, run.key))?.tasks ?? [];
+  const planned = {
+    ...storedRun(run, { resumedIn: log.folder.root, settings, tasks }),
+    ...present({ file, retentionMs }),
   };
   checkSubmitted(planned, run);
-  if (hasEnded(run.state)) return { ...planned, duty: 'deliver' };
+  if (planned.duty === 'deliver') return planned;
   const resumed = await withOptions(withTester(planned, options), { options, workforce }, context);
   if (workforce !== undefined && options.executor !== undefined) checkAccepted(resumed.tasks, workforce);
   const here = { ...resumed.settings, roster: workersHere(project, resumed.settings) };
@@ -104,15 +98,6 @@ export async function planResume(
   await checkStrict(resumed.tasks, { environment, repository: settings.worktrees?.repository });
   if (workforce === undefined || resumed.goal === undefined) return resumed;
   return { ...resumed, goal: await checkRoles(resumed.goal, here, environment) };
-}
-
-function checkSubmitted(planned: PlannedRun, run: RunJson): void {
-  if (planned.tasks.length === 0 && Object.values(run.counts).every((count) => count === 0)) {
-    throw new SwarmError(
-      'WRONG_STATE',
-      `run ${run.id} stopped before its tasks were submitted; delete it, and start a new run`,
-    );
-  }
 }
 
 async function withOptions(
@@ -230,34 +215,10 @@ function checkAccepted(tasks: readonly TaskSpec[], workforce: Workforce): void {
   if (reason !== undefined) throw new SwarmError('BAD_INPUT', `cannot change the executor: ${reason}`);
 }
 
-export function stillRunning({ id, sharing }: Pick<RunJson, 'id' | 'sharing'>): SwarmError {
-  const host = otherMachine(sharing?.host);
-  const hint = host === undefined ? '' : `. If ${host} is lost, try again in half a minute`;
-  return new SwarmError(
-    'ALREADY_RUNNING',
-    `run ${id} is still running; monitor it with "raft-manager runs show ${id}"${hint}`,
-  );
-}
-
-/** Whether the host that a user has started is lost, with or without a stand-in. */
-function lacksOwnHost({ sharing }: RunJson): boolean {
-  return sharing?.isHostLost === true || sharing?.standsInFor !== undefined;
-}
-
-/**
- * Whether a stand-in has finished the run without landing it. Resuming such a run lands it, as it would have if the
- * user had come earlier.
- */
-function isLeftToLand(run: RunJson): boolean {
-  return run.sharing?.standsInFor !== undefined && awaitsLanding(run);
-}
-
 async function findStopped(catalog: Catalog, which: ResumeChoice, context: RunContext): Promise<RunEntry> {
   const entry = which.run === undefined ? await findLatest(catalog, which.file, context) : await catalog.run(which.run);
-  const { id, state } = entry.run;
-  if (state === 'running' && !lacksOwnHost(entry.run)) throw stillRunning(entry.run);
-  if (!hasEnded(state) || isLeftToLand(entry.run)) return entry;
-  throw new SwarmError('WRONG_STATE', `run ${id} is ${state} and cannot be resumed; start a new run`);
+  checkResumable(entry.run);
+  return entry;
 }
 
 async function findLatest(catalog: Catalog, file: string | undefined, { cwd, project }: RunContext): Promise<RunEntry> {
