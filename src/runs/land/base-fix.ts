@@ -3,8 +3,6 @@
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { canProgress } from '#consensus/tasks/run/completion.ts';
 import { isAncestor } from '#work/git/place.ts';
-import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
-import { updateResult } from '#work/worktree/result/stack.ts';
 import type { RunStore } from '../read/run-store.ts';
 import type { RunContext } from '../record/context.ts';
 import { settingsOf } from '../record/settings.ts';
@@ -39,8 +37,7 @@ export async function findBaseFix({ project }: RunContext, store: RunStore): Pro
 export async function adoptBaseFix(result: HeldResult, { commit: onto, task }: BaseFix): Promise<undefined> {
   const { head } = await result.read();
   const { history, remote } = task.worktree ?? {};
-  const checkout = await openCheckout(result.place);
-  const update = await updateResult(checkout, { head, onto, history, remote }).finally(() => checkout.release());
+  const update = await result.port.updateResult(result.place, { head, onto, history, remote });
   const intro = `the base fails, and your branch has new commits up to ${onto.slice(0, 12)}`;
   if (update.kind === 'conflict') return void result.say(`${intro}, but they conflict with the result`);
   result.say(`${intro}; verifying the result with them`);

@@ -1,13 +1,12 @@
 /** The one path on which a result lands, for a host, a stand-in, a returning machine and `land`. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { machineName } from '#base/shell/machine-name.ts';
 import { present } from '#base/values/present.ts';
 import { validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { AgentFailure, Blocker, Delivery, LandingOutcome } from '#views/landing-outcome.ts';
 import { countReverted } from '#views/run-result.ts';
-import { currentBranch, mergeCommand, tipOf } from '#work/git/branches.ts';
+import { currentBranch } from '#work/git/branches.ts';
 import { resultBranch } from '#work/git/place.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
 import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
@@ -17,7 +16,6 @@ import { goalWarnings } from './goal-check.ts';
 import { type Ending, factsOf, recordOf } from './landing-outcome.ts';
 import { destinationOf, type LandingVeto, landOnBranch } from './landing-rule.ts';
 import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions, syncBranches } from './landing-steps.ts';
-import { neededSetup } from './needed-setup.ts';
 import { propose } from './proposal.ts';
 import { landInto } from './result-update.ts';
 
@@ -39,7 +37,7 @@ export async function landResult(
   ending: Ending,
   preparation: Preparation = { notices: [] },
 ): Promise<LandingOutcome> {
-  const { by, context, hasEnded, run, store, worktrees } = options;
+  const { by, context, hasEnded, port, run, store, worktrees } = options;
   const shown = new Set(hasEnded ? (await store.queue())?.notices : []);
   const tasks = await store.tasks();
   const { notices, value } = await deliver(options, { ending, preparation, tasks });
@@ -51,7 +49,7 @@ export async function landResult(
   const delivery = value.kind === 'mismatched' ? { ...value, ...present({ agent: preparation.agent }) } : value;
   const outcome = { ...factsOf(by.kind, run, worktrees), ...delivery, tally };
   const record = recordOf(outcome);
-  const machine = outcome.kind === 'landed' && run.sharing ? machineName() : undefined;
+  const machine = outcome.kind === 'landed' && run.sharing ? port.machineName() : undefined;
   if (record !== undefined) await store.recordResult({ ...record, ...present({ machine }) });
   const logged = validNotices((await store.queue()) ?? { notices: [] }).filter((one) => !shown.has(one));
   const warnings = hasEnded && outcome.kind === 'landed' ? await goalWarnings(context, await store.run()) : [];
@@ -59,8 +57,8 @@ export async function landResult(
 }
 
 /** A key for the current head and the current tip of the branch `into`. */
-export async function commitsOf({ store, worktrees }: StepOptions, into: string): Promise<string> {
-  return `${(await store.queue())?.head} ${await tipOf(worktrees, into)}`;
+export async function commitsOf({ port, store, worktrees }: StepOptions, into: string): Promise<string> {
+  return `${(await store.queue())?.head} ${await port.tipOf(worktrees, into)}`;
 }
 
 interface ClosedRun {
@@ -82,8 +80,8 @@ async function deliver(options: StepOptions, closed: ClosedRun): Promise<Noted<D
 }
 
 async function deliverToBranch(options: StepOptions, into: string, { tried }: Preparation): Promise<Noted<Delivery>> {
-  const { by, run, store, worktrees } = options;
-  const previousTip = await tipOf(worktrees, into);
+  const { by, port, run, store, worktrees } = options;
+  const previousTip = await port.tipOf(worktrees, into);
   const notices: string[] = [];
   const moveBranch = async (veto: LandingVeto): Promise<Blocker | undefined> => {
     if (tried?.blocker !== undefined && tried.commits === (await commitsOf(options, into))) return tried.blocker;
@@ -92,31 +90,31 @@ async function deliverToBranch(options: StepOptions, into: string, { tried }: Pr
     return moved.value;
   };
   const blocker = await landOnBranch(by.kind, run, { moveBranch, readRun: store.run });
-  if (blocker !== undefined) return { notices, value: await failedAt('branch', blocker, worktrees) };
+  if (blocker !== undefined) return { notices, value: await failedAt('branch', blocker, options) };
   if (previousTip === undefined) notices.push(`created branch ${into}`);
   const setup = await setupAfter(options, { into, previousTip }).catch(ifSwarmError);
   return { notices, value: { kind: 'landed', into, ...present({ setup }) } };
 }
 
 async function setupAfter(
-  { run, store, worktrees }: StepOptions,
+  { port, run, store, worktrees }: StepOptions,
   { into, previousTip }: { readonly into: string; readonly previousTip: string | undefined },
 ): Promise<string | undefined> {
-  const tip = await tipOf(worktrees, into);
+  const tip = await port.tipOf(worktrees, into);
   // The target may be new, or have the result already, as after a crash.
   const hasMoved = previousTip !== undefined && previousTip !== tip;
   const [from, to] = hasMoved ? [previousTip, tip] : [run.base, (await store.queue())?.head];
   if (from === null || to === undefined) return undefined;
-  return neededSetup({ from, repository: worktrees.repository, to }, store);
+  return port.neededSetup({ from, repository: worktrees.repository, to }, store);
 }
 
 /** The outcome for a run that has merged work, but has no target or was stopped or cancelled. */
 async function undelivered(options: StepOptions, { ending, tasks }: ClosedRun): Promise<Delivery> {
-  const { store, worktrees } = options;
+  const { port, store, worktrees } = options;
   const { into, pullRequest, run } = worktrees;
   const open = tasks.find((task) => isLandingTask(task) && task.state !== 'completed');
   if (open !== undefined && into !== undefined && ending === 'incomplete') {
-    const merge = await mergeCommand(worktrees, into, resultBranch(run));
+    const merge = await port.mergeCommand(worktrees, into, resultBranch(run));
     return { kind: 'blocked', step: 'branch', refusal: { kind: 'task-open', task: open.id, state: open.state, merge } };
   }
   if (into !== undefined || pullRequest !== undefined)

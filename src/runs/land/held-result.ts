@@ -1,8 +1,8 @@
 /** The result of a run while this process holds its merge queue. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, ifSwarmError, invariant, SwarmError } from '#base/errors/errors.ts';
 import { type Outage, outageOfError } from '#base/errors/outage.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
+import { pause } from '#base/time/clock.ts';
 import { OutageWait } from '#base/time/outage-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -15,23 +15,17 @@ import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { tipOf } from '#work/git/branches.ts';
 import { headRef, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { lineOf } from '#work/merge-queue/output.ts';
-import {
-  dropStaging,
-  fetchCommits,
-  followDecision,
-  followHead,
-  pinCandidate,
-  readResultTip,
-} from '#work/worktree/result/result-branch.ts';
-import { type BranchEdit, findBranchEdit } from '#work/worktree/result/result-edit.ts';
+import type { BranchEdit } from '#work/worktree/result/result-edit.ts';
 import type { HeadChange, HeldQueue } from '../read/run-log.ts';
 import { lastMerged, type RunStore } from '../read/run-store.ts';
 import type { RunListener } from '../record/events.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import type { ResultWork } from '../result/result-work.ts';
-import { type Verdict, verifyCommit } from '../result/verify-commit.ts';
+import type { Verdict } from '../result/verify-commit.ts';
+import type { LandingPort } from './port.ts';
 
 export interface ResultOptions {
+  readonly port: LandingPort;
   readonly place: RunPlace;
   /** The run's worktree settings, with the target of this landing. */
   readonly worktrees: RunWorktrees;
@@ -69,7 +63,8 @@ const POLL_MS: Millis = 100;
 export async function withResult<T>(options: ResultOptions, use: (result: HeldResult) => Promise<T>): Promise<T> {
   const outageOf = (error: unknown): Outage | undefined =>
     hasCode(error, 'STALE_FENCE') ? { cause: 'lock', detail: error.message } : outageOfError(error);
-  const wait = new OutageWait(hostWaitOptions(options));
+  const { clock, random } = options.port;
+  const wait = new OutageWait({ ...hostWaitOptions(options), clock, random });
   try {
     for (;;) {
       const [tried] = await Promise.allSettled([holdWhenFree(options, use)]);
@@ -93,14 +88,15 @@ async function holdWhenFree<T>(options: ResultOptions, use: (result: HeldResult)
       if (!hasCode(error, 'RESERVED')) throw error;
       if (waitedMs >= RELEASE_MS && signal.aborted) throw new SwarmError('STOPPED', lineOf(error));
       if (waitedMs === RELEASE_MS) onEvent({ type: 'warning', text: `waiting to update the result: ${lineOf(error)}` });
-      await delay(POLL_MS);
+      await pause(options.port.clock, POLL_MS);
     }
   }
 }
 
 async function holdOnce<T>(options: ResultOptions, use: (result: HeldResult) => Promise<T>): Promise<T> {
   const { base, place, remote, signal, store } = options;
-  if ((await store.queue()) === undefined) await store.startQueue(await readResultTip(place, { base, remote }));
+  if ((await store.queue()) === undefined)
+    await store.startQueue(await options.port.readResultTip(place, { base, remote }));
   return store.hold(async (queue) => {
     try {
       const result = new HeldResult(options, queue);
@@ -119,6 +115,7 @@ function joinNotices(notices: readonly (string | undefined)[]): string | undefin
 }
 
 export class HeldResult {
+  readonly port: LandingPort;
   readonly place: RunPlace;
   readonly worktrees: RunWorktrees;
   readonly checkedCommits: Set<string>;
@@ -129,6 +126,7 @@ export class HeldResult {
   #work: ResultWork | undefined;
 
   constructor(options: ResultOptions, queue: HeldQueue) {
+    this.port = options.port;
     this.place = options.place;
     this.worktrees = options.worktrees;
     this.checkedCommits = options.checkedCommits;
@@ -145,8 +143,8 @@ export class HeldResult {
   async open(): Promise<void> {
     const { base, hasEnded, place, remote } = this.#options;
     const { decision, head } = await this.read();
-    await fetchCommits(place, [head], { remote });
-    if (hasEnded && decision === undefined) this.#edit = await findBranchEdit(place, { base, head, remote });
+    await this.port.fetchCommits(place, [head], { remote });
+    if (hasEnded && decision === undefined) this.#edit = await this.port.findBranchEdit(place, { base, head, remote });
     if (this.#edit === undefined) await this.#follow();
   }
 
@@ -196,7 +194,7 @@ export class HeldResult {
     const signal = AbortSignal.any([this.#options.signal, this.#queue.signal]);
     const onOutput = (text: string): void => onEvent({ type: 'verify-output', text, isCheck: true });
     const { show: onWait } = hostWaitOptions(this.#options);
-    const verdict = await verifyCommit(commit, {
+    const verdict = await this.port.verifyCommit(commit, {
       environment,
       onOutput,
       onWait,
@@ -216,7 +214,7 @@ export class HeldResult {
     notices: readonly string[] = [],
   ): Promise<void> {
     const { onNotice, place, remote } = this.#options;
-    await pinCandidate(place, { commit: change.to, fence: this.#queue.fence, remote });
+    await this.port.pinCandidate(place, { commit: change.to, fence: this.#queue.fence, remote });
     await this.#queue.decide({ ...change, ...present({ flaky }) });
     // The notice is also reported directly, because a retry after an error records the decision without it.
     const notice = joinNotices(notices);
@@ -236,13 +234,14 @@ export class HeldResult {
     const follow = { head, previous: this.#edit?.tip ?? replaced, confirm: () => this.#queue.confirm() };
     if (decision === undefined) {
       // The remote has followed every decision, so landing does not depend on it.
-      const notices = [await followHead(place, follow)];
-      if (remote !== undefined) notices.push(await followHead(place, { ...follow, remote }).catch(ifSwarmError));
+      const notices = [await this.port.followHead(place, follow)];
+      if (remote !== undefined)
+        notices.push(await this.port.followHead(place, { ...follow, remote }).catch(ifSwarmError));
       for (const notice of notices) if (notice !== undefined) onNotice(notice);
       return;
     }
-    const notice = joinNotices([aboutDecision, await followDecision(place, decision, { ...follow, remote })]);
+    const notice = joinNotices([aboutDecision, await this.port.followDecision(place, decision, { ...follow, remote })]);
     await this.#queue.record({ head, ...present({ notice }) });
-    await dropStaging(place, { fence: this.#queue.fence, remote });
+    await this.port.dropStaging(place, { fence: this.#queue.fence, remote });
   }
 }

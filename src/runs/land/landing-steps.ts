@@ -11,7 +11,6 @@ import {
   type LandingActor,
   type Refusal,
 } from '#views/landing-outcome.ts';
-import { mergeCommand } from '#work/git/branches.ts';
 import { resultBranch } from '#work/git/place.ts';
 import type { LogEntry } from '#work/worktree/record/task-start.ts';
 import { divideResult } from '#work/worktree/result/base-commits.ts';
@@ -22,6 +21,7 @@ import { settingsOf } from '../record/settings.ts';
 import type { NamedCommit } from '../result/landing-base.ts';
 import { readResultWork } from '../result/result-work.ts';
 import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
+import { type LandingPort, SYSTEM_PORT } from './port.ts';
 
 export interface LanderOptions {
   readonly context: RunContext;
@@ -36,9 +36,11 @@ export interface LanderOptions {
   /** Aborts `verify` and waiting, and prevents a pull request. */
   readonly signal: AbortSignal;
   readonly onEvent: RunListener;
+  /** Default: the clock and git of this process. */
+  readonly port?: LandingPort;
 }
 
-export type StepOptions = LanderOptions & Pick<ResultOptions, 'checkedCommits' | 'hasEnded'>;
+export type StepOptions = LanderOptions & Pick<ResultOptions, 'checkedCommits' | 'hasEnded' | 'port'>;
 
 /** The value of a step, and the notices that it has for the user. */
 export interface Noted<T> {
@@ -49,7 +51,7 @@ export interface Noted<T> {
 /** Completes the options for all steps of one landing. */
 export function stepOptionsOf(options: LanderOptions): StepOptions {
   const { kind } = options.by;
-  return { ...options, checkedCommits: new Set(), hasEnded: kind === 'returned' || kind === 'user' };
+  return { port: SYSTEM_PORT, ...options, checkedCommits: new Set(), hasEnded: kind === 'returned' || kind === 'user' };
 }
 
 /** Calls `use` while holding the result. An error of git is returned as a refusal; an error of the log is thrown. */
@@ -74,9 +76,13 @@ export async function syncBranches(options: StepOptions): Promise<readonly strin
 }
 
 /** The outcome of a delivery that `blocker` has stopped. */
-export async function failedAt(step: DeliveryStep, blocker: Blocker, worktrees: RunWorktrees): Promise<Delivery> {
+export async function failedAt(
+  step: DeliveryStep,
+  blocker: Blocker,
+  { port, worktrees }: StepOptions,
+): Promise<Delivery> {
   if (!isMismatch(blocker)) return { kind: 'blocked', step, refusal: blocker };
-  const merge = await mergeCommand(worktrees, blocker.into, resultBranch(worktrees.run));
+  const merge = await port.mergeCommand(worktrees, blocker.into, resultBranch(worktrees.run));
   return { kind: 'mismatched', step, mismatch: blocker, merge };
 }
 

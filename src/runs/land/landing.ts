@@ -4,7 +4,6 @@ import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { isFinal } from '#consensus/tasks/run/completion.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { isMismatch, type LandingOutcome } from '#views/landing-outcome.ts';
-import { tipOf } from '#work/git/branches.ts';
 import { adoptBaseFix, findBaseFix } from './base-fix.ts';
 import { commitsOf, landResult, type Preparation } from './delivery.ts';
 import { cleanUpAfter } from './landing-clean-up.ts';
@@ -91,5 +90,5 @@ async function needsUpdate(options: StepOptions, tasks: readonly TaskJson[]): Pr
   if (pullRequest !== undefined) return pullRequest.branch !== undefined;
   // No user has asked for the run in the clone of a stand-in, so its branches say nothing about the run.
   if (into === undefined || by.kind === 'stand-in') return false;
-  return ![undefined, run.base].includes(await tipOf(worktrees, into));
+  return ![undefined, run.base].includes(await options.port.tipOf(worktrees, into));
 }

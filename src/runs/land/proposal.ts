@@ -34,7 +34,7 @@ export async function propose(
   if (!hasWork) return undefined;
   const reason = by.kind === 'stand-in' ? await by.whyOtherLogin() : undefined;
   if (reason === undefined) return isNew ? open(options, pullRequest, ending) : add(options, pullRequest);
-  return { notices: [], value: await failedAt(isNew ? 'open' : 'add', { kind: 'other-login', reason }, worktrees) };
+  return { notices: [], value: await failedAt(isNew ? 'open' : 'add', { kind: 'other-login', reason }, options) };
 }
 
 async function open(options: StepOptions, plan: PullRequestPlan, ending: Ending): Promise<Noted<Delivery>> {
@@ -44,8 +44,8 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: Ending)
     const blocker = await prepareProposal(held, { base, isFinal: ending === 'complete' });
     return blocker ?? ({ kind: 'ready', baseCommits: await baseLackedBy(options, base) } as const);
   });
-  if (value.kind !== 'ready') return { notices, value: await failedAt('open', value, worktrees) };
-  if (signal.aborted) return { notices, value: await failedAt('open', INTERRUPTED, worktrees) };
+  if (value.kind !== 'ready') return { notices, value: await failedAt('open', value, options) };
+  if (signal.aborted) return { notices, value: await failedAt('open', INTERRUPTED, options) };
   const { baseCommits } = value;
   const { prePush, repository, root, run } = worktrees;
   const place = { repository, root, run, head: (await store.queue())?.head };
@@ -73,8 +73,8 @@ async function add(options: StepOptions, plan: PullRequestPlan): Promise<Noted<D
     const work = await workAfterRevert(options, plan);
     return { ...update, work, place: result.place, prePush: worktrees.prePush, signal };
   });
-  if (value.kind !== 'current') return { notices, value: await failedAt('add', value, worktrees) };
-  if (signal.aborted) return { notices, value: await failedAt('add', INTERRUPTED, worktrees) };
+  if (value.kind !== 'current') return { notices, value: await failedAt('add', value, options) };
+  if (signal.aborted) return { notices, value: await failedAt('add', INTERRUPTED, options) };
   return { notices, value: await publish(options, (opener) => opener.add(value)) };
 }
 
@@ -98,6 +98,6 @@ async function publish(options: StepOptions, push: (opener: Opener) => Promise<P
     return { kind: 'proposed', change, url };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    return failedAt('push', { kind: signal.aborted ? 'interrupted' : 'error', reason: error.message }, worktrees);
+    return failedAt('push', { kind: signal.aborted ? 'interrupted' : 'error', reason: error.message }, options);
   }
 }

@@ -1,11 +1,10 @@
 /** Builds the commit that would land on a target. Only creates objects. The caller holds the merge queue. */
 import type { BaseRefusal } from '#views/landing-outcome.ts';
-import { haveSameFiles, switchCommand } from '#work/git/branches.ts';
-import { isMergedInto, resultBranch } from '#work/git/place.ts';
-import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { switchCommand } from '#work/git/branches.ts';
+import { resultBranch } from '#work/git/place.ts';
 import { readLog } from '#work/worktree/record/task-start.ts';
-import { type Division, divideResult, hasTaskCommits, lackedText } from '#work/worktree/result/base-commits.ts';
-import { type ResultUpdate, updateResult } from '#work/worktree/result/stack.ts';
+import { type Division, hasTaskCommits, lackedText } from '#work/worktree/result/base-commits.ts';
+import type { ResultUpdate } from '#work/worktree/result/stack.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
 import { fateOfBase, hasDiscarded, type NamedCommit } from '../result/landing-base.ts';
 import type { HeldResult } from './held-result.ts';
@@ -33,15 +32,15 @@ const CONTAINED = { kind: 'contained' } as const;
  */
 export async function buildCandidate(result: HeldResult, head: string, onto: NamedCommit): Promise<Built> {
   const { place } = result;
-  if (await isMergedInto(place, head, onto.commit)) return CONTAINED;
-  const division = await divideResult(place, { head, target: onto.commit }, await result.work());
+  if (await result.port.isMergedInto(place, head, onto.commit)) return CONTAINED;
+  const division = await result.port.divideResult(place, { head, target: onto.commit }, await result.work());
   const move = { head, onto: onto.commit };
   const built = await (division.base.length === 0
     ? update(result, move)
     : withLackedBase(result, move, { division, text: await baseText(result, division, onto) }));
   if (built.kind !== 'updated' || built.commit === head) return built;
   // The user has squashed or rebased the result onto the target.
-  return (await haveSameFiles(place, [built.commit, onto.commit])) ? CONTAINED : built;
+  return (await result.port.haveSameFiles(place, [built.commit, onto.commit])) ? CONTAINED : built;
 }
 
 /**
@@ -57,14 +56,12 @@ async function baseText({ place }: HeldResult, { base, baseTips }: Division, ont
   return `${text} but has in rebased form`;
 }
 
-type Move = Parameters<typeof updateResult>[1];
+type Move = Parameters<HeldResult['port']['updateResult']>[1];
 
 async function update(result: HeldResult, move: Move): Promise<ResultUpdate> {
   const { head, onto } = move;
-  if (await isMergedInto(result.place, onto, head)) return { kind: 'updated', commit: head, rewritten: [] };
-  const history = await result.history();
-  const checkout = await openCheckout(result.place);
-  return updateResult(checkout, { ...history, ...move }).finally(() => checkout.release());
+  if (await result.port.isMergedInto(result.place, onto, head)) return { kind: 'updated', commit: head, rewritten: [] };
+  return result.port.updateResult(result.place, { ...(await result.history()), ...move });
 }
 
 async function withLackedBase(result: HeldResult, move: Move, base: LackedBase): Promise<Built> {

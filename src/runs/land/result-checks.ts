@@ -2,9 +2,7 @@
 
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { commitOf, privatePrefix } from '#work/git/place.ts';
-import { updateRefs } from '#work/git/refs.ts';
-import { divideResult } from '#work/worktree/result/base-commits.ts';
+import { privatePrefix } from '#work/git/place.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
 import type { ResultWork } from '../result/result-work.ts';
 import type { HeldResult } from './held-result.ts';
@@ -68,19 +66,21 @@ async function verdictBefore(result: HeldResult, check: TaskSpec): Promise<'pass
 /** The commit at which the first run of the result started. Undefined if git no longer has it. */
 async function startOf(result: HeldResult): Promise<string | undefined> {
   const { base } = (await result.work()).origin;
-  return base === null ? undefined : commitOf(result.place, base);
+  return base === null ? undefined : result.port.commitOf(result.place, base);
 }
 
 /** The tasks' work on the commit at which the run started. Undefined if it cannot be reconstructed. */
 async function resultBeforeUpdates(result: HeldResult): Promise<string | undefined> {
   const { base, place, worktrees } = result;
   // An addition to a pull request is itself the update. It must not break a check that the pull request has passed.
-  if (worktrees.pullRequest?.branch !== undefined) return commitOf(place, base);
+  if (worktrees.pullRequest?.branch !== undefined) return result.port.commitOf(place, base);
   const work = await result.work();
-  const head = work.isReconciled ? await commitOf(place, unreconciledRef(work)) : (await result.read()).head;
+  const head = work.isReconciled
+    ? await result.port.commitOf(place, unreconciledRef(work))
+    : (await result.read()).head;
   const start = await startOf(result);
   if (head === undefined || start === undefined) return undefined;
-  const division = await divideResult(place, { head, target: start }, work);
+  const division = await result.port.divideResult(place, { head, target: start }, work);
   if (division.base.length === 0) return head;
   const copy = await transplant(place, division, start);
   return copy.kind === 'updated' ? copy.commit : undefined;
@@ -90,7 +90,7 @@ async function resultBeforeUpdates(result: HeldResult): Promise<string | undefin
 export async function pinUnreconciled(result: HeldResult): Promise<void> {
   const work = await result.work();
   if (work.isReconciled) return;
-  await updateRefs(result.place, [{ ref: unreconciledRef(work), to: (await result.read()).head }]);
+  await result.port.updateRefs(result.place, [{ ref: unreconciledRef(work), to: (await result.read()).head }]);
 }
 
 function unreconciledRef({ origin }: ResultWork): string {

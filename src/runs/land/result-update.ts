@@ -2,10 +2,8 @@
 
 import { invariant } from '#base/errors/errors.ts';
 import { type Blocker, isMismatch, type Refusal } from '#views/landing-outcome.ts';
-import { advanceBranch, currentBranch, mergeCommand, tipOf } from '#work/git/branches.ts';
-import { operationOn } from '#work/git/operation.ts';
-import { isAncestor, isMergedInto } from '#work/git/place.ts';
-import { divideResult, lackedText } from '#work/worktree/result/base-commits.ts';
+import { currentBranch } from '#work/git/branches.ts';
+import { lackedText } from '#work/worktree/result/base-commits.ts';
 import { hasDiscarded, localBranch, type NamedCommit } from '../result/landing-base.ts';
 import { fetchPullBranch } from '../result/pull-branch.ts';
 import type { HeldResult } from './held-result.ts';
@@ -47,7 +45,7 @@ export function landInto(result: HeldResult, into: string, veto: LandingVeto): P
     const refusal = await veto.beforeLanding();
     if (refusal !== undefined) return refusal;
     await result.decideLanding(into, head);
-    const outcome = await advanceBranch(result.place, into, { from: target, to: head });
+    const outcome = await result.port.advanceBranch(result.place, into, { from: target, to: head });
     if (outcome === 'stale') return outcome;
     if (outcome !== 'moved')
       return (await whileBusy(result, into)) ?? { kind: 'files-in-the-way', reason: outcome.reason };
@@ -91,7 +89,7 @@ export async function catchUpWithPullBranch(
   for (let round = 0; round < MAX_ROUNDS; round += 1) {
     const onto = await fetch();
     // Merging would bring back the commits that were dropped.
-    if (onto === undefined || !(await isMergedInto(place, start, onto.commit)))
+    if (onto === undefined || !(await result.port.isMergedInto(place, start, onto.commit)))
       return { kind: 'pull-branch-lost', ...source, how: onto === undefined ? 'deleted' : 'rewritten' };
     const update = await updateOnce(result, { onto, isStale: async () => (await fetch())?.commit !== onto.commit });
     if (update.kind === 'ready' || update.kind === 'contained')
@@ -105,7 +103,7 @@ export async function catchUpWithPullBranch(
 async function discardedBase(result: HeldResult, branch: NamedCommit | undefined): Promise<string | undefined> {
   if (branch === undefined || result.worktrees.withBase === true) return undefined;
   const { head } = await result.read();
-  const division = await divideResult(result.place, { head, target: branch.commit }, await result.work());
+  const division = await result.port.divideResult(result.place, { head, target: branch.commit }, await result.work());
   return (await hasDiscarded(result.place, division)) ? lackedText(division.base, branch.name) : undefined;
 }
 
@@ -123,20 +121,20 @@ async function untilStable(result: HeldResult, into: string, hooks: RoundHooks):
 }
 
 async function runRound(result: HeldResult, into: string, { onReady, ...hooks }: RoundHooks): ReturnType<OnReady> {
-  const target = await localBranch(result.place, into);
+  const target = await result.port.tipOf(result.place, into);
   if (target === undefined && into === result.worktrees.existingTarget) return targetDeleted(result, into);
-  const isStale = async (): Promise<boolean> => (await tipOf(result.place, into)) !== target?.commit;
-  const onto = target ?? (await startOfNewBranch(result));
+  const isStale = async (): Promise<boolean> => (await result.port.tipOf(result.place, into)) !== target;
+  const onto = target === undefined ? await startOfNewBranch(result) : { name: into, commit: target };
   const update = await updateOnce(result, { ...hooks, onto, isStale });
   if (update.kind === 'stale') return 'stale';
   if (update.kind === 'contained')
     return target === undefined ? { kind: 'landed-without-base', branch: onto?.name } : undefined;
   if (isMismatch(update)) await pinUnreconciled(result);
-  return update.kind === 'ready' ? onReady(update, target?.commit) : update;
+  return update.kind === 'ready' ? onReady(update, target) : update;
 }
 
-async function whileBusy({ place }: HeldResult, into: string): Promise<Refusal | undefined> {
-  const reason = await operationOn(place, into);
+async function whileBusy({ place, port }: HeldResult, into: string): Promise<Refusal | undefined> {
+  const reason = await port.operationOn(place, into);
   return reason === undefined ? undefined : { kind: 'target-busy', reason };
 }
 
@@ -184,7 +182,7 @@ async function updateOnce(result: HeldResult, round: Round): Promise<Update> {
 async function whyBaseIsGone(result: HeldResult, { commit, included }: Candidate): Promise<Refusal | undefined> {
   const { base } = (await result.work()).origin;
   if (result.worktrees.withBase !== true || included !== undefined || base === null) return undefined;
-  if (await isAncestor(result.place, base, commit)) return undefined;
+  if (await result.port.isAncestor(result.place, base, commit)) return undefined;
   return { kind: 'base-removed', base };
 }
 
@@ -219,7 +217,7 @@ async function accept(
 async function isMovedByQueue(result: HeldResult, head: string, onto: NamedCommit | undefined): Promise<boolean> {
   const { checks, origin } = await result.work();
   if (onto === undefined || checks.length < 2 || result.checkedCommits.has(head)) return false;
-  return origin.base === null || !(await isAncestor(result.place, onto.commit, origin.base));
+  return origin.base === null || !(await result.port.isAncestor(result.place, onto.commit, origin.base));
 }
 
 /**
@@ -234,6 +232,6 @@ async function blame(result: HeldResult, failure: FailedCheck, moved: NamedCommi
   if (alone.kind !== 'failed' || (await needsWork(result, failure.check))) {
     return { ...failure, kind: 'incompatible', into, target };
   }
-  const merge = await mergeCommand(result.place, into, await result.name());
+  const merge = await result.port.mergeCommand(result.place, into, await result.name());
   return { kind: 'target-fails', into, reason: alone.reason, merge };
 }

@@ -1,3 +1,4 @@
+import type { Clock } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { QueueCommandFields, QueueFence } from '#consensus/tasks/commands/queue-command.ts';
@@ -72,7 +73,8 @@ export type LogReader = Pick<RunLog, 'defaultRunUsage' | 'runs' | 'spec' | 'task
  */
 const HOLDER = 'landing';
 
-export function liveLog(client: TaskClient, options?: ExecuteOptions): RunLog {
+/** `clock` times the renewals of `hold`. Default: the system clock. */
+export function liveLog(client: TaskClient, options?: ExecuteOptions, clock?: Clock): RunLog {
   const execute = async (command: TaskCommand): Promise<void> => void (await client.execute(command, options));
   return {
     runs: (runId) => (runId === undefined ? queryRuns(client) : client.query({ kind: 'runs', runId }, options)),
@@ -86,15 +88,18 @@ export function liveLog(client: TaskClient, options?: ExecuteOptions): RunLog {
     queue: async (name) => (await client.query({ kind: 'queue', name }, options)) ?? undefined,
     startQueue: (runId, head) => execute({ kind: 'start-queue', queue: runId, head }),
     hold: (runId, use) =>
-      withQueue(remoteQueueLog(client, runId), { holder: HOLDER, signal: new AbortController().signal }, (hold) =>
-        use({
-          fence: hold.fence.fence,
-          signal: hold.signal,
-          confirm: () => hold.report({}),
-          decide: (change) => execute({ kind: 'decide-merge', ...hold.fence, ...change, tasks: [] }),
-          record: (fields) => execute({ kind: 'record-merge', ...hold.fence, ...fields }),
-          decideLanding: (fields) => execute({ kind: 'decide-landing', ...hold.fence, ...fields }),
-        }),
+      withQueue(
+        remoteQueueLog(client, runId),
+        { clock, holder: HOLDER, signal: new AbortController().signal },
+        (hold) =>
+          use({
+            fence: hold.fence.fence,
+            signal: hold.signal,
+            confirm: () => hold.report({}),
+            decide: (change) => execute({ kind: 'decide-merge', ...hold.fence, ...change, tasks: [] }),
+            record: (fields) => execute({ kind: 'record-merge', ...hold.fence, ...fields }),
+            decideLanding: (fields) => execute({ kind: 'decide-landing', ...hold.fence, ...fields }),
+          }),
       ),
     async recordResult(runId, { setup, ...result }) {
       const keepsSetup =

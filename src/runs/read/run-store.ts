@@ -1,3 +1,4 @@
+import type { Clock } from '#base/time/clock.ts';
 import type { BareId, TaskId } from '#base/values/ids.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
@@ -42,8 +43,8 @@ export function readerOf(log: LogReader, runId: string) {
 }
 
 /** The store of a run in a running swarm. Its requests have a long timeout, because the swarm may just have started. */
-export function logStore(client: TaskClient, runId: string): RunStore {
-  return storeOf(liveLog(client, PATIENT), runId);
+export function logStore(client: TaskClient, runId: string, clock?: Clock): RunStore {
+  return storeOf(liveLog(client, PATIENT, clock), runId);
 }
 
 /** The specs of the merged tasks, in the order in which they finished. */
