@@ -83,7 +83,9 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
     case 'kept':
       return [
         mergedText(outcome.tally, result),
-        ...(outcome.isComplete ? [`to land it on the current branch and clean up: ${commandFor(outcome)}`] : []),
+        ...(outcome.isComplete
+          ? [`to land it on the current branch and clean up: ${withFollowing(outcome, landCommand(outcome.run.id))}`]
+          : []),
         ...(outcome.lacked === undefined ? [] : [`warning: git merge would also bring ${outcome.lacked}`]),
         `to merge the result: ${outcome.merge}`,
       ];
@@ -110,7 +112,10 @@ function mergedText({ merged, reverted, total }: Tally, branch: string): string 
 function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly string[] {
   const { isCancelled, result, run, tally, target } = outcome;
   const missed = target.pullRequest ? 'no pull request was opened or updated' : `${target.into} was not updated`;
-  const [fact, land] = [`${mergedText(tally, result)}, but ${missed}`, commandFor(outcome)];
+  const [fact, land] = [
+    `${mergedText(tally, result)}, but ${missed}`,
+    withFollowing(outcome, landCommand(outcome.run.id)),
+  ];
   if (isCancelled) return [`${fact}: the run was cancelled`, `to land the merged work: ${land}`];
   const advice = `to land only the merged work: raft-manager runs cancel ${run.id} && ${land}`;
   return [`${fact}: the run lands when it finishes`, advice];
@@ -223,7 +228,7 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
 
 function explainBase(refusal: BaseRefusal, facts: LandingFacts): Explanation {
   const { cause, cherryPick, commits, isDiscarded, otherBranch = 'BRANCH' } = refusal;
-  const land = (flag: string): string => commandFor(facts, `${targetCommand(facts)} ${flag}`);
+  const land = (flag: string): string => withFollowing(facts, `${targetCommand(facts)} ${flag}`);
   const caveat = isDiscarded ? ', including what you have amended or dropped' : '';
   return [
     `the result builds on ${commits}, and ${causeText(cause)}`,
@@ -259,7 +264,7 @@ function storedCommand({ follow, run }: LandingFacts): string {
 }
 
 /** Extends the command `land` so that it also follows, if this landing leads to a pull request that is to be followed. */
-function commandFor({ follow, run, target }: LandingFacts, land = landCommand(run.id)): string {
+function withFollowing({ follow, target }: LandingFacts, land: string): string {
   return follow === undefined || target.pullRequest === undefined ? land : `${land} && ${follow}`;
 }
 
@@ -273,5 +278,5 @@ function targetCommand({ run, target: { into, pullRequest } }: LandingFacts): st
 function retryCommand(facts: LandingFacts): string {
   const { into = null, pullRequest, withBase } = facts.target;
   const land = pullRequest === undefined && into === facts.run.into ? landCommand(facts.run.id) : targetCommand(facts);
-  return commandFor(facts, typeof withBase === 'boolean' ? `${land} --${withBase ? '' : 'no-'}with-base` : land);
+  return withFollowing(facts, typeof withBase === 'boolean' ? `${land} --${withBase ? '' : 'no-'}with-base` : land);
 }

@@ -45,12 +45,12 @@ export class Lander {
     return task;
   }
 
-  /** See `landResult`. */
+  /** Delivers the result of the closed run, and records the outcome. */
   land(ending: Ending): Promise<LandingOutcome> {
     return landResult(this.#options, ending, this.#preparation);
   }
 
-  /** See `cleanUpAfter`. */
+  /** Removes merged worktrees, and the branches unless they are still needed. Adds notices about what remains. */
   cleanUp(outcome: LandingOutcome, ending: Ending): Promise<LandingOutcome> {
     return cleanUpAfter(this.#options, outcome, ending);
   }
