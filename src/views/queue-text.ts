@@ -1,5 +1,5 @@
 /** How all surfaces name the phase of a task and the state of a merge queue. */
-import { BASE_FAILS } from '#consensus/tasks/queue/queue-record.ts';
+import { noticeKind } from '#consensus/tasks/queue/queue-record.ts';
 import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
 import { countsText, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { isCompletedUnmet } from './goal-report.ts';
@@ -47,7 +47,7 @@ export function queueProblems({ baseFailure, waitsFor }: QueueJson, quote = (tex
 
 /** The notices for a view that also shows `baseFailure`. */
 export function currentNotices({ notices }: QueueJson): readonly string[] {
-  return notices.filter((notice) => !notice.startsWith(BASE_FAILS));
+  return notices.filter((notice) => noticeKind(notice) !== 'base-fails');
 }
 
 /** True if a run's queue is worth showing: it is in use, or has something to report. */

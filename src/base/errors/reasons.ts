@@ -45,6 +45,15 @@ export function isConflictReason(reason: string): boolean {
   return reason.startsWith(conflictReason([]));
 }
 
+/** The reason of a task that is parked because it adds a secret or other content that must not land. */
+export function heldBackReason(findings: string): string {
+  return `held back: ${findings}`;
+}
+
+export function isHeldBackReason(reason: string): boolean {
+  return reason.startsWith(heldBackReason(''));
+}
+
 const OUTAGE_START = 'waiting out an outage (';
 
 /** One line for an `Outage`. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { hasCode, type SwarmError } from '#base/errors/errors.ts';
 import { tolerate } from '#base/time/request-retry.ts';
-import { ABANDONED } from '#consensus/tasks/task/submission.ts';
+import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
@@ -19,7 +19,7 @@ const MAX_CONCURRENT_QUERIES = 16;
 export async function planForSwarm(client: Client, parsed: ParsedSource, placement?: Placement): Promise<ImportPlan> {
   const all = await client.query({ kind: 'tasks' });
   // A task of an abandoned submission is treated as nonexistent, because its id can be submitted again.
-  const tasks = all.filter(({ reason, state }) => state !== 'cancelled' || reason !== ABANDONED);
+  const tasks = all.filter((task) => task.state !== 'cancelled' || submissionStatus(task) !== 'abandoned');
   const own = ownTasks(parsed, tasks);
   const open = parsed.items.flatMap(({ key }) => own.get(key) ?? []);
   const details = new Map<string, TaskDetail>();

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { waitsForSubmission } from '#consensus/tasks/task/submission-gate.ts';
+import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
 import { microsOf } from '#consensus/tasks/task/usage.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
@@ -227,8 +227,8 @@ function isSame(item: Item, work: KnownWork): boolean {
 }
 
 /** Whether the task's submission was interrupted, so that it waits at a gate for its text. */
-function isPlaceholder({ reason }: KnownWork): boolean {
-  return waitsForSubmission(reason);
+function isPlaceholder(work: KnownWork): boolean {
+  return submissionStatus(work) === 'waiting';
 }
 
 /** The fields of a submitted task that a revision preserves. */

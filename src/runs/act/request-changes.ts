@@ -1,7 +1,7 @@
 /** Sends a user's review of a diff to the agent of the task, and resumes the task if it waits. */
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_NOTE_CHARS, MAX_UNDELIVERED_CHARS } from '#base/limits/tasks.ts';
-import { choicesOf, HELD_BACK, waitsForPerson } from '#consensus/tasks/task/decision.ts';
+import { choicesOf, isHeldBack, waitsForPerson } from '#consensus/tasks/task/decision.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { execute } from '#swarm/client/task-requests.ts';
 import { type LineComment, lineCommentText } from '#views/line-comments.ts';
@@ -54,13 +54,13 @@ function takesAnswer(task: TaskDetail): boolean {
  */
 export function reviewMessages(
   comments: readonly LineComment[],
-  { reason }: Pick<TaskDetail, 'reason'>,
+  task: Pick<TaskDetail, 'code' | 'evidence' | 'reason' | 'state'>,
 ): readonly string[] {
   const messages: string[] = [];
   for (const comment of comments) {
     const { quote: _quote, ...unquoted } = comment;
     // The log cannot store half of a surrogate pair.
-    const text = lineCommentText(reason.startsWith(HELD_BACK) ? unquoted : comment).replaceAll(/\p{Cs}/gu, '\uFFFD');
+    const text = lineCommentText(isHeldBack(task) ? unquoted : comment).replaceAll(/\p{Cs}/gu, '\uFFFD');
     if (text.length > MAX_NOTE_CHARS) throw tooLong(comment, text.length);
     const joined = `${messages.at(-1)}\n\n${text}`;
     if (messages.length > 0 && joined.length <= MAX_NOTE_CHARS) messages[messages.length - 1] = joined;

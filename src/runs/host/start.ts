@@ -10,8 +10,7 @@ import { isFinal } from '#consensus/tasks/run/completion.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
 import { choicesOf, commandFor, type Decisions, waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import { ABANDONED } from '#consensus/tasks/task/submission.ts';
-import { waitsForSubmission } from '#consensus/tasks/task/submission-gate.ts';
+import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
@@ -177,7 +176,7 @@ export async function queueTasks(client: TaskClient, run: PlannedRun, options: Q
   const { review, warn } = options;
   const known = run.resumedIn === undefined ? [] : await client.query({ kind: 'tasks' }, PATIENT);
   const ids = new Set(known.map(({ id }) => id));
-  const isIncomplete = known.some(({ reason }) => reason === ABANDONED || waitsForSubmission(reason));
+  const isIncomplete = known.some((task) => submissionStatus(task) !== undefined);
   if (run.tasks.length > 0 && (isIncomplete || !run.tasks.some(({ id }) => ids.has(id))))
     return submit(client, run, options);
   const completed = new Set(known.filter(({ state }) => state === 'completed').map(({ id }) => id));

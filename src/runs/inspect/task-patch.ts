@@ -1,7 +1,7 @@
 /** Finds the changes of a task in the repository of its run. */
 import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
-import { HELD_BACK } from '#consensus/tasks/task/decision.ts';
+import { isHeldBack } from '#consensus/tasks/task/decision.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { type Patch, readPatch } from '#work/worktree/diff/task-work.ts';
@@ -29,7 +29,7 @@ export async function readTaskPatch({ run, task }: FoundTask, destination: 'term
   const machine = otherMachine(task.machine);
   if (patch === undefined && machine !== undefined) throw refusal(`they are on ${machine}; run this command there`);
   if (patch === undefined) throw refusal(`it is ${task.state}, and has no worktree or commit on this machine`);
-  if (destination === 'terminal' || !task.reason.startsWith(HELD_BACK)) return patch;
+  if (destination === 'terminal' || !isHeldBack(task)) return patch;
   const command = `git diff ${patch.base.slice(0, 12)} ${task.commit?.slice(0, 12) ?? 'BRANCH'}`;
   throw refusal(`they are held back and may contain a secret; use a terminal, or run "${command}"`);
 }

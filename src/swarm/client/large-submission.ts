@@ -5,8 +5,7 @@ import { tolerate } from '#base/time/request-retry.ts';
 import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
 import type { SubmitCommand, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import { ABANDONED, OUTLINE_TITLE } from '#consensus/tasks/task/submission.ts';
-import { gateOfSubmission } from '#consensus/tasks/task/submission-gate.ts';
+import { gateOfSubmission, OUTLINE_TITLE, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import type { ExecuteOptions, Swarm } from '../port.ts';
 
 /** Left for the numbers of the client's session. */
@@ -70,7 +69,7 @@ export async function submitLarge(
   );
   // The coordinator took this client for dead, for example because its machine slept.
   const isAbandoned = (await swarm.query({ kind: 'tasks' }, options)).some(
-    ({ id, reason }) => reason === ABANDONED && submitted.taskIds.includes(id),
+    (task) => submissionStatus(task) === 'abandoned' && submitted.taskIds.includes(task.id),
   );
   return isAbandoned ? submitLarge(swarm, command, options) : submitted;
 }

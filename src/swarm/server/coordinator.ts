@@ -9,8 +9,7 @@ import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
 import { helps, hostLeaseMs } from '#consensus/tasks/run/sharing.ts';
 import { RETRY_PAUSED_LEVEL } from '#consensus/tasks/task/lifecycle.ts';
-import { ABANDONED } from '#consensus/tasks/task/submission.ts';
-import { submissionOfGate, waitsForSubmission } from '#consensus/tasks/task/submission-gate.ts';
+import { ABANDONED, submissionOfGate } from '#consensus/tasks/task/submission-gate.ts';
 import { hasOpenTasks, leaseOf } from '#consensus/tasks/task/task.ts';
 import { hasLimits, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import { LevelRaiser, type LevelRaiserOptions } from './level-raiser.ts';
@@ -334,9 +333,7 @@ export class IncompleteSubmissions {
   }
 
   onApplied(events: readonly TaskEvent<FullId>[]): void {
-    for (const event of events) {
-      if (event.type === 'task' && event.to === 'parked' && waitsForSubmission(event.reason)) this.#note(event.taskId);
-    }
+    for (const event of events) if (event.type === 'task' && event.to === 'parked') this.#note(event.taskId);
   }
 
   #note(id: string): void {

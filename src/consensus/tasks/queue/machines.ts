@@ -9,7 +9,7 @@ import type { MachineState } from '../machine/state.ts';
 import { worksFor } from '../run/sharing.ts';
 import { bareId } from '../task/task-id.ts';
 import { checkKey } from './check-key.ts';
-import { BASE_FAILS_THERE, type MachineChecks, type MachineFailure, type QueueRecord } from './queue-record.ts';
+import { baseFailureNotice, type MachineChecks, type MachineFailure, type QueueRecord } from './queue-record.ts';
 
 /** First level at which the queue records where its checks have passed and failed. */
 export const MACHINE_CHECKS_LEVEL = 8;
@@ -134,8 +134,7 @@ export function afterBaseFailure(
     const rank = (one: MachineFailure): number => rankOf(state, queue, one.machine);
     return { queue, failure: failures.reduce((best, one) => (rank(one) <= rank(best) ? one : best)).reason };
   }
-  const notice = `on ${machine}${BASE_FAILS_THERE}${reason}. It is tried on another machine`;
-  return { queue, ...(!isAmong(earlier, machine) && { notice }) };
+  return { queue, ...(!isAmong(earlier, machine) && { notice: baseFailureNotice(reason, machine) }) };
 }
 
 const CHECK_FAILURES: ReadonlySet<Rejection['code']> = new Set(['VERIFY_FAILED', 'SETUP_FAILED', 'BASE_FAILING']);

@@ -19,7 +19,7 @@ import {
   mustHandOver,
   preferredTo,
 } from './machines.ts';
-import { BASE_FAILS, isInQueue, type MergeRequest, type QueueRecord } from './queue-record.ts';
+import { baseFailureNotice, isInQueue, type MergeRequest, type QueueRecord } from './queue-record.ts';
 
 export type HeldQueue = QueueRecord & Required<Pick<QueueRecord, 'lease'>>;
 export type Requester = TaskRecord & { readonly merge: MergeRequest };
@@ -105,10 +105,10 @@ function putBase(
   { failure, notice: other }: { readonly failure?: string; readonly notice?: string | undefined },
 ): void {
   const isNew = failure !== undefined && failure !== known;
-  const notice = `${BASE_FAILS}: ${failure}. Only work that makes it pass is merged`;
+  const notice = isNew ? baseFailureNotice(failure) : other;
   // Tasks can have different commands, so a head that has passed one may fail another.
   const verified = queue.verified || failure === undefined;
-  putQueue(change, { ...queue, verified, ...present({ failure }) }, isNew ? { notice } : present({ notice: other }));
+  putQueue(change, { ...queue, verified, ...present({ failure }) }, present({ notice }));
 }
 
 /** The head may pass now, so work that was parked because it failed gets another try, without its agent. */

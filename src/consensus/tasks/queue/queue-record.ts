@@ -14,7 +14,7 @@ export const SPLIT_NOTICE_LEVEL = 9;
 export const BASE_FAILS = 'the base fails without any new work';
 
 /** Follows the name of a machine, in the notice about a base that may yet pass on another. */
-export const BASE_FAILS_THERE = ', the base fails: ';
+const BASE_FAILS_THERE = ', the base fails: ';
 
 /** A merge that is decided, and that the branches may not show yet. */
 export interface MergeDecision extends Rewrite {
@@ -156,15 +156,25 @@ export function isMergeable(request: Pick<MergeRequest, 'status'> | undefined): 
   return request?.status === 'waiting' || request?.status === 'verifying' || request?.status === 'standby';
 }
 
+/** The notice that the base fails. With `machine`, it has failed only there so far. */
+export function baseFailureNotice(failure: string, machine?: string): string {
+  return machine === undefined
+    ? `${BASE_FAILS}: ${failure}. Only work that makes it pass is merged`
+    : `on ${machine}${BASE_FAILS_THERE}${failure}. It is tried on another machine`;
+}
+
+/** Tells the two forms of `baseFailureNotice` from other notices. The log stores a notice only as text. */
+export function noticeKind(notice: string): 'base-fails' | 'base-fails-on-machine' | 'other' {
+  if (notice.startsWith(BASE_FAILS)) return 'base-fails';
+  return notice.includes(BASE_FAILS_THERE) ? 'base-fails-on-machine' : 'other';
+}
+
 /**
  * The notices that are still true: of those about a failing base only the latest, and only while the head fails. A base that
  * has since failed on every machine says nothing about the first.
  */
 export function validNotices({ failure, notices }: Pick<QueueRecord, 'failure' | 'notices'>): readonly string[] {
-  const latest = notices.findLastIndex((notice) => notice.startsWith(BASE_FAILS));
-  return notices.filter((notice, at) =>
-    notice.startsWith(BASE_FAILS)
-      ? at === latest && failure !== undefined
-      : at > latest || !notice.includes(BASE_FAILS_THERE),
-  );
+  const kinds = notices.map(noticeKind);
+  const latest = kinds.lastIndexOf('base-fails');
+  return notices.filter((_, at) => (at === latest ? failure !== undefined : at > latest || kinds[at] === 'other'));
 }

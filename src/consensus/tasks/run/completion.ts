@@ -1,5 +1,5 @@
 /** When the work of a run is over. */
-import { waitsForSubmission } from '../task/submission-gate.ts';
+import { submissionStatus } from '../task/submission-gate.ts';
 import { isSettled, type TaskJson, type TaskState } from '../task/task.ts';
 
 type Progress = Pick<TaskJson, 'dependsOn' | 'id' | 'state'>;
@@ -14,7 +14,7 @@ export function isActive(state: TaskState): boolean {
  * without a decision.
  */
 export function canProgress(tasks: readonly (Progress & { readonly reason?: string })[]): boolean {
-  if (tasks.some(({ reason = '', state }) => state === 'parked' && waitsForSubmission(reason))) return true;
+  if (tasks.some((task) => task.state === 'parked' && submissionStatus(task) === 'waiting')) return true;
   const incomplete = new Set(tasks.filter(({ state }) => state !== 'completed').map(({ id }) => id));
   return tasks.some(({ dependsOn, state }) => !isSettled(state) && !dependsOn.some((id) => incomplete.has(id)));
 }

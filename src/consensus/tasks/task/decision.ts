@@ -1,6 +1,7 @@
+import { isHeldBackReason } from '#base/errors/reasons.ts';
 import type { CommandOf } from '../commands/command.ts';
 import { type DeniedCommands, type GrantScope, grantableCommands } from './denial.ts';
-import { waitsForSubmission } from './submission-gate.ts';
+import { submissionStatus } from './submission-gate.ts';
 import { isFinished, type TaskJson } from './task.ts';
 
 /** What a person can decide on a task that waits for one. */
@@ -19,16 +20,24 @@ export type Decisions = ReadonlyMap<string, Decision>;
 /**
  * True when the task needs a decision by a person. A failed task counts only in a run, which does not end without it.
  */
-export function waitsForPerson(
-  { reason, state }: Pick<TaskJson, 'reason' | 'state'>,
-  place: 'run' | 'service',
-): boolean {
-  if (state === 'failed') return place === 'run';
-  return state === 'parked' && !waitsForSubmission(reason);
+export function waitsForPerson(task: Pick<TaskJson, 'reason' | 'state'>, place: 'run' | 'service'): boolean {
+  if (task.state === 'failed') return place === 'run';
+  return task.state === 'parked' && submissionStatus(task) !== 'waiting';
 }
 
-/** Starts the reason of a task that is parked because it adds a secret or other content that must not land. */
-export const HELD_BACK = 'held back: ';
+/**
+ * Whether the task's changes may contain a secret, and so must stay out of logs and messages. A log below level 6 has no
+ * holds, and says so only in the reason.
+ */
+export function isHeldBack({
+  code,
+  evidence,
+  reason,
+  state,
+}: Pick<TaskJson, 'code' | 'evidence' | 'reason' | 'state'>): boolean {
+  const awaitsApproval = state === 'parked' && code === 'NEEDS_APPROVAL';
+  return (awaitsApproval && evidence?.holds?.some(({ kind }) => kind === 'content')) || isHeldBackReason(reason);
+}
 
 /** What the log accepts for a task that waits. */
 export function choicesOf(

@@ -1,6 +1,7 @@
 import type { FullId } from '#base/values/ids.ts';
 import { type Change, putTask } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
+import { gateReason } from './submission-gate.ts';
 import type { TaskPhase, TaskRecord } from './task.ts';
 import { bareId } from './task-id.ts';
 
@@ -17,11 +18,7 @@ export function queueTask(change: Change, record: TaskRecord, queue: { notBefore
   }
   const { gate, dependsOn } = record.spec;
   if (gate !== undefined && !record.approved && dependsOn.every((id) => isCompleted(change.state, id))) {
-    putTask(change, {
-      ...record,
-      phase: { state: 'parked', cause: 'gate' },
-      reason: `waits for approval: ${gate}`,
-    });
+    putTask(change, { ...record, phase: { state: 'parked', cause: 'gate' }, reason: gateReason(gate) });
     return;
   }
   const phase: TaskPhase = { state: 'queued', notBefore: queue.notBefore };

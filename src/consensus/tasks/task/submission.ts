@@ -11,7 +11,7 @@ import { whySealed } from '../run/run-lifecycle.ts';
 import { refuseMixed } from '../run/strict-results.ts';
 import { cyclesIn } from './cycles.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
-import { submissionOfGate } from './submission-gate.ts';
+import { OUTLINE_TITLE, submissionOfGate, submissionStatus } from './submission-gate.ts';
 import { isFinished, type TaskRecord } from './task.ts';
 import { splitTaskId } from './task-id.ts';
 
@@ -97,21 +97,13 @@ function findFault(state: MachineState, tasks: readonly TaskSpec<FullId>[]): Ref
   return refuse('CYCLIC_DEPENDENCY', `tasks wait for each other: ${[...cycle, cycle[0]].join(' → ')}`);
 }
 
-// Submissions that are larger than one command: `swarm/client/large-submission.ts` sends the texts of their tasks
-// afterwards. Until all texts are in the log, a gate keeps the tasks from starting.
-
-/** Title of a task whose text is not in the log yet. */
-export const OUTLINE_TITLE = 'the text of this task follows';
-/** Reason of tasks that were cancelled because the rest of their submission never came. */
-export const ABANDONED = 'its submission was not completed; submit it again';
-
 /** First level at which the tasks of an abandoned submission can be replaced. */
 const ABANDONED_LEVEL = 5;
 
 /** True for a task that another submission may replace. */
 function isAbandoned({ level, tasks }: MachineState, id: string): boolean {
   const record = tasks.get(id);
-  return level >= ABANDONED_LEVEL && record?.phase.state === 'cancelled' && record.reason === ABANDONED;
+  return level >= ABANDONED_LEVEL && record?.phase.state === 'cancelled' && submissionStatus(record) === 'abandoned';
 }
 
 export interface IncompleteSubmission {

@@ -4,7 +4,7 @@ import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { oneLine } from '#base/values/text.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { type Choice, choicesOf, type Decision, HELD_BACK } from '#consensus/tasks/task/decision.ts';
+import { type Choice, choicesOf, type Decision, isHeldBack } from '#consensus/tasks/task/decision.ts';
 import { grantableCommands, whyUngrantable } from '#consensus/tasks/task/denial.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -101,7 +101,7 @@ export function listedLines(task: ReviewedTask, changes: TaskChanges | undefined
     return `raft-manager ${parent} ${choice} ${task.id}${ARGUMENTS[choice] ?? ''}${remark}`;
   });
   // This output often ends up in a log.
-  const shown = changes && task.reason.startsWith(HELD_BACK) ? { ...changes, text: undefined } : changes;
+  const shown = changes && isHeldBack(task) ? { ...changes, text: undefined } : changes;
   return [
     ...headerLines(task, 0),
     ...diffLines(shown),

@@ -2,7 +2,7 @@ import { plainLines } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import { waitsForSubmission } from '#consensus/tasks/task/submission-gate.ts';
+import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import type { TaskJson, TaskState } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
@@ -347,7 +347,7 @@ function taskEvent(change: TaskChange, task: TaskJson | undefined): ProgressEven
       return { ...named, type: 'cancelled', elapsedMs };
     case 'parked':
       // The task is parked only briefly, until its submission is complete.
-      if (waitsForSubmission(reason)) return undefined;
+      if (submissionStatus({ reason }) === 'waiting') return undefined;
       return { ...named, type: to, reason };
     case 'failed':
     case 'blocked':

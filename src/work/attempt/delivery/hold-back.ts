@@ -1,10 +1,10 @@
 /** Keeps content that must not land out of the remote and the merge queue, until it is removed or approved. */
 
+import { heldBackReason } from '#base/errors/reasons.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { asBlock } from '#base/values/quote.ts';
 import { clip, firstItems } from '#base/values/text.ts';
-import { HELD_BACK } from '#consensus/tasks/task/decision.ts';
 import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
 import type { Described, Finding } from '../../checks/held/inspector.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
@@ -48,7 +48,7 @@ export async function holdBack(attempt: ActiveAttempt, work: Record<'commit' | '
   const screening = { commit, ...(approved.length > 0 && { approvedContent: summary(approved) }) };
   if (removed.length > 0) report(`squashed earlier commits of the task, which contained ${summary(removed)}\n`);
   if (findings.length === 0 || (await attempt.isRequested?.(commit))) return screening;
-  const reason = `${HELD_BACK}${summary(findings)}`;
+  const reason = heldBackReason(summary(findings));
   const subjects = findings.map(({ path = '', rule }) => `${rule} ${path}`);
   if (task.prompt !== undefined && (await isFirstWarning(attempt, subjects))) {
     const onTold = () => recordWarning(attempt, subjects);

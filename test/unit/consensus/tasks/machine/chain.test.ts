@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MAX_CHAIN_LENGTH, MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
-import { ABANDONED } from '#consensus/tasks/task/submission.ts';
+import { ABANDONED } from '#consensus/tasks/task/submission-gate.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../../../support/tasks/log.ts';
 import { RunLog } from '../../../../support/tasks/run-log.ts';
 
