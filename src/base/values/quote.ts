@@ -41,6 +41,11 @@ function unusedTag(text: string): string {
   }
 }
 
+/** Whether an `asBlock` begins after the first line of `text`. */
+export function hasBlock(text: string): boolean {
+  return text.includes('\n===== BEGIN ');
+}
+
 /** The contents of the blocks in a prompt, with their labels, and the text around them. */
 export function splitBlocks(prompt: string): readonly { readonly label?: string; readonly text: string }[] {
   const pieces = prompt.split(/^===== BEGIN (.*) (\[[\da-f]{8}\])\n((?:(?!===== BEGIN ).*\n)*?)===== END \1 \2$/m);

@@ -51,8 +51,17 @@ const MARKER_LINE =
 const FENCE = /^ {0,3}(`{3,}|~{3,})(.*)$/;
 const LIST_ITEM = /^(?:\s|[-*+•] |\(?(?:\d{1,3}|[A-Za-z])[.)] )/;
 const QUESTION_END = /[\p{L}\p{N}][`'")\]*_.]{0,4} ?[?？؟]{1,3}[*_")]{0,3}$/u;
-/** The line that an executor adds after the agent's words. */
-export const DENIAL_NOTICE = /^\[(permission denied for|a hook blocked): .*\]$/;
+
+/** The line that an executor adds after the agent's words about `denied` tools. Those in `blocked` were stopped by a hook. */
+export function denialNotice(denied: readonly string[], blocked: readonly string[] = []): string {
+  const others = denied.filter((tool) => !blocked.includes(tool));
+  const part = (label: string, tools: readonly string[]) => (tools.length === 0 ? [] : `${label}: ${tools.join(', ')}`);
+  return `[${[part('permission denied for', others), part('a hook blocked', blocked)].flat().join('; ')}]`;
+}
+
+export function isDenialNotice(line: string): boolean {
+  return /^\[(permission denied for|a hook blocked): .*\]$/.test(line);
+}
 
 /**
  * A marker counts if only other markers, lists, code and questions follow it, or if it is the only one and starts the
@@ -219,7 +228,7 @@ function parseLines(message: string): readonly Line[] {
     .trimEnd()
     .split(/\r\n?|[\n\u2028\u2029]/)
     .map((text) => text.trimEnd());
-  if (DENIAL_NOTICE.test(texts.at(-1) ?? '')) texts.pop();
+  if (isDenialNotice(texts.at(-1) ?? '')) texts.pop();
   const first = texts.findIndex((text) => text !== '');
   return withFences(texts.slice(Math.max(0, first))).lines;
 }

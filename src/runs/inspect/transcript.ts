@@ -4,7 +4,8 @@ import { ifSwarmError } from '#base/errors/errors.ts';
 import type { AttemptJson, TaskDetail, TaskJson, TaskState } from '#consensus/tasks/task/task.ts';
 import { readTranscriptFile, type TranscriptEntry } from '#swarm/data-dir/transcript-file.ts';
 import { historyName, TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
-import { hasFailedVerification, lastVerifyOutput } from '#views/failed-verification.ts';
+import { lastVerifyOutput } from '#views/check-output.ts';
+import { hasFailedVerification } from '#views/failed-verification.ts';
 import type { FoundTask } from '../project/project.ts';
 
 export interface AttemptTranscript extends AttemptJson {

@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
-import { withMarkers } from '#work/attempt/claim/markers.ts';
+import { withMarkers } from '#definitions/agents/report-requests.ts';
 import { type Execution, type Executor, SUSPENDED } from '#work/executors/port.ts';
 import { checkExecutor, createExecutor } from '#work/executors/registry.ts';
 import { type Assignment, resultOf, runWork, type Work } from './work.ts';

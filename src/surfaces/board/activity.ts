@@ -3,6 +3,7 @@
 import type { BareId } from '#base/values/ids.ts';
 import { relativeTo } from '#runs/read/relative-paths.ts';
 import { SINGLE_TASKS } from '#runs/submit/worktree-plan.ts';
+import { readCallLine } from '#work/executors/call-line.ts';
 
 export interface ActivityPlace {
   readonly taskId: BareId;
@@ -26,10 +27,10 @@ const TOOLS: readonly { readonly names: RegExp; readonly verb: string; readonly 
   { names: /^(todowrite|write_todos)$/, verb: 'Updating its to-do list:', alone: 'Updating its to-do list' },
 ];
 
-/** `Editing src/date.ts` for `→ Edit: /work/app.worktrees/RUN/TASK/src/date.ts`; see `callLine`. */
+/** `Editing src/date.ts` for `→ Edit: /work/app.worktrees/RUN/TASK/src/date.ts`. */
 export function activityText(line: string, { repository, runId, taskId }: ActivityPlace): string {
   const relative = relativeTo({ repository, taskId, run: runId ?? SINGLE_TASKS, mayShareCheckout: true });
-  const [, name, argument] = /^→ ([^:]+)(?:: (.*))?$/.exec(line) ?? [];
+  const { argument, name } = readCallLine(line);
   if (name === undefined) return relative(line);
   const tool = TOOLS.find(({ names }) => names.test(name.toLowerCase()));
   const call = `Calling ${name.replace(/^mcp__.+__/, '')}`;

@@ -1,13 +1,14 @@
 /** Splits the transcript of a task into its conversation and the output of its checks. */
 
-import { withoutMiddle } from '#base/values/text.ts';
+import { shortened, withoutMiddle } from '#base/values/text.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '#runs/inspect/transcript.ts';
+import { type CheckPart, checkParts } from '#views/check-output.ts';
 import { agentAndMachine } from '#views/machines.ts';
 import { commentText } from '#work/attempt/comments.ts';
 import { STRUCTURED_TOOL } from '#work/executors/agent-cli/claude-code/events.ts';
 import { reportText } from '#work/executors/agent-result.ts';
-import { callLine } from '#work/executors/call-line.ts';
+import { callArgument } from '#work/executors/call-line.ts';
 import { outputLines } from './output.ts';
 import type { CheckOutput, Checks, ConversationItem, ConversationPage, Speaker, ToolArgument } from './task-wire.ts';
 
@@ -17,11 +18,10 @@ const MAX_PAGE_CHARS = 400_000;
 const MAX_CHECKS = 20;
 /** The limit of one text. `task logs` prints it in full. */
 const MAX_TEXT_CHARS = 16 * 1024;
+/** The limit of the argument that stands for a collapsed tool call. */
+const MAX_SUMMARY_CHARS = 156;
 /** More than fit in the transcript of one attempt. */
 const ITEMS_PER_ATTEMPT = 2 ** 20;
-
-/** The lines with which a worker starts the output of a check, a review and a verdict. */
-const HEADINGS = /^(?=verify: |review of [0-9a-f]{12} by |review: )/m;
 
 type Entry = AttemptTranscript['entries'][number];
 type Content = ConversationItem extends infer Item ? (Item extends unknown ? Omit<Item, 'n'> : never) : never;
@@ -62,8 +62,10 @@ function contentsOf(transcript: AttemptTranscript, task: ConversationSource['tas
   let by: Speaker = 'agent';
   for (const entry of entries) {
     if (entry.type === 'check') {
-      contents.push(...entry.text.split(HEADINGS).flatMap((part) => markerOf(part, entry.at)));
-      by = speakerAfter(entry.text);
+      const parts = checkParts(entry.text);
+      contents.push(...parts.flatMap((part) => markerOf(part, entry.at)));
+      // The steps of a reviewer are in the same transcript, between the start of its review and the next check.
+      by = parts.at(-1)?.kind === 'review' ? 'reviewer' : 'agent';
     } else if (entry.type === 'feedback') contents.push(...feedbackOf(entry.text, entry.at, task));
     else if (entry.type !== 'tool-result' || !reports.has(entry.id)) {
       const content = contentOf(entry, by);
@@ -79,11 +81,6 @@ function withoutRepetition(contents: readonly Content[]): readonly Content[] {
   const [message, reason] = contents.slice(-2);
   if (message?.kind !== 'message' || reason?.kind !== 'notice') return contents;
   return message.text.toLowerCase().endsWith(reason.text.toLowerCase()) ? contents.slice(0, -1) : contents;
-}
-
-/** The steps of a reviewer are in the same transcript, between the start of its review and the next check. */
-function speakerAfter(check: string): Speaker {
-  return check.split(HEADINGS).at(-1)?.startsWith('review of ') === true ? 'reviewer' : 'agent';
 }
 
 function contentOf(entry: Entry, by: Speaker): Content {
@@ -110,11 +107,12 @@ function contentOf(entry: Entry, by: Speaker): Content {
 }
 
 /** The conversation has the verdict of a review, but only the heading of a check. */
-function markerOf(part: string, at: number): readonly Content[] {
-  if (part.startsWith('review: ')) {
-    return [{ kind: 'message', at, by: 'reviewer', text: verdictOf(part) }];
-  }
-  return part.startsWith('verify: ') ? [{ kind: 'check', at, text: part.split('\n', 1)[0] ?? '' }] : [];
+function markerOf(part: CheckPart, at: number): readonly Content[] {
+  if (part.kind === 'verify') return [{ kind: 'check', at, text: part.text.split('\n', 1).join() }];
+  if (part.kind !== 'verdict') return [];
+  const label = VERDICTS[part.verdict];
+  const text = label === undefined ? part.text : `${label}: ${part.summary}`;
+  return [{ kind: 'message', at, by: 'reviewer', text: text.trimEnd() }];
 }
 
 const VERDICTS: Readonly<Record<string, string>> = {
@@ -123,10 +121,6 @@ const VERDICTS: Readonly<Record<string, string>> = {
   escalate: 'Escalated',
   'no verdict': 'No verdict',
 };
-
-function verdictOf(text: string): string {
-  return text.trimEnd().replace(/^review: ([a-z -]+)(?=:)/, (all, verdict: string) => VERDICTS[verdict] ?? all);
-}
 
 /** An agent receives the messages of users and the result of a check as one text. The log says which part is a user's. */
 function feedbackOf(text: string, at: number, { notes }: ConversationSource['task']): readonly Content[] {
@@ -153,8 +147,8 @@ function displayed(content: Content, source: ConversationSource): Content {
   if (content.kind === 'attempt' || content.kind === 'missing' || content.kind === 'user') return content;
   if (content.kind !== 'call') return { ...content, text: displayedText(content.text, source) };
   const input = content.input.map(({ name, text }) => ({ name, text: displayedText(text, source) }));
-  const line = callLine({ name: '', input: Object.fromEntries(input.map(({ name, text }) => [name, text])) });
-  const summary = line.slice('→ : '.length);
+  const argument = callArgument(Object.fromEntries(input.map(({ name, text }) => [name, text])));
+  const summary = shortened(argument ?? '', MAX_SUMMARY_CHARS);
   return { ...content, summary, input: input.filter(({ text }) => text !== summary) };
 }
 
@@ -182,14 +176,14 @@ function checksIn({ attempt, entries }: AttemptTranscript, task: ConversationSou
   const setup = task.worktree?.setup;
   return entries.flatMap((entry, index) => {
     if (entry.type !== 'check') return [];
-    return entry.text.split(HEADINGS).flatMap((part, position) => {
+    return checkParts(entry.text).flatMap(({ kind, text }, position) => {
       const head = { attempt, at: entry.at };
-      if (part.startsWith('review') && HEADINGS.test(part)) return [];
-      const [first = '', ...rest] = part.split('\n');
-      if (part.startsWith('verify: ')) return { ...head, title: first, text: rest.join('\n') };
+      if (kind === 'review' || kind === 'verdict') return [];
+      const [first = '', ...rest] = text.split('\n');
+      if (kind === 'verify') return { ...head, title: first, text: rest.join('\n') };
       // The output of `setup` has no heading, and directly follows the prompt.
       const isSetup = setup !== undefined && index === 1 && position === 0;
-      return { ...head, title: isSetup ? `setup: ${setup.trim()}` : (outputLines(first)[0] ?? ''), text: part };
+      return { ...head, title: isSetup ? `setup: ${setup.trim()}` : (outputLines(first)[0] ?? ''), text };
     });
   });
 }

@@ -3,7 +3,7 @@ import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskTranscript } from '#runs/inspect/transcript.ts';
 import type { LogLine, Notice, Swarm } from '#swarm/port.ts';
-import { callLine } from '#work/executors/call-line.ts';
+import { callLine, readCallLine } from '#work/executors/call-line.ts';
 import type { OutputLine, OutputPage } from './task-wire.ts';
 
 /** The maximum number of lines in a response. */
@@ -12,8 +12,6 @@ const MAX_LINES = 500;
 const BLOCK = 2_000;
 /** A command holds at most 4 Ki characters of output, and therefore at most as many lines. */
 const LINES_PER_ENTRY = 4 * 1024;
-/** The prefix of a tool call; see `callLine` in `work/executors/call-line.ts`. */
-const CALL = '→ ';
 
 /**
  * Splits text into lines as a terminal displays them: strips escape sequences, and keeps only the last version of a
@@ -27,12 +25,8 @@ export function outputLines(text: string): readonly string[] {
 /** The output lines of the log entry at `index`. */
 function linesAt(index: number, text: string): readonly OutputLine[] {
   return outputLines(text).map((line, at) => {
-    const isCall = line.startsWith(CALL);
-    return {
-      n: index * LINES_PER_ENTRY + at,
-      kind: isCall ? 'tool' : 'text',
-      text: isCall ? line.slice(CALL.length) : line,
-    };
+    const call = readCallLine(line).text;
+    return { n: index * LINES_PER_ENTRY + at, kind: call === undefined ? 'text' : 'tool', text: call ?? line };
   });
 }
 

@@ -4,6 +4,7 @@ import { ifBadInput } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { asBlock } from '#base/values/quote.ts';
 import { clip } from '#base/values/text.ts';
+import { REPORT } from '#definitions/agents/report-requests.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 import { commitOf, gitIn } from '../git/place.ts';
 import { beginAgain, type Conflict, openConflicts } from '../worktree/commit/catch-up.ts';
@@ -115,7 +116,7 @@ function revertConflictText(conflicts: readonly Conflict[], message: string): st
     "Resolve each conflict so that the reverted task's changes are gone and the later ones are kept, and remove the markers. Do not run git revert, merge, rebase or stash.",
     ...(conflicts.some(({ file }) => isLockFile(file)) ? [LOCK_ADVICE] : []),
     HOW_TO_KEEP,
-    `Report this commit message:\n${asBlock('message', message)}`,
+    `${REPORT.thisMessage}:\n${asBlock('message', message)}`,
     ...conflictLines(conflicts),
   ].join('\n');
 }

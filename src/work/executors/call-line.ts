@@ -1,4 +1,4 @@
-import { clip, escapeRegExp, oneLine } from '#base/values/text.ts';
+import { escapeRegExp, oneLine, shortened } from '#base/values/text.ts';
 
 /** Maximum length of a progress line, in UTF-16 code units. */
 const MAX_CALL_CHARS = 160;
@@ -18,12 +18,22 @@ const SUMMARY_KEYS = [
   'description',
 ];
 
+/** The argument that best describes a tool call, on one line; undefined if it has none of `SUMMARY_KEYS`. */
+export function callArgument(input: unknown): string | undefined {
+  const fields: Readonly<Record<string, unknown>> = typeof input === 'object' && input !== null ? { ...input } : {};
+  const [argument] = SUMMARY_KEYS.map((key) => fields[key]).filter((value) => typeof value === 'string');
+  return argument && oneLine(argument);
+}
+
 /** Formats a tool call as progress output, for example `→ Bash: npm test`. */
 export function callLine({ name, input }: { readonly name: string; readonly input: unknown }): string {
-  const fields: Readonly<Record<string, unknown>> = typeof input === 'object' && input !== null ? { ...input } : {};
-  const [summary] = SUMMARY_KEYS.map((key) => fields[key]).filter((value) => typeof value === 'string');
-  const line = summary === undefined ? `→ ${name}` : `→ ${name}: ${oneLine(summary)}`;
-  return line.length <= MAX_CALL_CHARS ? line : `${clip(line, MAX_CALL_CHARS - 1)}…`;
+  const argument = callArgument(input);
+  return shortened(argument === undefined ? `→ ${name}` : `→ ${name}: ${argument}`, MAX_CALL_CHARS);
+}
+
+/** Reads a `callLine` from progress output, which the log stores as text. `text` is the line without its arrow. */
+export function readCallLine(line: string): Partial<Record<'argument' | 'name' | 'text', string>> {
+  return /^→ (?<text>(?<name>[^:]+)(?:: (?<argument>.*))?$|[\s\S]*)/.exec(line)?.groups ?? {};
 }
 
 /** Makes the paths in the call lines of `text` relative to `directory`, in which the agent works. */

@@ -3,6 +3,7 @@
 import { stepReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import { verifyHeading } from '#views/check-output.ts';
 import { runVerify } from '../checks/verify.ts';
 import { recordVerifyTime } from '../checks/verify-time.ts';
 import type { Worktree } from '../git/place.ts';
@@ -73,7 +74,7 @@ export async function checkVerify(
   command: string,
   { jobs, ...options }: CheckOptions & { readonly jobs: number | undefined },
 ): Promise<CheckOutcome> {
-  options.onOutput(`verify: ${command}\n`);
+  options.onOutput(verifyHeading(command));
   options.onPhase?.('verify');
   const missing = missingDirectory(worktree, { ...options, code: 'VERIFY_FAILED', command });
   if (missing !== undefined) return { kind: 'failed', failure: missing };

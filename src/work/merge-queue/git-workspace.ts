@@ -11,7 +11,7 @@ import { type Batch, hasAddedTests, UNCHECKED } from '#consensus/tasks/queue/mer
 import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { type Environment, lackingVariable } from '#definitions/hooks/environment.ts';
-import { ANNOUNCEMENTS } from '#views/failed-verification.ts';
+import { ANNOUNCEMENTS } from '#views/check-output.ts';
 import { confinementOf } from '../executors/trust/task-confinement.ts';
 import { type RunPlace, treeOf, type Worktree } from '../git/place.ts';
 import { markBuildOutput, missingFrom } from '../worktree/commit/ignored-files.ts';

@@ -1,5 +1,10 @@
 /** Recognizes in the output of a confined command that the sandbox made it fail. */
 
+/** The line that follows the output of a failed command whose connections to `hosts` were refused. */
+export function refusedHostsNote(hosts: readonly string[]): string {
+  return `\nthe sandbox refused connections to ${hosts.join(', ')}; the user can allow hosts with sandboxHosts or --sandbox-host\n`;
+}
+
 const REFUSED_HOSTS = /^the sandbox refused connections to ([\w.:[\], -]{1,200});/m;
 
 const WRITE_RULE = 'the sandbox allows writes only to the working tree (not to git), $TMPDIR and package caches';

@@ -6,6 +6,7 @@ import { isWithin, makeTemporaryFolder, mkdir, socketRoot } from '#base/shell/fi
 import { endMarked, processStart } from '#base/shell/processes.ts';
 import { failureOf, type ProgramResult, type ProgramRun, runProgram } from '#base/shell/program.ts';
 import { present } from '#base/values/present.ts';
+import { refusedHostsNote } from './blocked.ts';
 import { pnpmVariables } from './caches.ts';
 import { LAUNCH_VARIABLE, type Launch, REFUSED_FILE } from './launch.ts';
 import { canonical, pathEntries, readSettings, unique } from './paths.ts';
@@ -140,7 +141,7 @@ export async function runConfined(
     const result = await runProgram({ ...run, ...launcher });
     const refused = refusedHosts();
     if (refused.length === 0 || failureOf(result.end, run.timeoutMs) === undefined) return result;
-    const note = `\nthe sandbox refused connections to ${refused.join(', ')}; the user can allow hosts with sandboxHosts or --sandbox-host\n`;
+    const note = refusedHostsNote(refused);
     run.onOutput?.(note);
     return { ...result, stderr: result.stderr + note, output: result.output + note };
   } finally {

@@ -9,7 +9,7 @@ import { grantableCommands, whyUngrantable } from '#consensus/tasks/task/denial.
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
-import { DENIAL_NOTICE, isStop } from '#definitions/agents/final-message.ts';
+import { isDenialNotice, isStop } from '#definitions/agents/final-message.ts';
 import { type EvidenceLine, fullEvidenceLines } from '#views/evidence-text.ts';
 import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '#views/failed-verification.ts';
 import type { TaskChanges } from '#work/worktree/diff/task-diff.ts';
@@ -128,8 +128,8 @@ export function outputLines(task: TaskDetail, failure: string | undefined, colum
   const words = oneLine(plain(task.result?.summary ?? ''));
   const isRepeated = (line: string): boolean =>
     isStop(task.result) && words.includes(oneLine(line.replace(/^\W*\w+\W*:/, '')));
-  const end = output.findLastIndex((line) => !isRepeated(line) && !DENIAL_NOTICE.test(line)) + 1;
-  const notices = output.slice(end).filter((line) => DENIAL_NOTICE.test(line));
+  const end = output.findLastIndex((line) => !isRepeated(line) && !isDenialNotice(line)) + 1;
+  const notices = output.slice(end).filter(isDenialNotice);
   const own = lastLines([...output.slice(0, end), ...notices], MAX_OUTPUT_LINES, SHOW_ALL);
   return [
     ...wrapLines(section('last output', own), task.isPrompt ? columns : undefined),

@@ -5,6 +5,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { withEscapes } from '#base/values/quote.ts';
 import type { AttemptResult } from '#consensus/tasks/commands/command.ts';
+import { withMarkers } from '#definitions/agents/report-requests.ts';
 import { commitOf } from '../../git/place.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 import { watchClaim } from '../../worktree/shared-state/guard.ts';
@@ -20,7 +21,6 @@ import type { AgentStep, AttemptEntry, AttemptState } from '../machine/state.ts'
 import type { ActiveAttempt } from '../open-attempt.ts';
 import type { CheckFailure, CompletedAttempt, FailedAttempt } from '../outcome.ts';
 import type { RetryVerdict } from '../policy.ts';
-import { withMarkers } from './markers.ts';
 
 /** What a claimant reports at the end of its work. */
 export type ClaimResult = Pick<AttemptResult, 'exitCode' | 'output' | 'usage'>;

@@ -10,7 +10,7 @@ import { clip, listText } from '#base/values/text.ts';
 import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import type { EarlierTests } from '#consensus/tasks/task/evidence.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
-import { ANNOUNCEMENTS } from '#views/failed-verification.ts';
+import { ANNOUNCEMENTS } from '#views/check-output.ts';
 import {
   commitTree,
   findTestEdits,

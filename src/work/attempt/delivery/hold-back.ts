@@ -6,6 +6,7 @@ import { machineName } from '#base/shell/machine-name.ts';
 import { asBlock } from '#base/values/quote.ts';
 import { clip, firstItems } from '#base/values/text.ts';
 import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
+import { REPORT } from '#definitions/agents/report-requests.ts';
 import type { Described, Finding } from '../../checks/held/inspector.ts';
 import { screenCommit } from '../../checks/held/screen.ts';
 import { commitOf } from '../../git/place.ts';
@@ -93,7 +94,7 @@ function agentText(findings: readonly Finding[]): string {
     'Your changes were not merged, because they contain content that must not enter the repository:',
     asBlock('findings', findingLines(findings).join('\n'), { maxChars: MAX_FEEDBACK_CHARS }),
     ...new Set(findings.flatMap(({ rule }) => REMEDIES[rule] ?? [])),
-    ...(isInMessage ? ['Report a new commit message.'] : []),
+    ...(isInMessage ? [`${REPORT.newMessage}.`] : []),
     'You need not rewrite commits: what you remove is also removed from their history. Do not repeat a secret in your answer.',
     'If the task requires this content, leave it and explain why in your result. A user then decides.',
   ].join('\n');

@@ -4,6 +4,7 @@ import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { shortened } from '#base/values/text.ts';
 import { grantableCommands } from '#consensus/tasks/task/denial.ts';
+import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
@@ -63,12 +64,39 @@ function deniedWith(reported: Reported, { denial, remedy }: Record<'denial' | 'r
 }
 
 /**
+ * Reads the reason of `deniedWith`, which the log stores only as text. `ungrantable`: it ends with why the command cannot
+ * be granted. `shortened`: the agent's words were cut, and stand between `denial` and `remedy`. `whole`: nothing is missing.
+ */
+export function readDenial(
+  task: TaskJson,
+):
+  | { readonly kind: 'ungrantable'; readonly cause: string }
+  | { readonly kind: 'shortened'; readonly denial: string; readonly remedy: string }
+  | { readonly kind: 'whole' } {
+  const { reason, ungrantable } = task;
+  const cause = grantableCommands(task).length === 0 ? ungrantable?.at(-1)?.cause : undefined;
+  // A task that was parked for a denied edit may also have denied commands.
+  if (cause !== undefined && reason.endsWith(cause)) return { kind: 'ungrantable', cause };
+  const [words, cut] = [`; ${wordsOf(task)}`, reason.lastIndexOf('…; ')];
+  const start = [...reason.matchAll(/; /g)].find(
+    ({ index }) => index < cut && words.startsWith(reason.slice(index, cut)),
+  );
+  if (start === undefined) return { kind: 'whole' };
+  return { kind: 'shortened', denial: reason.slice(0, start.index), remedy: reason.slice(cut + '…; '.length) };
+}
+
+/**
  * Adds the words of an agent that has stopped to the task's notes. A reason has only one line, and an agent without a
  * saved conversation learns from the note what an answer refers to.
  */
 export async function noteStop({ result }: Reported, lease: Pick<TaskLease, 'note'>): Promise<void> {
   if (result !== undefined && isStop(result))
     await lease.note(shortened(`${result.status}: ${result.summary}`, MAX_NOTE_CHARS));
+}
+
+/** Whether `noteStop` has written this text. A note has no field that says so. */
+export function isStopNote(note: string): boolean {
+  return /^(?:question|blocked): /.test(note);
 }
 
 /**

@@ -14,6 +14,7 @@ import {
   readFinalMessage,
   unclosedStop,
 } from '#definitions/agents/final-message.ts';
+import { REPORT } from '#definitions/agents/report-requests.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { isMergedInto } from '../../git/place.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';
@@ -90,8 +91,7 @@ export async function recordResult(worktree: TaskWorktree, result: AgentResult |
 /** The feedback for an agent that reports "no change" and leaves changes that it never reported as done. */
 export const UNDECLARED_CHANGES: Feedback = {
   reason: 'the agent reported that no change is needed, but left changes in its worktree',
-  message:
-    'You reported that the task requires no changes, but your worktree has changes. If they complete the task, report the task as done. If the task requires none, undo them. If you cannot complete it, report that you are blocked, and why.',
+  message: `You reported that the task requires no changes, but your worktree has changes. If they complete the task, ${REPORT.done}. If the task requires none, undo them. If you cannot complete it, ${REPORT.blocked}, and why.`,
 };
 
 /** The request that verifies a task without changes: on the head, together with the task's base if the head lacks that. */
@@ -116,7 +116,7 @@ export function unverifiedNoChange({ output, reason }: Rejection, result: AgentR
     reason: `${shortened(wordsOf(present({ result })), MAX_WORDS_CHARS).replace(/\.$/, '')}; but ${reason}`,
     message: [
       'You reported that the task requires no changes, but verification failed in a clean checkout.',
-      'If this failure is part of your task, fix it, or report that you are blocked, and why. Otherwise report that it requires no changes again: the task is completed once other tasks have fixed it. Do not delete, skip or weaken tests.',
+      `If this failure is part of your task, fix it, or ${REPORT.blocked}, and why. Otherwise ${REPORT.noChanges} again: the task is completed once other tasks have fixed it. Do not delete, skip or weaken tests.`,
       outputText({ output, reason }),
     ].join('\n'),
   };

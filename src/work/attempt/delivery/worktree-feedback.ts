@@ -2,6 +2,7 @@ import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { asBlock, withEscapes } from '#base/values/quote.ts';
 import { asData, listText } from '#base/values/text.ts';
 import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import { REPORT } from '#definitions/agents/report-requests.ts';
 import { firstLine, outputTail } from '../../merge-queue/output.ts';
 import type { Conflict } from '../../worktree/commit/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../worktree/conflicts/conflict-text.ts';
@@ -87,7 +88,7 @@ function whatFailed({ code, hasOtherWork, isBaseRed }: Described): string {
   const merged = hasOtherWork ? ' Other tasks have been merged, and their changes are now in your worktree.' : '';
   const failed = `In a clean checkout with your commit, ${code === 'SETUP_FAILED' ? 'setup' : 'verification'} failed.${merged}`;
   if (code === 'BASE_FAILING') {
-    return `${failed} It fails in the same way without your changes. If this failure is part of your task, fix it. Otherwise change nothing and report the task as done: your work is merged once other tasks have fixed it. ${rule}`;
+    return `${failed} It fails in the same way without your changes. If this failure is part of your task, fix it. Otherwise change nothing and ${REPORT.done}: your work is merged once other tasks have fixed it. ${rule}`;
   }
   const base = isBaseRed
     ? ' It also fails without your changes, but differently. Fix the failures that belong to your task.'
@@ -99,7 +100,7 @@ function whatFailed({ code, hasOtherWork, isBaseRed }: Described): string {
 export function unchangedText(feedback: string): string {
   return [
     'Nothing has changed: your files are exactly those that have failed, so they were not verified again.',
-    'Fix the failure below, or report that you are blocked, and why. If you hand in the same files once more, your attempt ends.',
+    `Fix the failure below, or ${REPORT.blocked}, and why. If you hand in the same files once more, your attempt ends.`,
     feedback,
   ].join('\n');
 }
@@ -110,7 +111,7 @@ export function lostTestsText(rejection: Pick<Rejection, 'output' | 'reason'>): 
     'In a clean checkout with your commit, the verify command exits with 0, but does not prove your work.',
     outputText(rejection),
     'If your changes skip, exclude or remove tests that the task does not make obsolete, restore them.',
-    'Otherwise change nothing, and report why the tests changed. It is then reviewed.',
+    `Otherwise change nothing, and ${REPORT.tests}. It is then reviewed.`,
   ].join('\n');
 }
 
@@ -121,8 +122,7 @@ export function setupText(failure: Pick<Rejection, 'output' | 'reason'>): string
 
 /** The reason and the message for an agent that has nothing to commit. `ignored`: the ignored paths that it has created. */
 export function noChanges(ignored: readonly string[]): { readonly reason: string; readonly message: string } {
-  const message =
-    'You made no changes in this worktree. Complete the task, or report that it requires no changes, and why.';
+  const message = `You made no changes in this worktree. Complete the task, or ${REPORT.noChanges}, and why.`;
   return {
     reason: `the agent made no changes and gave no reason${ignoredClause(ignored)}`,
     message: [message, ...ignoredLines(ignored)].join('\n'),

@@ -11,6 +11,7 @@ import { type AgentResult, APPROVED_WORK_LEVEL } from '#consensus/tasks/task/evi
 import { POST_HOOK_LEVEL } from '#consensus/tasks/task/post-hook.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import { verifyHeading } from '#views/check-output.ts';
 import { hidesTestOutput } from '../../checks/weakened/find.ts';
 import { gitIn, isMergedInto } from '../../git/place.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
@@ -274,7 +275,7 @@ export class WorktreeSteps implements AttemptSteps {
     const hasRun = code === undefined || code === 'VERIFY_FAILED' || code === 'BASE_FAILING';
     // Only the transcript lacks this output: watchers have received it from the merge queue.
     if (hasRun && spec.verify !== undefined) {
-      host.transcript?.record({ type: 'check', text: `verify: ${spec.verify}\n${output}` });
+      host.transcript?.record({ type: 'check', text: verifyHeading(spec.verify) + output });
     }
     await noteSharedState(this.#attempt);
     return verdict;

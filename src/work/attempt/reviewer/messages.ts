@@ -1,12 +1,15 @@
 /** What the reviewer is told, and what the task's agent and the user are told about its verdict. */
+
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE } from '#base/values/quote.ts';
 import { asData, asPath } from '#base/values/text.ts';
 import type { Review, ReviewComment } from '#consensus/tasks/task/evidence.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { verdictHeading } from '#views/check-output.ts';
 import { ASSUMPTIONS_NOTICE, goalText } from '../../executors/prompt.ts';
 import type { DiffExcerpt } from '../../worktree/diff/review-diff.ts';
+import { isStopNote } from '../delivery/stops.ts';
 import type { ReviewOrder } from './port.ts';
 import { markerOf } from './verdict.ts';
 
@@ -126,7 +129,7 @@ function contextLines({ order, spec, task }: ReviewBrief): readonly string[] {
  * `noteStop`.
  */
 function userComments({ notes }: ReviewBrief['task']): readonly unknown[] {
-  const dialogue = notes.filter(({ isAnswer, text }) => isAnswer || /^(?:question|blocked): /.test(text));
+  const dialogue = notes.filter(({ isAnswer, text }) => isAnswer || isStopNote(text));
   return dialogue.flatMap(({ agent, isAnswer, text }, at) => {
     const before = dialogue[at - 1];
     return isAnswer ? [{ inReplyTo: before?.isAnswer ? undefined : before?.text, by: agent, text }] : [];
@@ -188,7 +191,7 @@ export function changesMessage({ comments, summary }: Review): string {
 
 /** The verdict for the task's progress output and transcript. */
 export function verdictText({ comments, summary, verdict }: Review): string {
-  return [`review: ${verdict}: ${summary}`, ...comments.map((comment) => `- ${commentText(comment)}`), ''].join('\n');
+  return [verdictHeading(verdict, summary), ...comments.map((comment) => `- ${commentText(comment)}`), ''].join('\n');
 }
 
 /** The summary and comments in one line. */

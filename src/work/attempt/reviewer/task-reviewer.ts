@@ -12,6 +12,7 @@ import type { Review } from '#consensus/tasks/task/evidence.ts';
 import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { UNATTENDED_LEVEL } from '#consensus/tasks/task/unattended-level.ts';
 import { exhaustion, type Usage } from '#consensus/tasks/task/usage.ts';
+import { reviewHeading, verdictHeading } from '#views/check-output.ts';
 import { mayHelp } from '../../executors/failures.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import type { Measure } from '../../merge-queue/measure.ts';
@@ -157,7 +158,7 @@ export class TaskReviewer implements Reviewer {
         return { error: error.message, isFinal: isGitRefusal(error) };
       });
       if (missing === undefined) return undefined;
-      report(`review: no verdict: ${missing.error}\n`);
+      report(`${verdictHeading('no verdict', missing.error)}\n`);
     }
     return missing;
   }
@@ -170,7 +171,7 @@ export class TaskReviewer implements Reviewer {
     const { commit, holds, start } = request.order;
     const [id, agent] = [newCallId(), await this.#options.agent()];
     const by = { agent: agent.definition.name, executor: agent.executor.name };
-    report(`review of ${commit.slice(0, 12)} by ${by.agent} (${by.executor})\n`);
+    report(reviewHeading(commit, by));
     const call = { ...request, id, agent, onUsage: (total: Usage) => this.#saveUsage(id, total) };
     const answer = await measure(
       'review',

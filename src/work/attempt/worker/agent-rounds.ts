@@ -3,6 +3,7 @@ import { asData } from '#base/values/text.ts';
 import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
 import { concernsIn, joinedConcerns, lastParagraph, unclosedStop } from '#definitions/agents/final-message.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
+import { REPORT } from '#definitions/agents/report-requests.ts';
 import { FAILED, mayHelp } from '../../executors/failures.ts';
 import { afterSpending, inNewConversation } from '../../executors/further-call.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
@@ -157,7 +158,7 @@ function resultRequest({ abandoned, doubt, output }: ExecutionResult): string {
   return [
     ...(doubt === undefined ? [] : [unreported]),
     ...(abandoned === undefined ? [] : [killed]),
-    'If you need an answer from the user, report a question. If you cannot complete the task, report that you are blocked. Otherwise finish what is left, and report the task as done. Use the format that your instructions describe.',
+    `If you need an answer from the user, report a question. If you cannot complete the task, ${REPORT.blocked}. Otherwise finish what is left, and ${REPORT.done}. Use the format that your instructions describe.`,
   ].join('\n');
 }
 

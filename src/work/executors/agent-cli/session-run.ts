@@ -10,7 +10,7 @@ import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
-import { unclosedStop } from '#definitions/agents/final-message.ts';
+import { denialNotice, unclosedStop } from '#definitions/agents/final-message.ts';
 import { type Ending, endingOf, keptAnswer, mayContinue } from '../agent-result.ts';
 import { withRelativeCalls } from '../call-line.ts';
 import { MAX_REASON_CHARS } from '../failures.ts';
@@ -227,7 +227,7 @@ export class SessionRun {
     const result = ending.result ?? (doubt === 'possible' && !isDoubted ? unclosedStop(output) : undefined);
     const { blockedTools, deniedTools: tools = [] } = end;
     const text = keptAnswer(
-      tools.length === 0 ? output : `${output}\n[${denialOf(tools, blockedTools)}]`,
+      tools.length === 0 ? output : `${output}\n${denialNotice(tools, blockedTools)}`,
       call.execution,
     );
     const deniedTools = tools.filter((tool) => tool !== 'Bash');
@@ -386,13 +386,4 @@ function retryIn(text: string, noticeIn = lineWithRetry): Activity | undefined {
 
 function lineWithRetry(text: string): string | undefined {
   return text.split('\n').find((line) => /\b(retrying|reconnecting)\b/i.test(line));
-}
-
-/** The notice about the `denied` tools. Those in `blocked` were stopped by a hook. */
-function denialOf(denied: readonly string[], blocked: readonly string[] = []): string {
-  const others = denied.filter((tool) => !blocked.includes(tool));
-  return [
-    ...(others.length === 0 ? [] : [`permission denied for: ${others.join(', ')}`]),
-    ...(blocked.length === 0 ? [] : [`a hook blocked: ${blocked.join(', ')}`]),
-  ].join('; ');
 }

@@ -3,6 +3,7 @@ import { hasCode } from '#base/errors/errors.ts';
 import { rm } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { asData, withoutMiddle } from '#base/values/text.ts';
+import { REPORT } from '#definitions/agents/report-requests.ts';
 import { gitWithHooks, hasPreCommitHook } from '../../git/git-hooks.ts';
 import { Objects } from '../../git/objects.ts';
 import { gitIn, resultBranch, resultTip, type Worktree } from '../../git/place.ts';
@@ -278,7 +279,7 @@ function messageRejection(output: string, message: string): Refusal {
   const rejected = asData(cleanMessage(message), { maxChars: MAX_QUOTED_MESSAGE_CHARS });
   return {
     refused: `A git hook rejected the commit message: ${withoutMiddle(output, MAX_HOOK_OUTPUT_CHARS)}`,
-    advice: `A git hook rejected the message ${rejected}. Your changes are intact. Report a new commit message that the hook accepts.`,
+    advice: `A git hook rejected the message ${rejected}. Your changes are intact. ${REPORT.newMessage} that the hook accepts.`,
   };
 }
 

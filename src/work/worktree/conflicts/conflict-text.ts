@@ -1,11 +1,12 @@
 /** Describes conflicts to an agent. */
 
 import { asData, asPath } from '#base/values/text.ts';
+import { REPORT } from '#definitions/agents/report-requests.ts';
 import { GITLINK, isFile, modeOf, objectOf, SYMLINK, type Version } from '../../git/versions.ts';
 import type { ConflictEntry, StoredConflict } from './conflict-record.ts';
 
 export const HOW_TO_KEEP = [
-  'Staging or committing a path does not resolve it. You can also report which version of a path you keep, and it is applied for you:',
+  `Staging or committing a path does not resolve it. You can also ${REPORT.keep} you keep, and it is applied for you:`,
   '- ours drops their side of the conflict. Report it even if the file already has our version.',
   '- theirs drops our side of the conflict.',
   '- current accepts what is in the worktree.',

@@ -5,7 +5,7 @@ import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import { type ReviewTerminal, reviewTasks } from '#surfaces/cli/review-dialogue.ts';
 import { decidedLines, headerLines, listedLines } from '#surfaces/cli/view/review.ts';
 import { recordLines } from '#surfaces/cli/view/task-record.ts';
-import { ANNOUNCEMENTS, lastVerifyOutput } from '#views/failed-verification.ts';
+import { ANNOUNCEMENTS, lastVerifyOutput } from '#views/check-output.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const WAITING: TaskDetail = {

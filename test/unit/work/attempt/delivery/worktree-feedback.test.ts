@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withMarkers } from '#work/attempt/claim/markers.ts';
+import { withMarkers } from '#definitions/agents/report-requests.ts';
 import { UNDECLARED_CHANGES } from '#work/attempt/delivery/worktree-ending.ts';
 import {
   conflictText,
