@@ -8,9 +8,9 @@ import { resultBranch } from '#work/git/place.ts';
 import { resultMergeCommand } from '#work/worktree/result/local-result.ts';
 import { taskAfter } from '../inspect/progress.ts';
 import type { FoundTask, Project } from '../project/project.ts';
-import type { Applied } from '../project/run.ts';
+import type { Applied, Run } from '../project/run.ts';
 import type { Submission } from '../submit/add.ts';
-import { warningsAfterResume } from '../submit/submit-warnings.ts';
+import { stoppedWarning } from '../submit/submit-warnings.ts';
 import type { PlannedRevert } from './revert-plan.ts';
 import { receivingRun } from './submit.ts';
 
@@ -50,16 +50,16 @@ export async function startRevert(project: Project, plan: PlannedRevert): Promis
   const addition = newRun === undefined ? { tasks: [spec], renewsBase: true } : { continuation: newRun };
   const added = await run.add(addition, { resume: 'always' });
   const found = await project.task(added.result.taskIds[0] ?? spec.id);
-  const warnings = warningsAfter(added, found.run.record);
+  const warnings = warningsAfter(added, found.run);
   return describe({ reverts, dependents, isNewRun: newRun !== undefined, warnings }, found);
 }
 
 function warningsAfter(
   { result: { warnings }, stopped }: Applied<Submission>,
-  run: RunJson | undefined,
+  { context, record: run }: Run,
 ): readonly string[] {
   if (stopped !== undefined) {
-    const others = warningsAfterResume(warnings, stopped.runId);
+    const others = warnings.filter((warning) => run === undefined || warning !== stoppedWarning(run, context));
     return [...others, `run ${stopped.runId} was resumed for the revert; its queued tasks continue too`];
   }
   const isPaused = run?.state === 'running' && run.paused !== null;

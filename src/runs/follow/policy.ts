@@ -3,7 +3,7 @@
 import type { CheckState, CommentState } from '#consensus/tasks/run/follow.ts';
 import type { Author, Check, Comment, PullRequestState } from '#integrations/forge.ts';
 import { asksNothing, botName } from '#integrations/remarks.ts';
-import { CONFLICT_KEY, checkKey, type Journal } from '../record/follow-journal.ts';
+import { buildRevision, CONFLICT_KEY, checkKey, type Journal } from '../record/follow-journal.ts';
 import { countersOf, isStuck } from './counters.ts';
 
 export interface Facts {
@@ -45,11 +45,12 @@ export function assess(facts: Facts): Assessment {
   const { journal, pull } = facts;
   const sent = new Set(journal.rounds.flatMap(({ items }) => items.map(({ key }) => key)));
   const failingOnBase = new Set(pull.base.checks.filter(({ state }) => state === 'failed').map(({ name }) => name));
+  const build = { head: pull.head, isBaseFailing: isBaseFailing(pull) };
   /** The state of the repair of a check or the conflict, if any. A parked repair keeps its problem, also on a later head. */
   const repairOf = (key: string): 'repairing' | 'needs-decision' | undefined => {
     const answer = journal.answers[key];
     if (sent.has(key)) return answer === undefined ? 'repairing' : 'needs-decision';
-    const wasTried = answer?.revision === pull.head || answer?.revision === buildRevision(pull);
+    const wasTried = answer?.revision === pull.head || answer?.revision === buildRevision(build);
     return wasTried || isStuck(journal.tries, [key]) ? 'needs-decision' : undefined;
   };
   const checkState = ({ name, rerunId, state }: Check): CheckState => {
@@ -78,14 +79,6 @@ export function assess(facts: Facts): Assessment {
  */
 export function isBaseFailing({ base }: PullRequestState): boolean {
   return base.checks.some(({ state }) => state === 'failed');
-}
-
-/**
- * The revision under which a failed check or a conflict is recorded: the head, marked if the base fails. What an agent
- * could not fix without the base is therefore tried again once the base passes.
- */
-export function buildRevision(pull: PullRequestState): string {
-  return isBaseFailing(pull) ? `${pull.head} on a failing base` : pull.head;
 }
 
 function commentState(

@@ -14,11 +14,11 @@ import { planLaterRun, validated } from '../prepare/continuation.ts';
 import { checkNoToken } from '../prepare/follow-options.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { NamedRun } from '../project/run.ts';
-import { CONFLICT_KEY, checkKey, type RoundItem } from '../record/follow-journal.ts';
+import { buildRevision, CONFLICT_KEY, checkKey, type RoundItem } from '../record/follow-journal.ts';
 import { settingsOf } from '../record/settings.ts';
 import { runName } from '../submit/worktree-plan.ts';
 import { type CommitRange, changedByBoth, tasksBehind } from './authors.ts';
-import { buildRevision, earlierComments, type Facts, isBaseFailing, type Work } from './policy.ts';
+import { earlierComments, type Facts, isBaseFailing, type Work } from './policy.ts';
 import { MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt, repairTitle } from './prompt.ts';
 import { type MergedTask, mergedTasksOf, runsOfPullRequest } from './pull-request-runs.ts';
 
@@ -140,9 +140,10 @@ function repairOf(share: Share, facts: Facts, situation: Pick<Repair, 'hasSiblin
 }
 
 function itemsOf({ checks, comments, hasConflict }: Share, taskId: string, pull: PullRequestState): RoundItem[] {
+  const build = buildRevision({ head: pull.head, isBaseFailing: isBaseFailing(pull) });
   const keys = new Set([...(hasConflict ? [CONFLICT_KEY] : []), ...checks.map(({ name }) => checkKey(name))]);
   return [
-    ...[...keys].map((key) => ({ key, revision: buildRevision(pull), taskId })),
+    ...[...keys].map((key) => ({ key, revision: build, taskId })),
     ...comments.map(({ id, revision }, at) => ({ key: id, revision, taskId, number: at + 1 })),
   ];
 }

@@ -91,6 +91,15 @@ export function isCommentKey(key: string): boolean {
   return key !== CONFLICT_KEY && !key.startsWith(checkKey(''));
 }
 
+/**
+ * The revision under which a failed check or a conflict is recorded: the head, marked if the base fails. What an agent
+ * could not fix without the base is therefore tried again once the base passes. Revisions are only compared, and the
+ * mark is part of the released format.
+ */
+export function buildRevision(build: { readonly head: string; readonly isBaseFailing: boolean }): string {
+  return build.isBaseFailing ? `${build.head} on a failing base` : build.head;
+}
+
 /** The usage of the run and these rounds together. One budget covers them. */
 export function usageWith({ usage }: RunJson, rounds: readonly Round[]): Usage {
   return rounds.map(usageOfRound).reduce(addUsage, usage);

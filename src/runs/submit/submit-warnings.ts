@@ -40,10 +40,7 @@ export async function warningsAbout(
 ): Promise<readonly string[]> {
   if (tasks.length === 0) return [];
   const { run } = target;
-  const stopped =
-    run === undefined || run.state === 'running'
-      ? []
-      : `${stoppedText(run.id)}. To resume it, ${howToResume(run, context)}`;
+  const stopped = run === undefined || run.state === 'running' ? [] : stoppedWarning(run, context);
   // The tasks are in the log, so a swarm that has become unreachable must not fail the submission.
   const stranded = (await findStranded(tasks, target, context).catch(ifSwarmError)) ?? [];
   const reasons = await Promise.all(stranded.slice(0, MAX_WARNINGS).map((group) => warningOf(group, target, context)));
@@ -82,10 +79,12 @@ async function reviewWarnings(
   }
 }
 
-function howToResume(run: RunJson, context: SubmitContext): string {
-  if (settingsOf(context.project, run).isEmbedded)
-    return 'call resume() in the program whose function executes its tasks';
-  return `run: ${commandLine(context, ['runs', 'resume', run.id])}`;
+/** The warning that a run has stopped, and how to resume it. */
+export function stoppedWarning(run: RunJson, context: SubmitContext): string {
+  const how = settingsOf(context.project, run).isEmbedded
+    ? 'call resume() in the program whose function executes its tasks'
+    : `run: ${commandLine(context, ['runs', 'resume', run.id])}`;
+  return `run ${run.id} is not running. To resume it, ${how}`;
 }
 
 /**
@@ -216,13 +215,4 @@ function commandLine({ cwd, environment, project }: SubmitContext, words: readon
   const dir =
     usual.state === project.state && usual.named === project.named ? [] : ['--dir', project.named ?? project.state];
   return ['raft-manager', ...words, ...dir].map(shellWord).join(' ');
-}
-
-function stoppedText(runId: string): string {
-  return `run ${runId} is not running`;
-}
-
-/** The results of `warningsAbout` that still apply once the run has been resumed. */
-export function warningsAfterResume(warnings: readonly string[], runId: string): readonly string[] {
-  return warnings.filter((warning) => !warning.startsWith(stoppedText(runId)));
 }

@@ -86,6 +86,8 @@ interface SchedulingWait {
   readonly cause: Exclude<Cause, 'delay' | 'merge'>;
   /** A task, capabilities, an account, or what a person has to decide; empty where the cause says all. */
   readonly on: string;
+  /** The capabilities that `on` lists. */
+  readonly needs?: readonly string[];
   /** The run that the wait belongs to. Set for a pause, a budget and instances, which each run has separately. */
   readonly run?: RunJson | undefined;
 }
@@ -148,15 +150,15 @@ class Waits {
       return isHeld ? { cause: 'account', on: account } : { cause: 'next-attempt', on: '' };
     }
     const able = this.#ableTo(task);
-    if (able.length === 0) return { cause: 'capability', on: this.#lacking(task).join(', ') };
+    const needs = able.length === 0 ? this.#lacking(task) : needsOf(task.spec);
+    if (able.length === 0) return { cause: 'capability', on: needs.join(), needs };
     const held = this.#heldAccount();
     const areHeld = able.every(({ account }) => account !== undefined && this.#isHeld(account));
-    if (areHeld && held !== undefined && needsOf(task.spec).includes(PROMPT_WORK))
-      return { cause: 'account', on: held };
+    if (areHeld && held !== undefined && needs.includes(PROMPT_WORK)) return { cause: 'account', on: held };
     if (machine.counts.assigned + machine.counts.running >= machine.settings.maxActive) {
       return { cause: 'limit', on: '' };
     }
-    return { cause: 'instance', on: needsOf(task.spec).join(', '), run };
+    return { cause: 'instance', on: needs.join(), needs, run };
   }
 
   #pauseOrBudget(run: RunJson | undefined): Reason | undefined {
@@ -240,7 +242,7 @@ class Waits {
 
   text(reason: Reason): Pick<Wait, 'what' | 'advice'> {
     if ('what' in reason) return { what: reason.what, advice: reason.advice };
-    const { cause, on, run } = reason;
+    const { cause, needs = [], on, run } = reason;
     const { machine } = this.#facts;
     switch (cause) {
       case 'dependency':
@@ -248,9 +250,9 @@ class Waits {
       case 'failed-dependency':
         return { what: `${on}, which did not succeed`, advice: `raft-manager task retry ${on}` };
       case 'capability':
-        return lackingText(on);
+        return lackingText(needs);
       case 'instance':
-        return this.#instanceText(on, run);
+        return this.#instanceText(needs, run);
       case 'account':
         return { what: `account ${on}`, advice: machine.holds.find(({ account }) => account === on)?.reason ?? '' };
       case 'person':
@@ -280,11 +282,10 @@ class Waits {
     return phase?.state === 'parked' ? 'which needs review' : 'which has not started';
   }
 
-  #instanceText(needs: string, run: RunJson | undefined): Pick<Wait, 'what' | 'advice'> {
-    const required = needs === '' ? [] : needs.split(', ');
+  #instanceText(required: readonly string[], run: RunJson | undefined): Pick<Wait, 'what' | 'advice'> {
     const able = this.#workers(run).filter(({ capabilities }) => required.every((need) => capabilities.includes(need)));
     const busy = able.filter(({ capacity, id }) => this.#facts.machine.loadOf(id) >= capacity).length;
-    const who = required.length === 0 ? '' : ` with the required capabilities (${needs})`;
+    const who = required.length === 0 ? '' : ` with the required capabilities (${required.join(', ')})`;
     const what = `a free instance${who}: ${busy} of ${able.length} are busy`;
     return {
       what,
@@ -312,8 +313,8 @@ function pauseText(reason: string | null | undefined, run: RunJson | undefined):
   return { what, advice: `raft-manager swarm resume${runFlag(run)}` };
 }
 
-function lackingText(lacking: string): Pick<Wait, 'what' | 'advice'> {
-  const named = lacking.split(', ').filter((one) => one !== PROMPT_WORK);
+function lackingText(lacking: readonly string[]): Pick<Wait, 'what' | 'advice'> {
+  const named = lacking.filter((one) => one !== PROMPT_WORK);
   if (named.length === 0) {
     return { what: 'an instance that can run prompts', advice: 'start instances with --executor, or claim the tasks' };
   }

@@ -7,7 +7,7 @@ import type { Column } from './table.ts';
 
 /** The text of a cell in a column with the title COST, which need not repeat the word "cost". */
 export function costCell(usage: Usage): string {
-  return costText(usage).replace('cost unknown', 'unknown');
+  return usage.costMicros === 0 ? 'unknown' : costText(usage);
 }
 
 /** The line of a report with the whole cost of a run. Empty if its tasks are the whole cost. */

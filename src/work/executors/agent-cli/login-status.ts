@@ -1,6 +1,6 @@
 /** Asks a client whether it is logged in, where that calls no model. */
 
-import { AND_RESTART } from '#base/errors/reasons.ts';
+import { withoutWorkerSteps } from '#base/errors/reasons.ts';
 import { runProgram } from '#base/shell/program.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -36,5 +36,5 @@ export async function loginAdvice(executor: string, environment: Environment): P
     signal: new AbortController().signal,
     timeoutMs: TIMEOUT_MS,
   });
-  return probe.loggedOut.test(output) ? probe.client.login?.replace(` ${AND_RESTART}`, '') : undefined;
+  return probe.loggedOut.test(output) ? probe.client.login && withoutWorkerSteps(probe.client.login) : undefined;
 }

@@ -171,6 +171,11 @@ function revertSubject({ message }: LoggedCommit): string {
   return `Revert "${asSubject(message.split('\n', 1).join(), MAX_QUOTED_CHARS)}"`;
 }
 
+/** The subject that a `revertSubject` quotes. The log has it only as the title of the revert's task. */
+export function revertedSubject(title: string): string {
+  return title.replace(/^Revert "(.*)"$/, '$1');
+}
+
 function trailersIn(message: string): readonly string[] {
   return (message.match(/^\s*Raft-Task: \S+$/gm) ?? []).map((line) => line.trim());
 }
