@@ -10,6 +10,8 @@ test.each([
   "String(error).startsWith('fatal')",
   "(hold?.reason ?? reason).replace(' and retry', '')",
   "error.message === 'not found'",
+  'task.reason.startsWith(IMPORTED)',
+  "notice.includes('the base fails')",
 ])('reports %s', (text) => {
   expect(check(text)).toEqual([expect.stringMatching(/:1: .*matches the wording of an error/)]);
 });

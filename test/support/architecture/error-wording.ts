@@ -1,7 +1,7 @@
-/** The rule that no module recognizes an error by its wording. It goes by names, not by types. */
+/** The rule that no module recognizes an error or a notice by its wording. It goes by names, not by types. */
 import ts from 'typescript';
 
-const ERROR_TEXT = /^(message|reason|error|warning|messageOf|lineOf|String\(error\))$/;
+const ERROR_TEXT = /^(message|reason|error|warning|notice|note|summary|messageOf|lineOf|String\(error\))$/;
 const SEARCHES = /^(endsWith|includes|indexOf|match|matchAll|replace|replaceAll|search|split|startsWith)$/;
 
 /** Files in which this name holds a text that they may read. */
@@ -9,13 +9,16 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   // They write the text themselves.
   'src/base/errors/reasons.ts': 'reason',
   'src/consensus/storage/wal-damage.ts': 'message',
+  'src/consensus/tasks/queue/queue-record.ts': 'notice',
   'src/consensus/tasks/task/submission-gate.ts': 'reason',
+  'src/work/attempt/delivery/stops.ts': 'note',
   // They classify the errors of the program or library that they call.
   'src/definitions/agents/yaml-causes.ts': 'message',
   'src/consensus/etcd/gateway.ts': 'reason',
   'src/work/executors/agent-cli/codex/client.ts': 'message',
   'src/work/executors/agent-cli/gemini/client.ts': 'message',
   'src/work/executors/agent-cli/opencode/client.ts': 'error',
+  'src/integrations/github/forge.ts': 'message',
   'src/integrations/import/github.ts': 'message',
   'src/base/shell/parent-shell.ts': 'message',
   // The message of a commit or of a reflog entry.
@@ -29,7 +32,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/work/worktree/result/revert.ts': 'message',
 };
 
-/** The places that search the text of an error for words. A constant that its writer exports is not reported. */
+/** The places that search the text of an error for words, or for a constant of another module. */
 export function wordingViolations(file: ts.SourceFile): readonly string[] {
   const found: string[] = [];
   const visit = (node: ts.Node): void => {
@@ -70,5 +73,5 @@ function hasWords(pattern: ts.Expression, file: ts.SourceFile): boolean {
   if (!ts.isIdentifier(pattern)) return /['"`/].*[a-z]{3}/is.test(pattern.getText());
   const constants = file.statements.filter(ts.isVariableStatement).flatMap((one) => one.declarationList.declarations);
   const value = constants.find(({ name }) => name.getText() === pattern.text)?.initializer;
-  return value !== undefined && hasWords(value, file);
+  return value === undefined ? /^[A-Z_]+$/.test(pattern.text) : hasWords(value, file);
 }

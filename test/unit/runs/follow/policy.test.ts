@@ -3,7 +3,7 @@ import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts'
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Author, Comment, PullRequestState } from '#integrations/forge.ts';
-import { assess, bareFacts, buildRevision, earlierComments, hasWork, isRoundDue } from '#runs/follow/policy.ts';
+import { assess, bareFacts, earlierComments, hasWork, isRoundDue } from '#runs/follow/policy.ts';
 import { observationOf } from '#runs/follow/status.ts';
 import { afterReading, countersOfRound, stuckText, withRound } from '#runs/follow/tries.ts';
 import { encodeJournal, type Journal, journalOf, NO_TRIES } from '#runs/record/follow-journal.ts';
@@ -28,7 +28,7 @@ const answered = (key: string, revision: string, outcome: 'answered' | 'needs-de
   answers: { [key]: { revision, outcome } },
 });
 const baseWith = (...checks: PullRequestState['checks']) => ({ base: { ...PULL.base, checks } });
-const withoutBase = answered('check test', buildRevision({ ...PULL, ...baseWith(check('lint', 'failed')) }));
+const withoutBase = answered('check test', `${PULL.head} on a failing base`);
 
 test.each([
   { why: 'nothing else is known', state: 'failed' },

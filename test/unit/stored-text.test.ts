@@ -1,0 +1,126 @@
+/** Logs and transcripts keep some facts only as text. Each reader must understand its writer, and released data. */
+import { expect, test } from 'vitest';
+import { heldBackReason } from '#base/errors/reasons.ts';
+import { asBlock, hasBlock } from '#base/values/quote.ts';
+import { baseFailureNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
+import { isHeldBack } from '#consensus/tasks/task/decision.ts';
+import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
+import { denialNotice, isDenialNotice } from '#definitions/agents/final-message.ts';
+import { REPORT, withMarkers } from '#definitions/agents/report-requests.ts';
+import { checkParts, reviewHeading, verdictHeading, verifyHeading } from '#views/check-output.ts';
+import { isStopNote, noteStop, readDenial, stopOf } from '#work/attempt/delivery/stops.ts';
+import { callLine, readCallLine } from '#work/executors/call-line.ts';
+import { refusedHostsNote, withSandboxCause } from '#work/sandbox/blocked.ts';
+import { TASK } from '../support/tasks/ended-task.ts';
+
+const PARKED = { state: 'parked', code: 'NEEDS_APPROVAL', reason: 'other words' } as const;
+const holding = (kind: 'content' | 'review') => ({
+  evidence: { holds: [{ kind, text: '' }], approvals: [], reviews: [] },
+});
+
+test.each([
+  { why: 'the hold decides, whatever the reason says', task: holding('content'), isHeld: true },
+  { why: 'the reason is enough without holds', task: { reason: heldBackReason('a.ts:7: a token') }, isHeld: true },
+  { why: 'so is that of a release, in any state', task: { state: 'queued', reason: 'held back: a.ts' }, isHeld: true },
+  { why: 'other holds hide nothing', task: holding('review'), isHeld: false },
+  { why: 'approved content is shown', task: { ...holding('content'), state: 'completed' }, isHeld: false },
+] as const)('held-back content: $why', ({ isHeld, task }) => {
+  expect(isHeldBack({ ...PARKED, ...task })).toBe(isHeld);
+});
+
+test.each([
+  { why: 'at its gate', reason: gateReason(gateOfSubmission('a.(b)\n')), status: 'waiting' },
+  { why: 'in a released log', reason: 'waits for approval: submission k is not complete', status: 'waiting' },
+  { why: 'cancelled by the coordinator', reason: ABANDONED, status: 'abandoned' },
+  { why: "at a user's gate", reason: gateReason('deploy?'), status: undefined },
+])('a task of a large submission: $why', ({ reason, status }) => {
+  expect(submissionStatus({ reason })).toBe(status);
+});
+
+test('the notices of a merge queue', () => {
+  const notices = [
+    baseFailureNotice('on a, the base fails: x'),
+    baseFailureNotice('x', 'laptop'),
+    'the batch was split',
+  ];
+  expect(notices.map(noticeKind)).toEqual(['base-fails', 'base-fails-on-machine', 'other']);
+});
+
+test.each([
+  { why: 'short words are whole', summary: 'I need it', parts: { kind: 'whole' } },
+  {
+    why: 'long words are found between semicolons of their own and of the command',
+    summary: 'first; then '.repeat(100),
+    parts: {
+      kind: 'shortened',
+      denial: 'permission denied: a; b',
+      remedy: 'to allow it, run "raft-manager task grant pack"',
+    },
+  },
+  {
+    why: 'a command that cannot be granted has a cause',
+    summary: 'I need it',
+    ungrantable: [{ command: 'a; b', cause: 'a rule denies it' }],
+    parts: { kind: 'ungrantable', cause: 'a rule denies it' },
+  },
+])('the reason of a denial: $why', ({ parts, summary, ungrantable = [] }) => {
+  const reported = { result: { status: 'blocked', summary }, ungrantable } as const;
+  const reason = stopOf({ ...reported, denied: ['a; b'] }, TASK.id)?.reason ?? '';
+  expect(readDenial({ ...TASK, ...reported, deniedCommands: ['a; b'], reason })).toEqual(parts);
+});
+
+test.each(['question', 'blocked'] as const)('the note of an agent with the status %s', async (status) => {
+  const notes = ['a question: why?'];
+  await noteStop({ result: { status, summary: 'why?' } }, { note: async (text) => void notes.push(text) });
+  expect(notes.map(isStopNote)).toEqual([false, true]);
+});
+
+test('the notice about denied tools', () => {
+  const notices = [denialNotice(['Edit']), denialNotice(['Edit'], ['Edit']), denialNotice(['Edit', 'Bash'], ['Bash'])];
+  expect(notices.filter(isDenialNotice)).toEqual([
+    '[permission denied for: Edit]',
+    '[a hook blocked: Edit]',
+    '[permission denied for: Edit; a hook blocked: Bash]',
+  ]);
+});
+
+test('the headings of checks', () => {
+  const texts = [
+    'added 3 packages\n',
+    `${verifyHeading('npm test')}ok\n`,
+    reviewHeading('0123456789abcdef', { agent: 'reviewer', executor: 'codex' }),
+    verdictHeading('request-changes', 'two: things\n- a.ts: x\n'),
+  ];
+  expect(checkParts(texts.join(''))).toEqual([
+    { kind: 'other', text: texts[0] },
+    { kind: 'verify', text: texts[1] },
+    { kind: 'review', text: texts[2] },
+    { kind: 'verdict', text: texts[3], verdict: 'request-changes', summary: 'two: things\n- a.ts: x\n' },
+  ]);
+});
+
+test.each([
+  {
+    line: callLine({ name: 'Bash', input: { command: 'a: b' } }),
+    call: { text: 'Bash: a: b', name: 'Bash', argument: 'a: b' },
+  },
+  { line: callLine({ name: 'Read', input: null }), call: { text: 'Read', name: 'Read' } },
+  { line: callLine({ name: 'a:b', input: null }), call: { text: 'a:b' } },
+  { line: 'see → Bash', call: {} },
+])('the tool call in $line', ({ call, line }) => {
+  expect({ ...readCallLine(line) }).toEqual(call);
+});
+
+test.each(Object.values(REPORT))('a claimant is told how to "%s"', (request) => {
+  expect(withMarkers(`${request}.`)).toMatch(/\n- "[A-Z]+/);
+});
+
+test('a quoted block', () => {
+  expect([`It failed:\n${asBlock('output', 'x')}`, 'It failed.'].map(hasBlock)).toEqual([true, false]);
+});
+
+test('the hosts that a sandbox has refused', () => {
+  expect(withSandboxCause('failed', refusedHostsNote(['a.test:443', 'b.test']))).toContain(
+    'to a.test:443, b.test, which',
+  );
+});
