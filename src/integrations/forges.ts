@@ -1,15 +1,85 @@
 /** Selects the adapters for the forge of a repository. They are loaded on first use, because most runs need none. */
 
+import { ifSwarmError, isBadInput, SwarmError } from '#base/errors/errors.ts';
 import type { RetryOptions } from '#base/time/service-retry.ts';
+import { shellWord } from '#base/values/shell-word.ts';
+import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import { resultBranch } from '#work/git/place.ts';
 import type { Forge } from './forge.ts';
-import { toolNamed } from './import/tool.ts';
-import type { Opener } from './pull-request/port.ts';
+import { type Tool, toolNamed } from './import/tool.ts';
+import type { Opener, PullRequestPlan } from './pull-request/port.ts';
+import { addressesOf, pushRemoteOf } from './pull-request/remotes.ts';
+
+type ForgeName = NonNullable<PullRequestPlan['forge']>;
+
+interface Target {
+  readonly repository: string;
+  /** The base branch. Default: the default branch. */
+  readonly into: string | undefined;
+  /** The key `forge`. Default: it is inferred from the remote. */
+  readonly forge: ForgeName | undefined;
+  /** The id of the run, if it has one yet. */
+  readonly run?: string;
+}
+
+/**
+ * Finds the forge, the remote and the base branch of a pull request, and checks that it can be opened. Changes nothing.
+ *
+ * @throws SwarmError BAD_INPUT
+ */
+export async function planPullRequest(target: Target): Promise<PullRequestPlan> {
+  const { into, repository, run } = target;
+  const remote = await pushRemoteOf(repository);
+  const hosts = (await addressesOf({ repository }, remote)).map(({ host }) => host);
+  const forge = target.forge ?? (await defaultForge(hosts, toolNamed('gh', repository)));
+  try {
+    return await (await openerFor({ repository, pullRequest: { forge } })).plan(into);
+  } catch (error) {
+    const isUnknown = target.forge === undefined && !hosts.some((host) => hasLabel(host, 'github'));
+    const cause = isUnknown && isBadInput(error) ? error.details.whyUnrecognized : undefined;
+    throw typeof cause === 'string' ? otherForgeError({ cause, host: hosts[0], remote, run }) : error;
+  }
+}
+
+function otherForgeError({
+  cause,
+  host,
+  remote,
+  run,
+}: Record<'cause' | 'remote', string> & Record<'host' | 'run', string | undefined>): SwarmError {
+  const file =
+    run === undefined
+      ? 'the task file or the project file'
+      : `${PROJECT_FILE_NAME}, and run "raft-manager trust ${PROJECT_FILE_NAME}"`;
+  const push = `git push ${shellWord(remote)} ${run === undefined ? 'raft/RUN/result' : resultBranch(run)}`;
+  const lines = [
+    `--pr supports GitHub and GitLab, and ${remote}${host ? ` (${host})` : ''} is not known to be on either`,
+    `if it is on GitHub, check "gh auth status${host ? ` --hostname ${host}` : ''}": ${cause}`,
+    `if it is on GitLab, set \`forge: gitlab\` in ${file}`,
+    `otherwise ${run === undefined ? 'run with --no-pr, ' : ''}push the result with "${push}", and open the request by hand`,
+  ];
+  return new SwarmError('BAD_INPUT', lines.join('\n  '));
+}
+
+/** GitLab if one of the `hosts` has the label `gitlab`, unless `gh` is logged in there. */
+export async function defaultForge(hosts: readonly string[], gh: Tool): Promise<ForgeName> {
+  const host = hosts.find((one) => hasLabel(one, 'gitlab'));
+  if (host === undefined) return 'github';
+  const status = await gh(['auth', 'status', `--hostname=${host}`]).catch(ifSwarmError);
+  return status?.exitCode === 0 ? 'github' : 'gitlab';
+}
+
+function hasLabel(host: string, label: ForgeName): boolean {
+  return host.split('.').includes(label);
+}
 
 /** The adapter that opens the pull requests of `repository`. */
 export async function openerFor(
-  { repository }: { readonly repository: string },
+  run: { readonly repository: string; readonly pullRequest?: Pick<PullRequestPlan, 'forge'> },
   retry?: RetryOptions,
 ): Promise<Opener> {
+  const { pullRequest, repository } = run;
+  if (pullRequest?.forge === 'gitlab') return (await import('./gitlab/merge-request.ts')).gitLabOpener(repository);
   const { gitHubOpener } = await import('./github/pull-request.ts');
   return gitHubOpener(toolNamed('gh', repository, retry), repository);
 }

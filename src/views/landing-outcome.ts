@@ -43,7 +43,7 @@ export type Tally = Readonly<Record<'merged' | 'reverted' | 'total', number>>;
 export type Delivery = Readonly<
   /** `setup` is the script that the user should run, because dependency files have changed. */
   | { kind: 'landed'; into: string; setup?: string }
-  | { kind: 'proposed'; url: string; change: 'opened' | 'updated' }
+  | { kind: 'proposed'; url: string; change: 'opened' | 'updated' | 'found' }
   | { kind: 'blocked'; step: DeliveryStep; refusal: Refusal }
   | { kind: 'mismatched'; step: DeliveryStep; mismatch: Mismatch; merge: string; agent?: AgentFailure }
   /** The run has no target. `lacked` names the commits that the command `merge` would bring besides the work. */

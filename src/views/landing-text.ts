@@ -73,7 +73,10 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
     case 'landed':
       return [mergedText(outcome.tally, outcome.into), ...setupLines(outcome)];
     case 'proposed':
-      return [mergedText(outcome.tally, result), `${outcome.change} pull request ${outcome.url}`];
+      return [
+        mergedText(outcome.tally, result),
+        `${outcome.change} pull request ${outcome.url}${outcome.change === 'found' ? ' (reopen it if it is closed)' : ''}`,
+      ];
     case 'blocked':
     case 'mismatched': {
       const [merged, error] = [mergedText(outcome.tally, result), landingError(outcome)];

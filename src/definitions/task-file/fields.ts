@@ -73,7 +73,16 @@ export const FILE_KEYS = namesOf({ ...SHARED, ...FILE_ONLY, ...GOAL }, [
 export const SHARED_KEYS = namesOf(SHARED);
 export const EXECUTION_KEYS = namesOf(EXECUTION);
 /** Keys that a run reads only when it first starts. */
-export const START_KEYS = ['agents', 'budgetTokens', 'budgetUsd', 'pr', 'follow', 'followBots', 'remote'] as const;
+export const START_KEYS = [
+  'agents',
+  'budgetTokens',
+  'budgetUsd',
+  'pr',
+  'forge',
+  'follow',
+  'followBots',
+  'remote',
+] as const;
 /** Keys whose edits a resumed run reports, but does not apply. */
 export const FIXED_KEYS = [...START_KEYS, 'executor', 'into'] as const;
 export const MERGE_KEYS = ['history', 'batch'] as const;

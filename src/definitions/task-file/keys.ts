@@ -23,6 +23,8 @@ import { EXECUTION } from './execution-keys.ts';
 import type { Keys } from './key.ts';
 import * as types from './value-types.ts';
 
+export const FORGES = ['github', 'gitlab'] as const;
+
 /** The keys of `review` if it is a map. */
 export const REVIEWER = {
   agent: {
@@ -126,9 +128,16 @@ export const FILE_ONLY = {
     page: 'reference/landing.md',
     worktree: 'setting',
     aliases: ['pullRequest'],
-    flag: ['--pr', 'push the result and open or update a pull request with gh; --into sets its base'],
+    flag: ['--pr', 'push the result and open or update a pull request on GitHub or GitLab; --into sets its base'],
     negatedFlag: ['--no-pr', 'open no pull request, even if a file asks for one'],
     surfaces: ['api', 'board', 'mcpRun'],
+  },
+  forge: {
+    type: types.choice(FORGES),
+    default:
+      '`gitlab` if the host of the remote has the label `gitlab` and `gh` is not logged in there, otherwise `github`',
+    description: 'The service on which `pr` opens its pull request.',
+    page: 'reference/landing.md#merge-requests-on-gitlab',
   },
   follow: {
     type: types.BOOLEAN,

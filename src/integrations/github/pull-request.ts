@@ -1,11 +1,11 @@
 import { reworded, SwarmError } from '#base/errors/errors.ts';
-import { commitOf, gitAt, headRef, isAncestor, isMergedInto, type RunPlace, resultBranch } from '#work/git/place.ts';
+import { commitOf, gitAt, isAncestor, isMergedInto, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { findRepository, type Repository } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';
 import { bodyOf, titleOf } from '../pull-request/description.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan, PullRequestWork } from '../pull-request/port.ts';
-import { publish } from '../pull-request/push.ts';
+import { commitToPublish, publish } from '../pull-request/push.ts';
 import { baseRemoteOf, HOSTED, overridingRepository, pushRemoteOf } from '../pull-request/remotes.ts';
 import { type OpenPullRequest, PullRequests } from './api.ts';
 
@@ -44,7 +44,7 @@ async function findGithubRepository(gh: Tool): Promise<Repository> {
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     const message = isGhRefusal(error, 'noRemote') ? 'no remote of this repository is on GitHub' : error.message;
-    throw reworded(error, `--pr: ${message}`, {});
+    throw reworded(error, `--pr: ${message}`, { whyUnrecognized: message });
   }
 }
 
@@ -72,8 +72,7 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
   try {
     const repository = await findGithubRepository(gh);
     const pulls = new PullRequests(gh, { repository, base, fork: await forkOwner(gh, { place, remote, repository }) });
-    // The branch may lag behind the head, or have commits that the queue has not verified.
-    const commit = place.head ?? (await commitOf(place, headRef(place.run))) ?? `refs/heads/${branch}`;
+    const commit = await commitToPublish(place);
     const open = (await pulls.find(branch)) ?? (await findContinued(pulls, place, commit));
     if (open !== undefined) step = `update pull request ${open.url}`;
     const head = open?.headRefName ?? branch;

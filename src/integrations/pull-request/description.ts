@@ -42,14 +42,17 @@ const SECTION_CHARS = 10_000;
 export function bodyOf(work: Work, path: string, before = ''): string {
   const { above, below } = userText(before);
   const kept = [...above].length + [...below].length;
-  const room = new Room(MAX_BODY_CHARS - FRAME_CHARS - kept);
-  const tasks = work.tasks.filter(({ role }) => role === undefined);
-  const generated = [MARKER, ...goalLines(work, room), ...generatedLines({ ...work, tasks }, path, room), MARKER].join(
-    '\n',
-  );
+  const generated = bodyWithin(work, MAX_BODY_CHARS - kept, path);
   if (kept + [...generated].length <= MAX_BODY_CHARS) return `${above}${generated}${below}`;
   const message = `the text that was added to the description has ${kept} characters, which leaves no room for the tasks within GitHub's limit of ${MAX_BODY_CHARS}; shorten it`;
   throw new SwarmError('LIMIT_EXCEEDED', message);
+}
+
+/** The generated part of the description, cut to `maxChars`. It closes no issue without `path`. */
+export function bodyWithin(work: Work, maxChars: number, path?: string): string {
+  const room = new Room(maxChars - FRAME_CHARS);
+  const tasks = work.tasks.filter(({ role }) => role === undefined);
+  return [MARKER, ...goalLines(work, room), ...generatedLines({ ...work, tasks }, path, room), MARKER].join('\n');
 }
 
 /** The text around the generated part. GitHub's editor changes line endings to CRLF. */
@@ -102,7 +105,11 @@ function goalLines({ goal, tasks }: Work, room: Room): readonly string[] {
 }
 
 /** The lists take their room in the order of their importance. */
-function generatedLines({ baseCommits = [], tasks, verify }: Work, path: string, room: Room): readonly string[] {
+function generatedLines(
+  { baseCommits = [], tasks, verify }: Work,
+  path: string | undefined,
+  room: Room,
+): readonly string[] {
   const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined);
   const { notes, totals, verified } = summarizeEvidence(tasks);
   const listed = taskLines(merged, path, room);
@@ -159,9 +166,9 @@ function generatedLines({ baseCommits = [], tasks, verify }: Work, path: string,
 }
 
 /** A task that is omitted for lack of room still closes its issue. */
-function taskLines(merged: readonly TaskJson[], path: string, room: Room): readonly string[] {
+function taskLines(merged: readonly TaskJson[], path: string | undefined, room: Room): readonly string[] {
   const closes = merged.map(({ source }) => {
-    const issue = keyIn(path, source);
+    const issue = path === undefined ? undefined : keyIn(path, source);
     return issue !== undefined && /^\d+$/.test(issue) ? ` Closes #${issue}` : '';
   });
   const lines = merged.map(

@@ -3,17 +3,22 @@ import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import type { RunPlace } from '#work/git/place.ts';
 import type { Work } from './description.ts';
 
-/** The remote and base branch of a pull request, determined when the run starts. */
+/** The forge, remote and base branch of a pull request, determined when the run starts. */
 export type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
 
 export interface PullRequest {
   readonly url: string;
-  readonly change: 'opened' | 'updated';
+  /** `found`: it already had the result, and GitLab does not tell whether it is still open. */
+  readonly change: 'opened' | 'updated' | 'found';
 }
 
 export interface PullRequestWork extends Work {
   readonly place: RunPlace;
   readonly plan: PullRequestPlan;
+  /** The tip of the base branch, if it is known. */
+  readonly baseTip?: string | undefined;
+  /** The pull request that the run has recorded at its previous landing. */
+  readonly recordedUrl?: string | undefined;
   /** False skips the user's pre-push hook. */
   readonly prePush?: boolean | undefined;
   /** The pull request has been followed, so it may have the result and further commits. */
@@ -34,7 +39,10 @@ export interface Addition extends Pick<PullRequestWork, 'place' | 'prePush' | 's
 
 /** The pull requests of one repository on its forge. A method that fails throws a SwarmError. */
 export interface Opener {
-  /** Checks that a pull request against `into`, or else the default branch, can be opened. Changes nothing. */
+  /**
+   * Checks that a pull request against `into`, or else the default branch, can be opened. Changes nothing. An error has
+   * `details.whyUnrecognized` if the repository may be on another forge.
+   */
   plan(into: string | undefined): Promise<PullRequestPlan>;
   /** The account that would be the author of a pull request, as `USER@HOST`. */
   login(): Promise<string>;

@@ -1,12 +1,12 @@
 /** Publishes the commits of a pull request. */
 
 import { externalError } from '#base/errors/errors.ts';
-import { gitFolderOf, runGit } from '#base/shell/git.ts';
+import { type GitRun, gitFolderOf, runGit } from '#base/shell/git.ts';
 import { userVariables } from '#base/shell/git-environment.ts';
 import { plainLines } from '#base/shell/plain-text.ts';
 import { hasPrePushHook } from '#work/git/git-hooks.ts';
 import { uploadLfsObjects } from '#work/git/lfs.ts';
-import { gitAt, type RunPlace } from '#work/git/place.ts';
+import { commitOf, gitAt, headRef, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { STEP_TIMEOUT_MS } from '#work/worktree/steps/step.ts';
 
 interface Push {
@@ -16,6 +16,8 @@ interface Push {
   readonly ref: string;
   /** An ancestor of `commit` that must be the tip of the branch, so that one which was reset or deleted meanwhile is not restored. */
   readonly expected?: string | undefined;
+  /** The push options, which replace those of the user's `push.pushOption`. Default: the user's apply. */
+  readonly options?: readonly string[];
   /** False skips the user's pre-push hook. */
   readonly prePush?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -23,29 +25,44 @@ interface Push {
 
 const MAX_HOOK_LINES = 20;
 
-/** @throws SwarmError BAD_INPUT if the pre-push hook or the remote rejects the push; STOPPED after `signal`. */
-export async function publish(place: RunPlace, push: Push): Promise<void> {
-  const { commit, expected, prePush, ref, remote, signal } = push;
+/** The head of the result. Its branch may lag behind, or have commits that the queue has not verified. */
+export async function commitToPublish(place: RunPlace): Promise<string> {
+  return place.head ?? (await commitOf(place, headRef(place.run))) ?? `refs/heads/${resultBranch(place.run)}`;
+}
+
+/**
+ * Pushes a commit, and returns the end of git's output, which has the messages of the remote.
+ *
+ * @throws SwarmError BAD_INPUT if the pre-push hook or the remote rejects the push; STOPPED after `signal`.
+ */
+export async function publish(place: RunPlace, push: Push): Promise<string> {
+  const { commit, expected, options, prePush, ref, remote, signal } = push;
   const lease = expected === undefined ? [] : [`--force-with-lease=${ref}:${expected}`];
   const target = ['--no-follow-tags', ...lease, '--', remote, `${commit}:${ref}`];
-  if (prePush !== false && (await hasPrePushHook(place.repository))) await runPrePush(place, target, signal);
+  const run = { settings: options === undefined ? [] : ['push.pushOption='], signal };
+  if (prePush !== false && (await hasPrePushHook(place.repository))) await runPrePush(place, target, run);
   await uploadLfsObjects(place, [{ ref, to: commit }], { remote, signal });
-  await gitAt(place, ['push', '--quiet', '--no-verify', ...target], { signal });
+  const flags = (options ?? []).map((option) => `--push-option=${option}`);
+  return (await gitAt(place, ['push', '--quiet', '--no-verify', ...flags, ...target], run)).output;
 }
 
 /**
  * Runs the hook as the user's own push would: in their checkout, with their variables. It is a dry run, because LFS objects
  * must be uploaded after the hook has agreed, and before the push.
  */
-async function runPrePush(place: RunPlace, target: readonly string[], signal: AbortSignal | undefined): Promise<void> {
+async function runPrePush(
+  place: RunPlace,
+  target: readonly string[],
+  run: Pick<GitRun, 'settings' | 'signal'>,
+): Promise<void> {
   const cwd = place.repository;
   const bare = gitFolderOf(cwd) === undefined ? [`--git-dir=${cwd}`] : [];
   const { exitCode, output, stdout } = await runGit([...bare, 'push', '--dry-run', '--porcelain', ...target], {
+    ...run,
     cwd,
     hooks: 'configured',
     environment: { ...userVariables(), GIT_LFS_SKIP_PUSH: '1' },
     exitCodes: [1],
-    signal,
     timeoutMs: STEP_TIMEOUT_MS,
   });
   if (exitCode === 0) return;

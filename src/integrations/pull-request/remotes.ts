@@ -1,8 +1,9 @@
-/** Finds the git remote of the repository that `gh` opens pull requests in. It needs neither `gh` nor the network. */
+/** Finds the git remotes of a pull request, and their addresses. It needs neither `gh` nor the network. */
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { lastValue } from '#base/shell/git-settings.ts';
 import { gitAt, type RunPlace, settingsAt } from '#work/git/place.ts';
+import type { PullRequestPlan } from './port.ts';
 
 /** The `OWNER/NAME` that ends a URL or an scp-like address. The host is ignored, because it may be an SSH alias. */
 export const HOSTED = /^(?!file:)[^/]+:(?:\/\/[^/]+\/(?:.*\/)?|\/)?([\w-]+)\/([\w.-]+?)(?:\.git)?\/?$/;
@@ -46,6 +47,48 @@ export async function baseRemoteOf(place: Pick<RunPlace, 'repository'>, pushRemo
   return { name: found?.name ?? pushRemote, source: found?.name ?? pushRemote };
 }
 
+/** The remote that has the base branch of a pull request. GitLab opens the merge requests of a fork in its parent. */
+export async function baseRemoteFor(
+  place: Pick<RunPlace, 'repository'>,
+  { forge, remote }: Pick<PullRequestPlan, 'forge' | 'remote'>,
+): Promise<BaseRemote> {
+  if (forge !== 'gitlab') return baseRemoteOf(place, remote);
+  const [[own], [parent]] = await Promise.all([addressesOf(place, remote), addressesOf(place, 'upstream')]);
+  const name = parent !== undefined && parent.host === own?.host ? 'upstream' : remote;
+  return { name, source: name };
+}
+
+export interface Address {
+  /** The host in lower case, without a port. It may be an SSH alias. */
+  readonly host: string;
+  /** The web page of the repository. For SSH, it is assumed to be on the same host. */
+  readonly page: string;
+}
+
+/** The host and the path of a URL or an scp-like address. See "Git URLs" in git-push(1). */
+const LOCATIONS = [
+  /^(?<scheme>[\w+]+):\/\/(?:[^/]*@)?(?<host>\w[\w.-]*)(?<port>:\d+)?\/(?<path>[\w./~%+-]+)$/,
+  /^(?:[^/:]*@)?(?<host>\w[\w.-]*):(?!\/\/)\/?(?<path>[\w./~%+-]+)$/,
+];
+
+/** The addresses of a remote after and before `insteadOf`. Local paths and a remote that does not exist have none. */
+export async function addressesOf(place: Pick<RunPlace, 'repository'>, remote: string): Promise<readonly Address[]> {
+  const configured = (await settingsAt(place)).find(({ name }) => name === `remote.${remote}.url`)?.value;
+  if (configured === undefined) return [];
+  const expanded = (await gitAt(place, ['remote', 'get-url', '--', remote])).stdout.trim();
+  return [expanded, configured].flatMap((url) => {
+    const {
+      host,
+      path = '',
+      port = '',
+      scheme = '',
+    } = LOCATIONS.map((form) => form.exec(url)).find(Boolean)?.groups ?? {};
+    if (host === undefined) return [];
+    const site = /^https?$/.test(scheme) ? `${scheme}://${host}${port}` : `https://${host}`;
+    return { host: host.toLowerCase(), page: `${site}/${path.replace(/(?:\.git)?\/*$/, '')}` };
+  });
+}
+
 function pathOf(url: string): string | undefined {
   return HOSTED.exec(url)?.slice(1).join('/');
 }
@@ -62,10 +105,7 @@ export async function pushRemoteOf(repository: string): Promise<string> {
   const remotes = (await gitAt({ repository }, ['remote'])).stdout.split('\n').filter((name) => name !== '');
   const remote = remotes.includes('origin') ? 'origin' : remotes[0];
   if (remote === undefined) {
-    throw new SwarmError(
-      'BAD_INPUT',
-      '--pr requires a GitHub remote; run "gh repo create" or "git remote add origin URL"',
-    );
+    throw new SwarmError('BAD_INPUT', '--pr requires a remote on GitHub or GitLab; run "git remote add origin URL"');
   }
   return remote;
 }

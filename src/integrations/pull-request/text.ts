@@ -1,4 +1,4 @@
-/** Escapes the words of users, agents and tests for GitHub. Each result is one line. */
+/** Escapes the words of users, agents and tests for a forge. Each result is one line. */
 
 import { plain } from '#base/shell/plain-text.ts';
 import { shortened } from '#base/values/text.ts';
@@ -6,8 +6,8 @@ import { shortened } from '#base/values/text.ts';
 /** Default maximum length of a text, in UTF-16 code units before escaping. */
 const MAX_TEXT_CHARS = 500;
 
-/** Follows a character to keep GitHub from recognizing what it starts. Backslashes do not prevent these. */
-const BREAK = '$&\u200B';
+/** The replacement that follows a match with a zero-width space, to keep a forge from recognizing what it starts. Backslashes do not prevent these. */
+export const BREAK = '$&\u200B';
 /** References to issues, and mentions. A squash merge copies the description into a commit, where code is not inert. */
 const REFERENCES = /#(?=\d)|GH-(?=\d)|\/(?:issues|pull)\/(?=\d)|@(?=\S)/gi;
 /** URLs, and the names of emoji, some of which are images. */

@@ -5,7 +5,7 @@ import { rmSync } from '#base/shell/files.ts';
 import { machineName, otherMachine } from '#base/shell/machine-name.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
-import { type FollowStatus, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
+import { type FollowStatus, isMergeRequest, isPullRequestOpen } from '#consensus/tasks/run/follow.ts';
 import { MAX_INCIDENTS } from '#consensus/tasks/run/incidents.ts';
 import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
 import { hardBudgetError, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
@@ -69,13 +69,18 @@ const WRITE_PAUSE_MS = 1_000;
  * The run that keeps the record of the pull request of `run`: an earlier one, if `run` is a repair or a follow-up of a run that
  * has been followed.
  *
- * @throws SwarmError WRONG_STATE unless it has ended with a pull request; OWN_WORK inside one of its tasks.
+ * @throws SwarmError WRONG_STATE unless it has ended with a pull request on GitHub; OWN_WORK inside one of its tasks.
  */
 export async function runToFollow(run: NamedRun): Promise<NamedRun> {
   const { context, record } = run;
   const { id, result, state } = record;
   checkOutsideRun('land', id, context.environment);
   const url = record.follow?.url ?? result?.pullRequest;
+  if (
+    url == null ? settingsOf(context.project, record).worktrees?.pullRequest?.forge === 'gitlab' : isMergeRequest(url)
+  ) {
+    throw new SwarmError('WRONG_STATE', `run ${id} delivers to GitLab, and following works only on GitHub`);
+  }
   const runs = record.follow === undefined ? await new Project(context).runs() : [];
   const followed = runs.find(
     ({ record: { follow, result: delivered } }) =>

@@ -17,7 +17,9 @@ export async function withForgeLogin(run: PlannedRun, warn: (text: string) => vo
     ifSwarmError(error);
     if (earlier !== undefined && isTransient(error)) return earlier;
     if (!addsToPullRequest(settings))
-      warn(`${noPullRequestText(settings)}, because GitHub does not tell your login (${messageOf(error)})`);
+      warn(
+        `${noPullRequestText(settings)}, because ${forgeName(settings)} does not tell your login (${messageOf(error)})`,
+      );
     return undefined;
   });
   return { ...run, settings: { ...settings, ...present({ forgeLogin }) } };
@@ -33,7 +35,11 @@ export function noPullRequestText({ follow }: RunSettings): string {
   return `if this machine is lost, no other one will ${follow ? 'open or follow' : 'open'} the pull request`;
 }
 
-/** The current login of `gh`. Undefined for a run without a pull request. @throws SwarmError as `runGh` */
+function forgeName({ worktrees }: RunSettings): string {
+  return worktrees?.pullRequest?.forge === 'gitlab' ? 'GitLab' : 'GitHub';
+}
+
+/** The current login on the forge. Undefined for a run without a pull request. @throws SwarmError as `runGh` */
 async function loginIn({ worktrees }: RunSettings): Promise<string | undefined> {
   if (worktrees?.pullRequest === undefined) return undefined;
   return (await openerFor(worktrees)).login();
@@ -45,7 +51,7 @@ async function loginIn({ worktrees }: RunSettings): Promise<string | undefined> 
  */
 export async function whyOtherLogin(settings: RunSettings, wait?: OutageWaitOptions): Promise<string | undefined> {
   const { forgeLogin } = settings;
-  if (forgeLogin === undefined) return 'the login of gh on the starting machine is unknown';
+  if (forgeLogin === undefined) return `the ${forgeName(settings)} login of the starting machine is unknown`;
   const problem = `gh on ${machineName()} is not logged in as ${forgeLogin}`;
   try {
     const login = await (wait === undefined ? loginIn(settings) : waitOutOutage(() => loginIn(settings), wait));

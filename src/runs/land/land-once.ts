@@ -79,7 +79,8 @@ async function tryToLand(context: RunContext, store: RunStore, options: OnceOpti
   const into = isDeleted && !options.pr ? (run.result?.into ?? undefined) : undefined;
   // A user who names a deleted branch wants it back.
   const existingTarget = options.into === undefined ? stored.existingTarget : undefined;
-  const worktrees = await targetOf({ ...stored, existingTarget, ...present({ into, prePush, withBase }) }, options);
+  const given = { ...stored, existingTarget, ...present({ into, prePush, withBase }) };
+  const worktrees = await targetOf(given, options, { context, run });
   await checkTargetCurrent(run, { ...worktrees, remote: settingsOf(context.project, run).worktrees?.remote });
   // All tasks of a result are strict, or none is.
   const merged = await lastMerged(store);
@@ -144,11 +145,18 @@ async function hasWork(worktrees: RunWorktrees, branch: string, { bases, head, t
   return head !== undefined && hasLandedIn(worktrees, head, tip);
 }
 
-async function targetOf({ pullRequest, ...worktrees }: RunWorktrees, options: TryOptions): Promise<RunWorktrees> {
+async function targetOf(
+  { pullRequest, ...worktrees }: RunWorktrees,
+  options: TryOptions,
+  { context, run }: { readonly context: RunContext; readonly run: RunJson },
+): Promise<RunWorktrees> {
   const { into = worktrees.into, pr } = options;
   if (into !== undefined) await checkBranchName(worktrees, into);
   if (pullRequest !== undefined && options.into === undefined && pr === undefined) return { ...worktrees, pullRequest };
-  if (pr) return { ...worktrees, pullRequest: await findPullRequestTarget(worktrees.repository, into) };
+  if (pr) {
+    const settings = settingsOf(context.project, run);
+    return { ...worktrees, pullRequest: await findPullRequestTarget(context, settings, { ...worktrees, into }) };
+  }
   const branch = into ?? (await currentBranch(worktrees));
   if (branch === resultBranch(worktrees.run)) {
     throw new SwarmError('BAD_INPUT', `${branch} is the result itself; specify the branch to land on with --into`);

@@ -42,19 +42,23 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: Ending)
   const { notices, value } = await attempt(options, async (held) => {
     const base = await fetchBase(worktrees, plan, signal);
     const blocker = await prepareProposal(held, { base, isFinal: ending === 'complete' });
-    return blocker ?? ({ kind: 'ready', baseCommits: await baseLackedBy(options, base) } as const);
+    return (
+      blocker ?? ({ kind: 'ready', baseCommits: await baseLackedBy(options, base), baseTip: base?.commit } as const)
+    );
   });
   if (value.kind !== 'ready') return { notices, value: await failedAt('open', value, options) };
   if (signal.aborted) return { notices, value: await failedAt('open', INTERRUPTED, options) };
-  const { baseCommits } = value;
+  const { baseCommits, baseTip } = value;
   const { prePush, repository, root, run } = worktrees;
   const place = { repository, root, run, head: (await store.queue())?.head };
   const included = baseCommits.length > 0 ? [`the result includes ${lackedText(baseCommits, plan.base)}`] : [];
-  const isFollowed = (await store.run()).follow !== undefined;
+  const { follow, result } = await store.run();
   const work = {
     ...(await describedWork(context, store)),
     baseCommits,
-    isFollowed,
+    baseTip,
+    isFollowed: follow !== undefined,
+    recordedUrl: result?.pullRequest ?? undefined,
     place,
     plan,
     prePush,

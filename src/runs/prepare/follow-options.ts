@@ -12,7 +12,7 @@ import type { WorktreeOptions } from '../submit/worktree-plan.ts';
 /**
  * The `follow` settings of a new run. `--no-pr` and `--no-into` also turn off the `follow` of a file.
  *
- * @throws SwarmError BAD_INPUT if it would follow without a pull request; as `checkNoToken`.
+ * @throws SwarmError BAD_INPUT if it would follow without a pull request on GitHub; as `checkNoToken`.
  */
 export function followSettings(
   file: TaskFile,
@@ -24,6 +24,7 @@ export function followSettings(
   const isTurnedOff = !isDelivered && (worktrees === undefined || options.noInto || options.pr === false);
   if (!(options.follow ?? (file.follow && !isTurnedOff))) return bots;
   if (!isDelivered) throw needsPullRequest();
+  checkFollowable(worktrees);
   checkNoToken(file.tasks);
   return { ...bots, follow: true };
 }
@@ -31,13 +32,23 @@ export function followSettings(
 /**
  * Applies the `follow` option to the settings of a resumed run.
  *
- * @throws SwarmError BAD_INPUT if it would follow without a pull request.
+ * @throws SwarmError BAD_INPUT if it would follow without a pull request on GitHub.
  */
 export function withFollow(stored: RunSettings, options: Pick<WorktreeOptions, 'follow'>): RunSettings {
   const { follow: before, ...settings } = stored;
   const isDelivered = settings.worktrees?.pullRequest !== undefined;
   if (options.follow && !isDelivered) throw needsPullRequest();
-  return isDelivered && (options.follow ?? before) ? { ...settings, follow: true } : settings;
+  if (!isDelivered || !(options.follow ?? before)) return settings;
+  checkFollowable(settings.worktrees);
+  return { ...settings, follow: true };
+}
+
+function checkFollowable(worktrees: RunSettings['worktrees']): void {
+  if (worktrees?.pullRequest?.forge !== 'gitlab') return;
+  throw new SwarmError(
+    'BAD_INPUT',
+    '`follow` works only on GitHub; to open the merge request on GitLab, pass --no-follow',
+  );
 }
 
 function needsPullRequest(): SwarmError {

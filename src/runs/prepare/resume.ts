@@ -73,7 +73,7 @@ export async function planResume(
   const found = withExecutor(settingsOf(project, run), options, context);
   checkWorkspace(run, found, context);
   const stored = withOutageLimit(withPrePush(found, options), options);
-  const delivered = options.pr ? await withPullRequest(stored, run) : withoutPullRequest(stored, options);
+  const delivered = options.pr ? await withPullRequest(stored, run, context) : withoutPullRequest(stored, options);
   const settings = withFollow(delivered, options);
   await checkTargetCurrent(run, settings.worktrees && { ...settings.worktrees, into: run.into ?? undefined });
   const { roster } = settings;
@@ -332,11 +332,16 @@ function withoutPullRequest(settings: RunSettings, { pr }: ResumeOptions): RunSe
   return { ...settings, worktrees };
 }
 
-async function withPullRequest(settings: RunSettings, { into }: RunJson): Promise<RunSettings> {
+async function withPullRequest(
+  settings: RunSettings,
+  { id, into }: RunJson,
+  context: RunContext,
+): Promise<RunSettings> {
   const { worktrees } = settings;
   if (worktrees === undefined) throw new SwarmError('BAD_INPUT', '--pr requires a run whose tasks use worktrees');
   if (worktrees.pullRequest?.branch !== undefined) return settings;
-  const pullRequest = await findPullRequestTarget(worktrees.repository, into ?? undefined);
+  const target = { into: into ?? undefined, repository: worktrees.repository, run: id };
+  const pullRequest = await findPullRequestTarget(context, settings, target);
   return { ...settings, worktrees: { ...worktrees, pullRequest } };
 }
 

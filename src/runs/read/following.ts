@@ -2,6 +2,7 @@
 import * as z from 'zod/mini';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
+import { isMergeRequest } from '#consensus/tasks/run/follow.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { journalOf } from '../record/follow-journal.ts';
 
@@ -15,6 +16,11 @@ export function followerMachineOf(run: RunJson): string | undefined {
 /** Whether the run was asked to follow its pull request. */
 export function isAskedToFollow({ id, settings }: Pick<RunJson, 'id' | 'settings'>): boolean {
   return withFollow.safeParse(orElse(() => parseJson(settings, `the settings of run ${id}`), ifSwarmError)).success;
+}
+
+/** Whether the run has delivered a pull request that can be followed. */
+export function isFollowable({ result }: Pick<RunJson, 'result'>): boolean {
+  return result?.pullRequest != null && !isMergeRequest(result.pullRequest);
 }
 
 /** The command that starts following, if the run was asked to follow and has not begun. `command` invokes this program. */

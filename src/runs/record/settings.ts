@@ -19,7 +19,7 @@ import {
   type TaskDefaults,
 } from '#definitions/task-file/fields.ts';
 import type { Keys } from '#definitions/task-file/key.ts';
-import { FILE_ONLY, REVIEWER, SHARED } from '#definitions/task-file/keys.ts';
+import { FILE_ONLY, FORGES, REVIEWER, SHARED } from '#definitions/task-file/keys.ts';
 import { PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import type { Form } from '#definitions/task-file/value-types.ts';
 import { realPathOf } from '#swarm/data-dir/discovery.ts';
@@ -123,9 +123,14 @@ const schema = z.object({
       existingTarget: z.exactOptional(z.string()),
       /** The git remote through which machines share the branches. */
       remote: z.exactOptional(z.string()),
-      /** The remote and the branches of the pull request, if the result is delivered as one. */
+      /** The forge (absent: GitHub), the remote and the branches of the pull request, if the result is delivered as one. */
       pullRequest: z.exactOptional(
-        z.object({ remote: z.string(), base: z.string(), branch: z.exactOptional(z.string()) }),
+        z.object({
+          forge: z.exactOptional(z.enum(FORGES)),
+          remote: z.string(),
+          base: z.string(),
+          branch: z.exactOptional(z.string()),
+        }),
       ),
       /** False if the user's pre-push hook does not run for the pull request. */
       prePush: z.exactOptional(z.boolean()),

@@ -2,7 +2,7 @@
 
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { baseRemoteOf } from '#integrations/pull-request/remotes.ts';
+import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import type { BaseApproval, RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { tipOf } from '#work/git/branches.ts';
 import { commitOf, isAncestor, type RunPlace } from '#work/git/place.ts';
@@ -63,8 +63,8 @@ export async function localBranch(place: Repository, name: string | undefined): 
 }
 
 /** The base branch of a pull request, as of the last fetch. */
-async function trackedBase(place: Repository, { base, remote }: PullRequestPlan): Promise<NamedCommit | undefined> {
-  const name = `${(await baseRemoteOf(place, remote)).name}/${base}`;
+async function trackedBase(place: Repository, plan: PullRequestPlan): Promise<NamedCommit | undefined> {
+  const name = `${(await baseRemoteFor(place, plan)).name}/${plan.base}`;
   const commit = await commitOf(place, `refs/remotes/${name}`);
   return commit === undefined ? undefined : { name, commit };
 }
@@ -75,7 +75,7 @@ export async function fetchBase(
   plan: PullRequestPlan,
   signal: AbortSignal,
 ): Promise<NamedCommit | undefined> {
-  const { name, source } = await baseRemoteOf(place, plan.remote);
+  const { name, source } = await baseRemoteFor(place, plan);
   const options = { remote: source, signal };
   const ref = `refs/heads/${plan.base}`;
   const commit = (await listRemote(place, ref, options).catch(ifSwarmError))?.get(ref);

@@ -1,6 +1,7 @@
 /** Assigns branches to tasks that run in worktrees, before they are submitted. */
 
 import { basename, extname } from 'node:path';
+import { ifSwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import {
@@ -11,14 +12,16 @@ import {
   WORKTREE_KEYS,
   writeKeys,
 } from '#definitions/task-file/fields.ts';
-import { openerFor } from '#integrations/forges.ts';
+import { planPullRequest } from '#integrations/forges.ts';
+import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { realPathOf } from '#swarm/data-dir/discovery.ts';
-import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
 import { hasPrePushHook } from '#work/git/git-hooks.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';
 import { checkRemote } from '#work/git/remote-refs.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
+import { loadAllowedKeys } from '../config/project-file.ts';
+import type { RunContext } from '../record/context.ts';
 import type { RunSettings } from '../record/settings.ts';
 import { reviewBase } from '../result/landing-base.ts';
 import { checkTasksIn } from './task-checks.ts';
@@ -95,7 +98,7 @@ export async function planWorktrees(
   const delivery = options.noInto ? undefined : file;
   const { into = delivery?.into, pr = delivery?.pr } = options;
   if (into !== undefined) await checkBranchName({ repository }, into);
-  const pullRequest = pr ? await findPullRequestTarget(repository, into) : undefined;
+  const pullRequest = pr ? await planPullRequest({ forge: file.forge, into, repository }) : undefined;
   const given = mergeOptionsOf(options);
   const effective = { ...mergeOptionsOf(file), ...given };
   const branch = await currentBranch({ repository });
@@ -140,15 +143,19 @@ export function isSharedResult(name: string): boolean {
 }
 
 /**
- * Finds the remote and the base branch of a pull request. This checks, before any agent starts, that it can be opened.
+ * Plans the pull request of a run that has already started. A `forge` that was set in the project file since then
+ * replaces that of the run, because nothing else can correct it.
  *
  * @throws SwarmError BAD_INPUT
  */
 export async function findPullRequestTarget(
-  repository: string,
-  into: string | undefined,
-): Promise<NonNullable<RunWorktrees['pullRequest']>> {
-  return (await openerFor({ repository })).plan(into);
+  context: Pick<RunContext, 'cwd' | 'environment'>,
+  { besides, startKeys }: RunSettings,
+  target: { readonly into: string | undefined; readonly repository: string; readonly run: string },
+): Promise<PullRequestPlan> {
+  const current = (await loadAllowedKeys(context).catch(ifSwarmError))?.forge;
+  const edited = current === besides.project?.forge ? undefined : current;
+  return planPullRequest({ ...target, forge: edited ?? startKeys?.forge });
 }
 
 /** Names a run after its file and the time: `plan-1223-1405` for `plan.yaml` on 23 December at 14:05. */

@@ -113,6 +113,8 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly remote?: string;
   /** Opens a pull request against `into` instead of updating that branch. */
   readonly pr?: boolean;
+  /** The service on which `pr` opens its pull request. Default: `gitlab` for a host such as `gitlab.example.com`, otherwise `github`. */
+  readonly forge?: 'github' | 'gitlab';
   /** Repairs and answers the pull request of `pr` until it is merged or closed; see `Run.follow`. */
   readonly follow?: boolean;
   /** The logins of the GitHub apps whose comments on a followed pull request reach an agent. */

@@ -4,6 +4,7 @@ import { present } from '#base/values/present.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
 import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
 import { hasOpenTasks } from '#consensus/tasks/task/task.ts';
+import { isFollowable } from '#runs/read/following.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { currentGoalStatus, isResultEmpty, remainingBranch, revertedText } from '#views/run-result.ts';
 import { hasExtras } from '#views/whole-cost.ts';
@@ -87,7 +88,7 @@ export function defaultEntryOf({ isServing }: Pick<Listing, 'isServing'>, cards:
 }
 
 function actionsOf(run: RunJson): readonly RunAction[] {
-  const { counts, follow, result, state } = run;
+  const { counts, follow, state } = run;
   if (state === 'running') return ['cancel'];
   if (!hasEnded(state)) return ['resume', 'cancel'];
   // The result of a followed run lacks the repairs.
@@ -95,6 +96,6 @@ function actionsOf(run: RunJson): readonly RunAction[] {
     return follow.state === 'following' ? ['stop'] : follow.state === 'merged' ? [] : ['follow'];
   if (remainingBranch(run) === null || counts.completed === 0) return [];
   // A later run has the result with its reverts.
-  if (run.reverted !== undefined) return result?.pullRequest == null ? [] : ['follow'];
-  return result?.pullRequest == null ? ['land'] : ['land', 'follow'];
+  if (run.reverted !== undefined) return isFollowable(run) ? ['follow'] : [];
+  return isFollowable(run) ? ['land', 'follow'] : ['land'];
 }

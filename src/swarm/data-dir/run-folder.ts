@@ -29,7 +29,13 @@ export interface RunWorktrees {
   /** The branch to merge the result into. */
   readonly into?: string;
   /** Present if the result is delivered as a pull request instead. With `branch`, it is added to the open one of that branch. */
-  readonly pullRequest?: { readonly remote: string; readonly base: string; readonly branch?: string };
+  readonly pullRequest?: {
+    /** Default: `github`. */
+    readonly forge?: 'github' | 'gitlab';
+    readonly remote: string;
+    readonly base: string;
+    readonly branch?: string;
+  };
   /** False if the user's pre-push hook does not run for the pull request. */
   readonly prePush?: boolean;
   /** The branch that was checked out when the run started. */

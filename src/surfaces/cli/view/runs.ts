@@ -12,7 +12,7 @@ import { hasEnded, type RunJson, type RunState } from '#consensus/tasks/run/run.
 import { isNothing } from '#consensus/tasks/task/usage.ts';
 import { finalStateText } from '#runs/host/report.ts';
 import type { RunPreview } from '#runs/prepare/plan.ts';
-import { followerMachineOf, thenFollow } from '#runs/read/following.ts';
+import { followerMachineOf, isFollowable, thenFollow } from '#runs/read/following.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { followStateText } from '#views/follow.ts';
@@ -240,7 +240,8 @@ function deliverySteps(run: RunJson, { command, hasWork }: StepContext): readonl
   // The result of this run still has the reverted tasks.
   if (reverted?.isDelivered === false) return [['show the revert', `runs show ${reverted.run}`]];
   if (result?.into != null || (follow !== undefined && !isPullRequestOpen(follow))) return [];
-  if ((follow ?? result?.pullRequest) != null) return [['follow', `runs follow ${id}`]];
+  if (follow !== undefined || isFollowable(run)) return [['follow', `runs follow ${id}`]];
+  if (result?.pullRequest != null) return [];
   return hasWork && reverted === undefined
     ? [[isGoalOpen(goal) ? 'land anyway' : 'land', thenFollow(`land ${id}`, run, command)]]
     : [];

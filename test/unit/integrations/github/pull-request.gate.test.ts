@@ -197,7 +197,7 @@ test('before a run begins it is clear that there can be no pull request', async 
   await expect(plan(gh, 'next')).rejects.toThrow('git push origin next');
   expect(await plan(gh, 'main')).toEqual({ remote: 'origin', base: 'main' });
   repository.git('remote', 'remove', 'origin');
-  await expect(plan(failing(4))).rejects.toThrow('--pr requires a GitHub remote');
+  await expect(plan(failing(4))).rejects.toThrow('--pr requires a remote on GitHub or GitLab');
 });
 
 test.each([

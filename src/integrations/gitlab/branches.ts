@@ -1,0 +1,50 @@
+/**
+ * The source branches of merge requests: `raft/RUN/to/TARGET`, then `raft/RUN/to-2/TARGET` and so on. Git sends options only
+ * with a push that changes a branch, so each new merge request needs a new branch. The result branch would not do,
+ * because a shared run has already pushed it.
+ */
+
+import { isAncestor, refName } from '#work/git/place.ts';
+import { listRemote } from '#work/git/remote-refs.ts';
+import type { PullRequestWork } from '../pull-request/port.ts';
+
+export interface SourceBranch {
+  /** The run, as it is written in the names of refs. */
+  readonly run: string;
+  /** The position among the run's branches for this target, from 1. */
+  readonly number: number;
+  readonly target: string;
+}
+
+export interface PushedBranch extends SourceBranch {
+  readonly tip: string;
+}
+
+const SOURCE_REF = /^refs\/heads\/raft\/([^/]+)\/to(?:-([1-9]\d{0,8}))?\/(.+)$/;
+
+export function nameOf({ number, run, target }: SourceBranch): string {
+  return `raft/${run}/to${number === 1 ? '' : `-${number}`}/${target}`;
+}
+
+/** The branch for a new merge request. It follows `last`, so that a result and its continuations have one series. */
+export function nextBranch({ place, plan }: PullRequestWork, last: SourceBranch | undefined): SourceBranch {
+  return { run: last?.run ?? refName(place.run), number: (last?.number ?? 0) + 1, target: plan.base };
+}
+
+/** The latest source branch of the run, or else of a run whose unmerged work `commit` contains. */
+export async function findBranch(work: PullRequestWork, commit: string): Promise<PushedBranch | undefined> {
+  const { baseTip, place, plan, signal } = work;
+  const latest = new Map<string, PushedBranch>();
+  for (const [ref, tip] of await listRemote(place, 'refs/heads/raft/*', { remote: plan.remote, signal })) {
+    const [, run = '', digits = '1', target] = SOURCE_REF.exec(ref) ?? [];
+    const number = Number(digits);
+    if (target === plan.base && number > (latest.get(run)?.number ?? 0)) latest.set(run, { run, number, target, tip });
+  }
+  const own = latest.get(refName(place.run));
+  if (own !== undefined) return own;
+  for (const branch of latest.values()) {
+    if (!(await isAncestor(place, branch.tip, commit))) continue;
+    if (baseTip === undefined || !(await isAncestor(place, branch.tip, baseTip))) return branch;
+  }
+  return undefined;
+}
