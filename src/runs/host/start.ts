@@ -4,7 +4,7 @@ import { ifSwarmError, invariant, messageOf, SwarmError } from '#base/errors/err
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { CommandOf, RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { goalAt } from '#consensus/tasks/commands/level.ts';
+import { goalAt, namesAcpAgent } from '#consensus/tasks/commands/level.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { isFinal } from '#consensus/tasks/run/completion.ts';
 import { RUN_LEVEL } from '#consensus/tasks/run/run.ts';
@@ -74,7 +74,9 @@ export async function checkRunLevel(
     const { goal, ...withoutGoal } = run;
     if (level >= RUN_LEVEL && level < required.level) {
       const start = startCommand(
-        level === RUN_LEVEL || goal === undefined ? withoutGoal : { ...run, goal: goalAt(level, goal) },
+        level === RUN_LEVEL || goal === undefined || namesAcpAgent(goal)
+          ? withoutGoal
+          : { ...run, goal: goalAt(level, goal) },
         options,
       );
       await client.execute({ ...start, paused: 'upgrading the log' }, PATIENT);

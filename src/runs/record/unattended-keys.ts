@@ -1,7 +1,7 @@
 /** Checks the keys of log levels 7 to 9 by name, because an older member only calls their commands malformed. */
 import { setTimeout } from 'node:timers/promises';
 import { SwarmError } from '#base/errors/errors.ts';
-import { goalAt, hasCoverage } from '#consensus/tasks/commands/level.ts';
+import { ACP_LEVEL, goalAt, hasCoverage, namesAcpAgent } from '#consensus/tasks/commands/level.ts';
 import { COVERAGE_LEVEL, type RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { NAMED_AGENT_LEVEL } from '#consensus/tasks/task/named-agent.ts';
@@ -17,7 +17,7 @@ type Log = Pick<Swarm, 'query'>;
 const RAISE_MS = 3_000;
 const POLL_MS = 100;
 
-export interface UnattendedKeys {
+export interface UnattendedKeys extends Pick<RunGoal, 'planner' | 'tester'> {
   readonly agentName?: string;
   readonly attachments?: string;
   /** The criteria of the goal. Empty for a goal with only a title or assumptions. */
@@ -52,6 +52,7 @@ export function unattendedKeyOf({
 export function requiredLevel(
   given: readonly (UnattendedKeys | undefined)[],
 ): { readonly key: string; readonly level: number } | undefined {
+  if (given.some(namesAcpAgent)) return { key: 'executor: acp: COMMAND', level: ACP_LEVEL };
   if (given.some((keys) => keys?.agentName !== undefined)) return { key: 'agent', level: NAMED_AGENT_LEVEL };
   const key = given.map(unattendedKeyOf).find((name) => name !== undefined);
   return key === undefined ? undefined : { key, level: UNATTENDED_LEVEL };

@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import { COVERAGE_LEVEL, DEFECT_LEVEL, type GoalCheck, type RunGoal } from '../goal/goal.ts';
+import { type AgentChoice, COVERAGE_LEVEL, DEFECT_LEVEL, type GoalCheck, type RunGoal } from '../goal/goal.ts';
 import { accept, type Change } from '../machine/change.ts';
 import { RECORD_LEVEL } from '../machine/records.ts';
 import { EXACTLY_ONCE_LEVEL } from '../machine/session.ts';
@@ -118,7 +118,24 @@ function usesLevel9Fields(command: TaskCommand): boolean {
   if ('work' in command && command.work?.checks?.approved !== undefined) return true;
   if (command.kind === 'enqueue') return 'hasPostHook' in command || 'isPlainRevert' in command.requested;
   if (command.kind === 'report-queue') return 'splitReason' in command || 'advice' in command;
-  return command.kind === 'start-run' && hasCoverage(command.plan.goal);
+  if (command.kind === 'submit') return command.tasks.some(consultsAcpAgent);
+  if (command.kind === 'revise') return consultsAcpAgent(command.task);
+  return command.kind === 'start-run' && (hasCoverage(command.plan.goal) || namesAcpAgent(command.plan.goal));
+}
+
+/** First level at which a reviewer or a role may be an `acp:` agent. A worker of an earlier release would fail its task. */
+export const ACP_LEVEL = 9;
+
+/** Whether one of the consulted agents has an `acp:` executor. */
+export function namesAcpAgent(
+  agents: Partial<Record<'planner' | 'review' | 'role' | 'tester', AgentChoice>> = {},
+): boolean {
+  const { planner, review, role, tester } = agents;
+  return [planner, review, role, tester].some((one) => one?.executor?.startsWith('acp:'));
+}
+
+function consultsAcpAgent(spec: TaskSpec): boolean {
+  return namesAcpAgent(spec) || namesAcpAgent(spec.worktree);
 }
 
 /** Whether a criterion of the goal names the tasks that cover it. */

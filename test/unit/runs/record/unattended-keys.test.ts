@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { withSupportedReview } from '#runs/delegate/delegated-plan.ts';
 import { checkUnattendedKeys, supportedGoal } from '#runs/record/unattended-keys.ts';
 import type { Swarm } from '#swarm/port.ts';
@@ -20,6 +21,23 @@ test('`agent` is rejected by name unless the log reaches level 8', async () => {
   const given = [{ stallMs: 0 }, { agentName: 'migrations' }];
   await expect(checkUnattendedKeys(logAt(7), given, 0)).rejects.toThrow('`agent` requires log level 8');
   await expect(checkUnattendedKeys(logAt(7, 8), given)).resolves.toBeUndefined();
+});
+
+const ACP = { executor: 'acp: agent' };
+
+test.each([
+  { why: 'reviewer', keys: { review: ACP }, command: { kind: 'submit', tasks: [{ worktree: { review: ACP } }] } },
+  { why: 'tester', keys: { tester: ACP }, command: { kind: 'revise', task: { role: ACP } } },
+  {
+    why: 'planner',
+    keys: { planner: ACP },
+    command: { kind: 'start-run', plan: { goal: { criteria: [], planner: ACP } } },
+  },
+])('no member of an earlier release gets an `acp:` $why', async ({ command, keys }) => {
+  await expect(checkUnattendedKeys(logAt(8), [keys], 0)).rejects.toThrow(
+    '`executor: acp: COMMAND` requires log level 9',
+  );
+  expect(levelOf(command as never)).toBe(9);
 });
 
 test('`coveredBy` is left out with a warning unless the log reaches level 9', async () => {
