@@ -58,6 +58,6 @@ async function whyNoSandbox(agent: AgentDefinition, setting: TesterSetting): Pro
   const mode = sandboxModeOf(present({ sandbox }), agent);
   if (mode === 'off') return 'the sandbox is turned off';
   if (mode === 'auto' && !confinesUnderAuto(executor))
-    return 'an "acp:" agent may run any command only with "--sandbox strict", or with Bash in the tools of a tester agent that you name';
+    return 'an "acp:" agent may run any command only with "--sandbox strict", or as an agent with Bash that "tester: {agent: NAME}" names';
   return (await sandboxProblem(environment)) ?? pathProblem([repository]);
 }

@@ -5,6 +5,8 @@ import { type AgentClient, modelOf } from './client.ts';
 /** Whether a client reports the usage that each kind of budget limits. */
 type Reported = Readonly<Record<'cost' | 'token', boolean>>;
 
+const NOTHING: Reported = { cost: false, token: false };
+
 const LIMITS = [
   { kind: 'cost', key: 'maxCostUsd', limit: (from: UsageLimits) => from.maxCostMicros },
   { kind: 'token', key: 'maxTokens', limit: (from: UsageLimits) => from.maxTokens },
@@ -35,8 +37,9 @@ export class BudgetSupport {
     const before = this.#seen.get(modelOf(execution));
     const reported = { cost: before?.cost || usage.costMicros > 0, token: before?.token || tokensOf(usage) > 0 };
     // An agent that has said nothing may not have reached its model.
-    if (result.doubt !== 'silent') this.#seen.set(modelOf(execution), reported);
-    const reason = this.#errorOf(execution, reported);
+    const hasAnswered = result.doubt !== 'silent';
+    if (hasAnswered) this.#seen.set(modelOf(execution), reported);
+    const reason = this.#errorOf(execution, hasAnswered && result.usage === undefined ? NOTHING : reported);
     return reason === undefined ? result : { ...result, outcome: 'failed', reason, next: 'park' };
   }
 

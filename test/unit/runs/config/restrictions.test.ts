@@ -58,6 +58,7 @@ test.each([
   { project: 'tester: {model: opus}', file: 'tester: {model: haiku}', error: "the user's `tester`" },
   { project: 'planner: false', file: 'planner: true', error: "the user's `planner`" },
   { file: 'tester: {executor: "exec: yes"}', error: 'a program as `tester`' },
+  { file: 'tester: {executor: "acp: yes"}', error: 'a program as `tester`' },
   { file: 'planner: {executor: "exec: yes"}', error: 'a program as `planner`' },
   { saved: 'criteria: [A]', file: 'tester: false', error: "the user's `tester`" },
   { saved: 'criteria: [A, C]', file: '', error: 'removes or rewords' },

@@ -27,7 +27,7 @@ export function acpClient(name: ExecutorName, { startMs = START_MS } = {}): Agen
     title: program,
     program,
     variables: CUSTOM_VARIABLES,
-    login: `log in with ${program}, or pass its key with envFrom ${AND_RESTART}`,
+    login: `log in, or pass a key with envFrom ${AND_RESTART}`,
     reports: 'unknown',
     validate: (execution) => line.modelError(execution) ?? unsupportedRestrictionError(ownRules(execution), program),
     command: async ({ execution }) => ({

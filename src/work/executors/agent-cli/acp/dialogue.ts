@@ -6,17 +6,18 @@ import {
   RequestError,
   type RequestPermissionRequest,
   type RequestPermissionResponse,
+  type ToolCallUpdate,
 } from '@agentclientprotocol/sdk/unstable';
 import * as z from 'zod';
 import { invariant, messageOf } from '#base/errors/errors.ts';
 import { afterAwake } from '#base/shell/awake-timer.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { asData, oneLine } from '#base/values/text.ts';
+import { asData, oneLine, shortened } from '#base/values/text.ts';
 import type { Usage } from '#consensus/tasks/task/usage.ts';
 import { callLine } from '../../call-line.ts';
 import type { Denials } from '../../denials.ts';
-import { FAILED } from '../../failures.ts';
+import { FAILED, MAX_REASON_CHARS } from '../../failures.ts';
 import type { Wait } from '../../port.ts';
 import {
   type ClientCall,
@@ -27,7 +28,7 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
-import { endOfError, endOfTurn, withLogins } from './ending.ts';
+import { endOfError, endOfTurn, isCutShort, withLogins } from './ending.ts';
 import { RequestPolicy } from './permissions.ts';
 import { askingMode, offeredModel, type Selector, selectorsIn } from './session-options.ts';
 import { entryOf, nameOf, Updates } from './updates.ts';
@@ -36,6 +37,9 @@ import { MAX_MESSAGE_CHARS, Wire } from './wire.ts';
 
 /** Maximum number of times that one call continues an agent whose turn a denial has ended. */
 const MAX_CONTINUATIONS = 10;
+
+/** Maximum number of distinct denials that one call remembers. */
+const MAX_REFUSALS = 100;
 
 const optionalText = z.string().optional().catch(undefined);
 
@@ -140,7 +144,9 @@ export class AcpDialogue implements Transcript, Dialogue {
   }
 
   parseLine(line: string): ParsedLine {
-    const fault = this.end === undefined ? this.#wire?.receive(line) : undefined;
+    if (this.#wire === undefined || this.end !== undefined) return IGNORED_LINE;
+    const { banner, fault } = this.#wire.receive(line);
+    if (banner !== undefined) this.#notify(banner);
     if (fault !== undefined) this.#fail(fault);
     return IGNORED_LINE;
   }
@@ -170,15 +176,23 @@ export class AcpDialogue implements Transcript, Dialogue {
     this.isSessionLost = false;
     await this.#configure(opened);
     if (resume !== undefined) this.sessionId = opened.sessionId;
+    return this.#work(opened.sessionId);
+  }
+
+  /** Sends the prompt, and continues each turn that a new denial has cut short. */
+  async #work(sessionId: string): Promise<ClientEnd | undefined> {
+    const { execution } = this.#call;
     let prompt = this.#options.prompt;
     for (let continuations = 0; !this.#isInterrupted; continuations += 1) {
       const known = this.#refusals.size;
-      const end = await this.#prompt(opened.sessionId, prompt);
+      const stopReason = await this.#prompt(sessionId, prompt);
+      const reply = this.#updates.end();
+      const end = endOfTurn(stopReason, reply, execution);
       if (end.kind === 'failed') return end;
-      // Some agents end their turn at a denial, before the model can choose another way or report that it is blocked.
       const refusals = [...this.#refusals].slice(known);
-      if (!end.isSilent || refusals.length === 0 || continuations === MAX_CONTINUATIONS) {
-        return { ...end, deniedTools: [...this.#deniedTools] };
+      if (refusals.length === 0 || continuations === MAX_CONTINUATIONS || !isCutShort(reply, execution)) {
+        // Denied tools are named after the answer, where nothing may follow a verdict.
+        return execution.consultation === undefined ? { ...end, deniedTools: [...this.#deniedTools] } : end;
       }
       prompt = `These requests were denied: ${asData(refusals)}\nContinue without them if you can, and end as your instructions describe.`;
     }
@@ -218,7 +232,8 @@ export class AcpDialogue implements Transcript, Dialogue {
     this.#notify(`the model ${asData(wanted)} is not used, because the agent does not offer it`);
   }
 
-  async #prompt(sessionId: string, text: string): Promise<ClientEnd> {
+  /** Runs one turn, and returns its stop reason. */
+  async #prompt(sessionId: string, text: string): Promise<string> {
     this.#prompted = sessionId;
     this.#updates.begin();
     const answer = await this.#request('session/prompt', { sessionId, prompt: [{ type: 'text', text }] }).finally(
@@ -228,7 +243,7 @@ export class AcpDialogue implements Transcript, Dialogue {
     );
     const { stopReason, usage } = promptedSchema.parse(answer);
     this.#tokens = usage ?? this.#tokens;
-    return endOfTurn(stopReason, this.#updates.end(), this.#call.execution);
+    return stopReason;
   }
 
   #request(method: string, params: object): Promise<unknown> {
@@ -249,10 +264,15 @@ export class AcpDialogue implements Transcript, Dialogue {
       (await this.#policy.whyDenied(call)) ?? (isOnceOffered ? undefined : 'it cannot be allowed only once');
     if (reason === undefined) return choose('allow_once');
     this.#updates.deny(call);
+    this.#recordDenial(call, shortened(reason, MAX_REASON_CHARS));
+    return choose('reject_once');
+  }
+
+  #recordDenial(call: ToolCallUpdate, reason: string): void {
+    this.#notify(`denied ${nameOf(call)}: ${reason}`);
+    if (this.#refusals.size >= MAX_REFUSALS) return;
     this.#deniedTools.add(nameOf(call));
     this.#refusals.add(`${callLine(entryOf(call))}: ${reason}`);
-    this.#notify(`denied ${nameOf(call)}: ${reason}`);
-    return choose('reject_once');
   }
 
   /** The result for an error of the dialogue; undefined if the agent has exited, whose status then explains it. */

@@ -13,7 +13,8 @@ export interface Reply {
   readonly text: string;
   /** The last piece of `text` as it was sent. Agents append their own errors to the model's words without a line break. */
   readonly lastChunk: string;
-  readonly hasUsedTools: boolean;
+  /** What became of its last tool call; undefined if it made none. */
+  readonly lastCall: 'denied' | 'other' | undefined;
 }
 
 type Task = Pick<Execution, 'consultation' | 'prompt' | 'title'>;
@@ -32,6 +33,15 @@ export function endOfTurn(stopReason: string, reply: Reply, task: Task): ClientE
   return error ?? { kind: 'done', answer, isSilent: answer === '', needsMarker: true };
 }
 
+/**
+ * Whether a denial may have ended the turn. Some agents stop there, before their model can choose another way or report
+ * that it is blocked. The answer of a consulted agent has a JSON object instead of a marker.
+ */
+export function isCutShort({ lastCall, text }: Reply, { consultation }: Task): boolean {
+  const hasResult = consultation === undefined ? readFinalMessage(text).result !== undefined : text.includes('{');
+  return lastCall === 'denied' && !hasResult;
+}
+
 /** Matches an error message: a label such as `Error:` or `[API Error:` at its start, and later an HTTP status. */
 const ERROR_LINE = /^(?=\W{0,3}(?:\w+ )?\w*error(?: code)?[:\]]).*?(?:error|code|status|HTTP)\W{1,3}([45]\d\d)\b/is;
 
@@ -42,13 +52,14 @@ const MAX_ERROR_CHARS = 4_096;
  * status or such limits may end with the same words, so for it the reply must consist of the error alone. If the error
  * is real, the request for a result gets such a reply.
  */
-function statedError({ hasUsedTools, lastChunk, text }: Reply, { prompt, title }: Task): ClientEnd | undefined {
+function statedError({ lastCall, lastChunk, text }: Reply, { prompt, title }: Task): ClientEnd | undefined {
   for (const line of [lastLine(text), lastLine(lastChunk)]) {
     const status = ERROR_LINE.exec(line.slice(0, MAX_ERROR_CHARS))?.[1];
     const failure = status && classify({ status: Number(status), text: line });
     if (!failure) continue;
     const isTopic = new RegExp(String.raw`\b${status}\b|(rate|usage).?limit`, 'i').test(`${title}\n${prompt}`);
-    if (!isTopic || (!hasUsedTools && lastLine(text) === text)) return { kind: 'failed', reason: line, ...failure };
+    if (!isTopic || (lastCall === undefined && lastLine(text) === text))
+      return { kind: 'failed', reason: line, ...failure };
   }
   return undefined;
 }
@@ -81,5 +92,5 @@ const MAX_LOGIN_ERROR_CHARS = 160;
 /** `end` with the agent's own ways to log in, if it is a rejected or missing login. */
 export function withLogins(end: ClientEnd, logins: readonly string[]): ClientEnd {
   if (end.kind !== 'failed' || end.code !== FAILED.API_KEY.code || logins.length === 0) return end;
-  return { ...end, reason: `${shortened(end.reason, MAX_LOGIN_ERROR_CHARS)} (to log in: ${logins.join('; or ')})` };
+  return { ...end, reason: `${shortened(end.reason, MAX_LOGIN_ERROR_CHARS)} (its login: ${logins.join('; or ')})` };
 }

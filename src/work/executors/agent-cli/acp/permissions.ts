@@ -33,26 +33,31 @@ const TOOLS = {
 
 /** The name that agent files have for the tool of `call`; undefined if it cannot be classified. */
 export function toolOf({ content, kind }: ToolCallUpdate): (typeof TOOLS)[keyof typeof TOOLS] | undefined {
-  const known = Object.entries(TOOLS).find(([one]) => one === kind)?.[1];
-  return known ?? (content?.some(({ type }) => type === 'diff') ? 'Edit' : undefined);
+  if (kind !== 'execute' && content?.some(({ type }) => type === 'diff')) return 'Edit';
+  return Object.entries(TOOLS).find(([one]) => one === kind)?.[1];
 }
 
 /** The commands of a call of the shell. A `command` that is a list has the words of one command. */
 export function commandsIn({ rawInput }: ToolCallUpdate): readonly string[] {
-  const { cmd, command = cmd, commands } = Object(rawInput);
+  const { args, cmd, command = cmd, commands } = Object(rawInput);
   if (command === undefined) return isTexts(commands) ? commands : [];
-  if (isTexts(command)) return [command.map(shellWord).join(' ')];
-  return typeof command === 'string' ? [command] : [];
+  const start = isTexts(command) ? command.map(shellWord).join(' ') : command;
+  const rest = args ?? [];
+  return typeof start === 'string' && isTexts(rest) ? [[start, ...rest.map(shellWord)].join(' ')] : [];
 }
 
 /** Every path that a call names: in its locations, its diffs and its arguments. */
 export function pathsIn({ content, locations, rawInput }: ToolCallUpdate): readonly string[] {
-  const named = Object.entries(Object(rawInput)).flatMap(([key, value]) => (PATH_ARGUMENT.test(key) ? value : []));
   return [
     ...(locations ?? []).map(({ path }) => path),
     ...(content ?? []).flatMap((one) => (one.type === 'diff' ? one.path : [])),
-    ...named.filter((value) => typeof value === 'string'),
+    ...pathArguments(rawInput, ''),
   ].filter((path) => path !== '');
+}
+
+function pathArguments(value: unknown, key: string): readonly string[] {
+  if (typeof value === 'string') return PATH_ARGUMENT.test(key) ? [value] : [];
+  return Object.entries(Object(value)).flatMap(([name, one]) => pathArguments(one, Array.isArray(value) ? key : name));
 }
 
 function isTexts(value: unknown): value is readonly string[] {
@@ -71,15 +76,11 @@ export class RequestPolicy {
   }
 
   /** Why `call` is not allowed; undefined if it is. Records a denied command in `denials`. */
-  async whyDenied(call: ToolCallUpdate): Promise<string | undefined> {
-    try {
+  whyDenied(call: ToolCallUpdate): Promise<string | undefined> {
+    return whyRejected(async () => {
       this.#access ??= openFileAccess(this.#execution, new SeenFiles({}));
       await this.#authorize(await this.#access, call);
-      return undefined;
-    } catch (error) {
-      if (!(error instanceof SwarmError || isSystemError(error))) throw error;
-      return error.message;
-    }
+    });
   }
 
   async #authorize(access: FileAccess, call: ToolCallUpdate): Promise<void> {
@@ -99,22 +100,40 @@ export class RequestPolicy {
     const sandbox = this.#execution.sandbox?.mode === 'strict' ? this.#execution.sandbox : undefined;
     const own = shellGrant(access.permissions, sandbox);
     if (own.kind === 'all') return;
-    try {
-      // A command that is allowed in the workspace has another effect elsewhere.
-      for (const path of await readingsOf(access, pathsIn(call))) await access.workspace.resolveForRead(path);
-    } catch (error) {
-      for (const command of commands) this.denials.add(command, 'it uses a path outside the working directory');
-      throw error;
+    const isConfined = own.kind === 'listed' && sandbox?.unasked === true;
+    const cause = isConfined ? undefined : await whyElsewhere(access, call);
+    if (cause !== undefined) {
+      for (const command of commands) this.denials.add(command, cause);
+      throw denial(cause);
     }
     const onlyGranted = { kind: 'listed', allowed: [], denied: access.permissions.deniedPatterns('Bash') } as const;
     for (const command of commands) {
       await authorizeCommand(own.kind === 'none' ? onlyGranted : own, command, {
         granted: grantedCommands(this.#execution),
         denials: this.denials,
-        sandbox: own.kind === 'none' ? undefined : sandbox,
+        sandbox: isConfined ? sandbox : undefined,
         checkNewNames: (words) => checkNewNames(access, words),
       });
     }
+  }
+}
+
+/** Why a command would not have the effect for which it is listed or granted; undefined if it would. */
+async function whyElsewhere(access: FileAccess, call: ToolCallUpdate): Promise<string | undefined> {
+  if (Object.keys(Object(Object(call.rawInput).env)).length > 0) return 'it sets environment variables';
+  return whyRejected(async () => {
+    for (const path of await readingsOf(access, pathsIn(call))) await access.workspace.resolveForRead(path);
+  });
+}
+
+/** The message of the error with which `check` rejects a request; undefined if it passes. */
+async function whyRejected(check: () => Promise<void>): Promise<string | undefined> {
+  try {
+    await check();
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof SwarmError || isSystemError(error))) throw error;
+    return error.message;
   }
 }
 
@@ -143,7 +162,7 @@ async function authorizeEdit(access: FileAccess, path: string): Promise<void> {
   await workspace.resolveForRead(dirname(path));
   const { relativePath } = await workspace.resolveForRead(path);
   if (relativePath === '.') throw denial('the workspace itself cannot be changed');
-  await authorizeWrite(access, permissions.allowsPath('Edit', relativePath) ? 'Edit' : 'Write', path);
+  await authorizeWrite(access, permissions.allowsPath('Write', relativePath) ? 'Write' : 'Edit', path);
 }
 
 function authorizeFetch({ permissions }: FileAccess, { rawInput }: ToolCallUpdate): void {

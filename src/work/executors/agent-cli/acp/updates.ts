@@ -32,7 +32,7 @@ export class Updates {
   #unrecorded = new OutputTail();
   #lastChunk = '';
   #messageId: string | null | undefined;
-  #hasUsedTools = false;
+  #lastCall: Reply['lastCall'];
   /** Whether a tool has ended since the latest output of the model, whose next output therefore starts a turn. */
   #isBetweenTurns = false;
   /** The responses of the model that have started. */
@@ -50,7 +50,7 @@ export class Updates {
   /** Starts the reply to a prompt. That counts as a turn, so that the session is saved before the agent can crash. */
   begin(): void {
     this.#startMessage();
-    this.#hasUsedTools = false;
+    this.#lastCall = undefined;
     this.#startTurn();
   }
 
@@ -58,7 +58,7 @@ export class Updates {
   end(): Reply {
     this.#flush();
     this.isBusy = false;
-    return { text: this.#message.text.trim(), lastChunk: this.#lastChunk, hasUsedTools: this.#hasUsedTools };
+    return { text: this.#message.text.trim(), lastChunk: this.#lastChunk, lastCall: this.#lastCall };
   }
 
   add(update: SessionUpdate): void {
@@ -100,13 +100,14 @@ export class Updates {
   deny({ toolCallId: id }: ToolCallUpdate): void {
     const open = this.#calls.get(id);
     if (open !== undefined) this.#calls.set(id, { ...open, isDenied: true });
+    this.#lastCall = 'denied';
     this.isBusy = false;
   }
 
   #startCall(): void {
     if (this.#isBetweenTurns) this.#startTurn();
     this.#startMessage();
-    this.#hasUsedTools = true;
+    this.#lastCall = 'other';
     const [oldest] = this.#calls.keys();
     if (oldest !== undefined && this.#calls.size >= MAX_OPEN_CALLS) this.#calls.delete(oldest);
   }

@@ -12,7 +12,7 @@ const MAX_BACKLOG_CHARS = 2 * MAX_MESSAGE_CHARS;
 /** Maximum number of other lines before the first message. Launchers and some agents print a banner. */
 const MAX_BANNER_LINES = 50;
 
-const MAX_QUOTED_CHARS = 120;
+const MAX_QUOTED_CHARS = 200;
 
 /**
  * The messages on the standard input and output of an agent, as a stream for the SDK. Unlike the SDK's own stream, it
@@ -45,19 +45,22 @@ export class Wire {
     };
   }
 
-  /** Passes a line of the agent's output to the SDK. Returns the agent's fault if the dialogue cannot continue. */
-  receive(line: string): string | undefined {
-    if (this.#queue === undefined) return undefined;
-    if (line.length >= MAX_MESSAGE_CHARS) return `printed a line of more than ${MAX_MESSAGE_CHARS} characters`;
+  /** Passes a line of the agent's output to the SDK. Returns what it is if it is no message, or cannot be passed. */
+  receive(line: string): { readonly banner?: string; readonly fault?: string } {
+    if (this.#queue === undefined) return {};
+    if (line.length >= MAX_MESSAGE_CHARS)
+      return { fault: `printed a line of more than ${MAX_MESSAGE_CHARS} characters` };
     if (Object(parseJson(line)).jsonrpc !== '2.0') {
+      const text = shortened(line, MAX_QUOTED_CHARS);
       this.#bannerLinesLeft -= 1;
-      if (this.#bannerLinesLeft >= 0) return undefined;
-      return `printed ${asData(shortened(line, MAX_QUOTED_CHARS))} instead of a JSON-RPC message`;
+      return this.#bannerLinesLeft >= 0
+        ? { banner: text }
+        : { fault: `printed ${asData(text)} instead of a JSON-RPC message` };
     }
     this.#bannerLinesLeft = 0;
     this.#queue.enqueue(line);
     const isFull = (this.#queue.desiredSize ?? 0) < this.#input.writableLength;
-    return isFull ? 'sent more messages than can be processed' : undefined;
+    return isFull ? { fault: 'sent more messages than can be processed' } : {};
   }
 
   /** Ends the agent's output. The SDK still gets the messages that wait. */

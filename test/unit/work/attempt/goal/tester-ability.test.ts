@@ -37,6 +37,12 @@ test.each([
   expect(await whyTesterCannotExecute(choice, setting)).toEqual(reason && expect.stringContaining(reason));
 });
 
+test('an `acp:` tester is told that only strict lets it run any command', async () => {
+  const setting = { ...projectWith(), executor: 'acp: agent' };
+  expect(await whyTesterCannotExecute({}, setting)).toContain('--sandbox strict');
+  expect(await whyTesterCannotExecute({ agent: 'tester' }, { ...setting, ...projectWith('Bash') })).toBeUndefined();
+});
+
 test("a repository's tester gets no unconfined shell unless the user names it", async () => {
   const agent = await loadRoleAgent({ name: 'tester', executor: 'claude' }, projectWith('Read, Bash, WebFetch'));
   expect(agent).toMatchObject({ sandbox: 'auto', tools: { allowed: ['Read', 'Bash(git status)'] } });

@@ -1,0 +1,253 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { findMarked } from '#base/shell/processes.ts';
+import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
+import { acpClient } from '#work/executors/agent-cli/acp/client.ts';
+import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
+import { withHistoryListener } from '#work/executors/history.ts';
+import type { Activity, Execution } from '#work/executors/port.ts';
+import { type AcpScript, type AcpStep, edit, execute, scriptedAgent } from '../../../../../support/executors/acp.ts';
+import { agentWith, executionOf, MemoryCheckpoint, MemoryHistory } from '../../../../../support/executors/execution.ts';
+import { ownFolder, PATH } from '../../../../../support/shell/playground.ts';
+
+const DONE: AcpStep = { say: 'Pruned.\n\nDONE' };
+const LOGINS = [{ id: 'own', name: 'Log in', description: 'Run `agent login`' }];
+const initialized = (result: object) => ({ initialize: { result: { protocolVersion: 1, ...result } } });
+
+function setUp(script: AcpScript, options?: { startMs: number }) {
+  const agent = scriptedAgent(ownFolder(), script);
+  const executor = createClientExecutor(acpClient(agent.executor, options), { environment: { PATH } });
+  const [cwd, history, checkpoint] = [ownFolder(), new MemoryHistory(), new MemoryCheckpoint()];
+  const execution = (changed: Partial<Execution> = {}) =>
+    executionOf({ prompt: 'prune', cwd, history, checkpoint, worktree: { verify: 'make' }, ...changed });
+  const inbox = { take: () => undefined, notes: () => [], confirm: () => undefined };
+  const inputs = { lease: { inbox, takeComments: async () => undefined } as never, isSteerable: () => false };
+  return {
+    ...agent,
+    cwd,
+    history,
+    call: (changed?: Partial<Execution>) => executor.execute(execution(changed)),
+    /** A call with the request for a missing result. */
+    round: () => new AgentRounds(executor, execution(), inputs).run(),
+    methods: () => agent.received().flatMap(({ method }) => method ?? []),
+    notices: () => history.entries.flatMap((entry) => (entry.type === 'notice' ? entry.text : [])),
+  };
+}
+
+describe('a session', () => {
+  test('has a transcript, survives a banner and a request that is not offered, and leaves no process', async () => {
+    const steps = [
+      { say: 'I lo' },
+      { say: 'ok.' },
+      edit('a'),
+      { request: 'fs/read_text_file' },
+      { daemon: true },
+      DONE,
+    ] as const;
+    const agent = setUp({ banner: 'Welcome', turns: [steps] });
+    const activities: Activity['type'][] = [];
+    const mark = { GARDEN: agent.cwd };
+    const result = await agent.call({
+      environment: { PATH, ...mark },
+      onActivity: ({ type }) => activities.push(type),
+    });
+    expect(result).toMatchObject({ outcome: 'completed', result: { status: 'done', summary: 'Pruned.' } });
+    expect(agent.history.entries).toMatchObject([
+      { type: 'notice', text: 'Welcome' },
+      { type: 'text', text: 'I look.' },
+      { type: 'tool-call', name: 'Edit', input: { path: 'a' } },
+      { type: 'tool-result', text: 'its output', isError: false },
+      { type: 'text', text: 'Pruned.\n\nDONE' },
+    ]);
+    expect(activities.join()).toMatch(/progress,busy.*,progress/);
+    expect(agent.received().flatMap(({ error, result: one }) => error?.code ?? one?.outcome ?? [])).toEqual([
+      { outcome: 'selected', optionId: 'allow_once' },
+      -32601,
+    ]);
+    expect(await findMarked(mark)).toEqual([]);
+  });
+
+  test.each([
+    { method: 'session/load', agentCapabilities: { loadSession: true } },
+    { method: 'session/resume', agentCapabilities: { loadSession: true, sessionCapabilities: { resume: {} } } },
+  ])('continues after a crash with $method, and its history is no answer', async ({ agentCapabilities, method }) => {
+    const agent = setUp({ answers: initialized({ agentCapabilities }), turns: [[{ exit: 0 }], []] });
+    expect(await agent.call()).toMatchObject({
+      outcome: 'failed',
+      next: 'retry',
+      reason: expect.stringContaining('without a result'),
+    });
+    expect(await agent.call()).toMatchObject({ outcome: 'completed', doubt: 'silent' });
+    expect(agent.methods()).toContain(method);
+    const [first, second] = agent.prompts();
+    expect(second).toEqual({ session: first?.session, text: expect.stringContaining('the line `DONE`') });
+  });
+
+  test('that cannot be loaded is replaced', async () => {
+    const answers = { 'session/load': { error: { code: -32002, message: 'Resource not found' } } };
+    const agent = setUp({ answers, turns: [[DONE], [DONE]] });
+    await agent.call();
+    expect(await agent.call({ followUp: 'again' })).toMatchObject({ outcome: 'completed' });
+    expect(agent.notices()).toEqual([expect.stringContaining('starting a new session')]);
+  });
+
+  test('gets the mode that asks, and the model if it is offered', async () => {
+    const modes = { currentModeId: 'yolo', availableModes: [{ id: 'yolo' }, { id: 'default' }] };
+    const model = {
+      id: 'm',
+      category: 'model',
+      currentValue: 'small',
+      options: [{ value: 'small' }, { value: 'large' }],
+    };
+    const opened = { result: { sessionId: 's', modes, configOptions: [model] } };
+    const agent = setUp({ answers: { 'session/new': opened, 'session/load': opened }, turns: [[DONE], [DONE]] });
+    await agent.call({ model: 'large' });
+    expect(agent.received().slice(2, 4)).toMatchObject([
+      { method: 'session/set_mode', params: { sessionId: 's', modeId: 'default' } },
+      { method: 'session/set_config_option', params: { configId: 'm', value: 'large' } },
+    ]);
+    await agent.call({ model: 'huge' });
+    expect(agent.methods().slice(5)).toEqual(['initialize', 'session/load', 'session/set_mode', 'session/prompt']);
+    expect(agent.notices()).toEqual(['the model "huge" is not used, because the agent does not offer it']);
+  });
+
+  test('is cancelled, and a late request is not allowed', async () => {
+    const stop = new AbortController();
+    const agent = setUp({ turns: [[{ call: { kind: 'think' } }, { hang: true }, edit('late'), DONE]] });
+    const history = withHistoryListener(undefined, ({ type }) => type === 'tool-result' && stop.abort());
+    expect(await agent.call({ signal: stop.signal, history })).toMatchObject({ outcome: 'cancelled' });
+    expect(agent.methods()).toContain('session/cancel');
+    expect(existsSync(join(agent.cwd, 'late'))).toBe(false);
+  });
+});
+
+describe('a turn without a marker', () => {
+  test.each([
+    { reply: 'DONE', end: { outcome: 'completed', result: { status: 'done', summary: 'Half is pruned.' } } },
+    { reply: 'I will go on.', end: { outcome: 'failed', code: 'BROKEN_ANSWER', next: 'retry' } },
+  ])('is followed by one request, here answered with "$reply"', async ({ end, reply }) => {
+    const agent = setUp({ turns: [[{ say: 'Half is pruned.' }], [{ say: reply }]] });
+    expect(await agent.round()).toMatchObject(end);
+    expect(agent.prompts()).toHaveLength(2);
+  });
+
+  test('pauses the account if it ends in a usage limit', async () => {
+    const agent = setUp({
+      turns: [[edit('a'), { say: 'Half.' }, { say: 'Error: 429 The usage limit has been reached' }]],
+    });
+    expect(await agent.round()).toMatchObject({ outcome: 'failed', hold: { code: 'USAGE_LIMIT' } });
+  });
+
+  test('is continued after a new denial, which the user can grant', async () => {
+    const always = { call: { kind: 'edit', rawInput: { path: 'a' }, options: ['allow_always', 'reject_always'] } };
+    const agent = setUp({
+      turns: [
+        [execute('npm ci'), always, { say: 'Info: cancelled' }],
+        [execute('npm ci')],
+        [{ say: 'BLOCKED: no packages' }],
+      ],
+    });
+    const result = await agent.round();
+    expect(result).toMatchObject({ result: { status: 'blocked' }, denied: ['npm ci'], deniedTools: ['Edit'] });
+    expect(result).not.toHaveProperty('ungrantable');
+    expect(agent.prompts()[1]?.text).toMatch(/^These requests were denied: .*npm ci/);
+    expect(JSON.stringify(agent.received().map(({ result: one }) => one))).not.toContain('always');
+    expect(agent.history.entries.flatMap((one) => (one.type === 'tool-result' ? one.isError : []))).toEqual([
+      true,
+      true,
+      true,
+    ]);
+  });
+});
+
+describe('an agent that misbehaves fails its attempt', () => {
+  test.each<{ why: string; script: AcpScript; reason: string; startMs?: number }>([
+    { why: 'text that is no JSON', script: { turns: [[{ print: 'oops' }, DONE]] }, reason: 'printed "oops"' },
+    { why: 'an endless line', script: { turns: [[{ flood: true }]] }, reason: 'a line of more than' },
+    { why: 'no answer to initialize', script: { ignores: ['initialize'] }, startMs: 1, reason: 'did not answer' },
+    { why: 'another version', script: { answers: initialized({ protocolVersion: 9 }) }, reason: 'protocolVersion' },
+    { why: 'an answer without a stop reason', script: { turns: [[DONE, { result: null }]] }, reason: 'invalid answer' },
+  ])('$why', async ({ reason, script, startMs = 60_000 }) => {
+    const result = await setUp(script, { startMs }).call();
+    expect(result).toMatchObject({
+      outcome: 'failed',
+      code: 'BROKEN_ANSWER',
+      next: 'retry',
+      reason: expect.stringContaining(reason),
+    });
+  });
+
+  test('no answer to a cancel', async () => {
+    const stop = new AbortController();
+    const agent = setUp({ ignores: ['session/cancel'], turns: [[execute('make'), { hang: true }]] });
+    expect(await agent.call({ signal: stop.signal, onOutput: () => stop.abort() })).toMatchObject({
+      outcome: 'cancelled',
+    });
+  });
+});
+
+test("a missing login pauses the account, and names the agent's way to log in", async () => {
+  const required = { error: { code: -32000, message: 'Authentication required' } };
+  const { hold } = await setUp({
+    answers: { ...initialized({ authMethods: LOGINS }), 'session/new': required },
+  }).call();
+  expect(hold).toMatchObject({ code: 'LOGIN', reason: expect.stringContaining('Run `agent login`') });
+});
+
+test('usage is recorded, and a budget without it is rejected at the first answer and before later calls', async () => {
+  const tokens = {
+    result: { stopReason: 'end_turn', usage: { inputTokens: 100, outputTokens: 10, totalTokens: 110 } },
+  };
+  const agent = setUp({
+    turns: [
+      [DONE, tokens],
+      [DONE, tokens],
+    ],
+  });
+  const rejected = {
+    outcome: 'failed',
+    next: 'park',
+    reason: expect.stringContaining('cannot enforce the cost budget'),
+  };
+  const inDollars = { budget: { maxCostMicros: 1_000_000, spent: NO_USAGE } };
+  expect(await agent.call(inDollars)).toMatchObject({ ...rejected, usage: { inputTokens: 100, unpricedTokens: 110 } });
+  expect(await agent.call(inDollars)).toMatchObject(rejected);
+  expect(agent.prompts()).toHaveLength(1);
+  expect(await agent.call({ swarmBudget: { maxTokens: 1_000 } })).toMatchObject({ outcome: 'completed' });
+});
+
+test('an agent is stopped when its cost reaches the budget', async () => {
+  const update = { sessionUpdate: 'usage_update', used: 1, size: 2, cost: { amount: 2, currency: 'USD' } };
+  const agent = setUp({ turns: [[{ update }, { hang: true }]] });
+  const result = await agent.call({ budget: { maxCostMicros: 1_000_000, spent: NO_USAGE } });
+  expect(result).toMatchObject({ code: 'BUDGET', usage: { costMicros: 2_000_000 } });
+});
+
+const CONSULTATION = { consultation: { rules: [], message: 'review' } };
+
+test.each([
+  { why: 'a deny rule', agent: agentWith('disallowedTools: Bash(rm *)'), isParked: true },
+  { why: 'the mode plan', agent: agentWith('permissionMode: plan'), isParked: true },
+  { why: 'a read-only list', agent: agentWith('tools: Read'), isParked: true },
+  {
+    why: "a reviewer's own deny rule",
+    agent: agentWith('disallowedTools: Read(.env)'),
+    ...CONSULTATION,
+    isParked: true,
+  },
+  { why: 'the tools of a role', agent: agentWith('tools: Read'), ...CONSULTATION, isParked: false },
+  {
+    why: 'an inherited rule',
+    agent: { ...agentWith('disallowedTools: Edit'), inheritedRules: ['Edit'] },
+    ...CONSULTATION,
+    isParked: false,
+  },
+])('$why parks the task: $isParked', ({ isParked, why: _why, ...changed }) => {
+  expect(acpClient('acp: agent').validate?.(executionOf(changed), {}) !== undefined).toBe(isParked);
+});
+
+test('a command line has no placeholder for the prompt or the session', () => {
+  expect(() => acpClient('acp: agent {session}')).toThrow('expected one of {folder}, {model}');
+});

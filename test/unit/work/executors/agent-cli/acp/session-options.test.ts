@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { askingMode, offeredModel, selectorsIn } from '#work/executors/agent-cli/acp/session-options.ts';
+
+test.each<{ why: string; modes: Record<string, string>; chosen?: string }>([
+  {
+    why: 'the description says so',
+    modes: { auto: 'Approves safe actions', careful: 'Require approval for edits' },
+    chosen: 'careful',
+  },
+  { why: 'the customary id', modes: { yolo: '', default: '' }, chosen: 'default' },
+  {
+    why: 'the default by its description',
+    modes: { '#autopilot': '', '#agent': 'Default agent mode' },
+    chosen: '#agent',
+  },
+  { why: 'a mode that never asks', modes: { build: '', bypass: 'Never ask for permission' } },
+  { why: 'a mode for questions', modes: { code: '', ask: 'Answers questions' } },
+  { why: "the user's more restricted mode", modes: { '#plan': '', default: 'Prompts for approval' } },
+])('the mode that asks: $why', ({ chosen, modes }) => {
+  const options = Object.entries(modes).map(([value, description]) => ({ value, name: '', description }));
+  expect(askingMode({ current: options[0]?.value ?? '', options })).toBe(chosen);
+});
+
+test.each([
+  {
+    method: 'session/set_config_option',
+    opened: {
+      configOptions: [
+        null,
+        { id: 'model', currentValue: 'a', options: [{ options: [{ value: 'b/1', name: 'Big' }] }] },
+      ],
+    },
+  },
+  {
+    method: 'session/set_model',
+    opened: { models: { currentModelId: 'a', availableModels: [{ modelId: 'b/1', name: 'Big' }] } },
+  },
+])('a model is selected by its id or name with $method', ({ method, opened }) => {
+  const { model } = selectorsIn(opened);
+  expect(['b/1', 'big', 'b'].map((name) => model && offeredModel(model, name))).toEqual(['b/1', 'b/1', undefined]);
+  expect(model?.request('b/1').method).toBe(method);
+});
